@@ -160,6 +160,7 @@ rule paper_comparison:
         asked=paper_cells(STUDIES),
         claims=claimed_names(PLAN),
         non_occluded=non_occluded(PLAN),
+        against_stripes=finetuned_against_stripes(STUDIES),
         evaluated=PLAN.evaluated,
         released=PLAN.sources_made_by("release"),
         mode=config["mode"],

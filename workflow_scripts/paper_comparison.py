@@ -4,7 +4,7 @@ from supcore.data.manifest import read_manifest
 from supcore.evaluation.paper_frames import are_paper_frames
 from supcore.files import atomic_path
 from supcore.reporting.claims import claims_table, errors_by_design, paper_errors
-from supcore.reporting.comparison import IMAGE_SIZE, compare
+from supcore.reporting.comparison import IMAGE_SIZE, compare, is_finetuned
 from supcore.reporting.summary import write_csv
 from supcore.studies import make_study
 from supcore.workflow.jobs.job import job
@@ -37,12 +37,14 @@ with job(snakemake) as running:
         non_occluded=params.non_occluded,
         same_frames=same_frames,
         released=params.released,
+        against_stripes=params.against_stripes,
     )
     with atomic_path(snakemake.output.table) as temporary:
         table.to_csv(temporary, index=False, float_format="%.4f", lineterminator="\n")
 
-    # The claims in the paper's text, computed from its numbers and from ours.
-    claims = claims_table(paper_errors(published), errors_by_design(measured, **params.claims))
+    # The claims in the paper's text, computed from its numbers and from ours. None of them is about stripes.
+    claimed = [rows[~is_finetuned(rows, params.against_stripes)] for rows in measured if len(rows)]
+    claims = claims_table(paper_errors(published), errors_by_design(claimed, **params.claims))
     write_csv(claims, snakemake.output.claims)
 
     counts = []

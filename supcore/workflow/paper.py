@@ -50,6 +50,19 @@ def non_occluded(plan: Plan) -> list[str]:
     return names
 
 
+def finetuned_against_stripes(studies: PlannedStudies) -> list[str]:
+    """Networks of the study ``finetuning`` whose fine-tuned version has a recipe with ``stripes``."""
+    if "finetuning" not in studies.by_name:
+        return []
+    plan = studies.plan
+    original_of = {tuned: original for original, tuned in studies.by_name["finetuning"].settings["finetuned"].items()}
+    originals = set()
+    for network, weights in plan.used_weights:
+        if network in original_of and plan.is_trained(network, weights) and "stripes" in plan.recipe(network, weights):
+            originals.add(original_of[network])
+    return sorted(originals)
+
+
 def claimed_names(plan: Plan) -> dict[str, Any]:
     """Arguments of :func:`supcore.reporting.claims.errors_by_design` for a configuration."""
     return {"networks": _original_networks(plan), "sources": _untargeted_sources(plan), "seen": _seen_datasets(plan)}

@@ -8,7 +8,7 @@ import pytest
 from supcore.errors import SupError
 from supcore.reporting.comparison import compare
 from supcore.reporting.published import load_published
-from supcore.workflow.paper import TABLES, claimed_names, paper_cells, paper_plots
+from supcore.workflow.paper import TABLES, claimed_names, finetuned_against_stripes, paper_cells, paper_plots
 from supcore.workflow.plan import Plan
 from supcore.workflow.planned_studies import PlannedStudies
 from tests.configurations import CONFIG, REPOSITORY, merged, planned
@@ -127,6 +127,13 @@ def test_an_overlay_takes_data_sets_sources_and_studies_out():
     assert {f"not asked for here: set studies.{name}" for name in studies[:4]} <= reasons
     missing = table[~filled(table)].groupby("origin").size()
     assert not set(missing.index) & (FINETUNED.keys() - {"P15"})
+
+
+def test_only_a_recipe_with_stripes_counts_as_a_fine_tuning_against_stripes():
+    with_stripes = [REPOSITORY / "config/paper_psmnet.yaml", REPOSITORY / "config/overlays/paper_psmnet/defense.yaml"]
+    with_sups = [PAPER, OVERLAYS / "finetuning.yaml"]
+    assert finetuned_against_stripes(PlannedStudies(planned(merged(with_stripes)))) == ["psmnet"]
+    assert finetuned_against_stripes(PlannedStudies(planned(merged(with_sups)))) == []
 
 
 def test_plots_are_those_of_the_evaluated_data_sets():
