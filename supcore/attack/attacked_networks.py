@@ -65,7 +65,8 @@ def gradients_of(loss: Tensor, images: Sequence[Tensor], network: StereoNetwork)
         network: the network that the error names.
 
     Raises:
-        SupError: the loss has no gradient, because a part of the network is not differentiable.
+        SupError: the loss has no gradient, because a part of the network is not differentiable. Or the loss is finite,
+            but its gradient is not. Attacks take the sign of NaN for 0, and would leave the images as they are.
     """
     gradients: Sequence[Tensor | None] = [None] * len(images)
     if loss.requires_grad:
@@ -76,6 +77,9 @@ def gradients_of(loss: Tensor, images: Sequence[Tensor], network: StereoNetwork)
     complete = []
     for image, gradient in zip(images, gradients, strict=True):
         complete.append(torch.zeros_like(image) if gradient is None else gradient)
+    is_finite = all(gradient.isfinite().all() for gradient in complete)
+    if not is_finite and loss.isfinite():
+        raise SupError(f"{describe(network)}: its gradient is infinite or NaN; {_WITHOUT_GRADIENT}")
     return complete
 
 

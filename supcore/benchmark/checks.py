@@ -95,10 +95,12 @@ def change_by_a_view(network: StereoNetwork, left: Tensor, right: Tensor) -> flo
 
 # ---- by gradients ----------------------------------------------------------------------------------------------------
 def gradient(network: StereoNetwork, left: Tensor, right: Tensor) -> Tensor:
-    """The gradient of the mean disparity with respect to both views, N×2×3×H×W; zero if there is none.
+    """The gradient of the mean disparity with respect to both views, N×2×3×H×W.
 
-    Everything random in the network is drawn from the same seed in every call.
+    It is zero if there is none, or if a value is not finite: no attack can follow it then. Everything random in the
+    network is drawn from the same seed in every call.
     """
+    no_gradient = torch.zeros(len(left), 2, *left.shape[1:], device=left.device)
     gradients = []
     with frozen(network, pixels=left[0, 0].numel()), torch.random.fork_rng():
         for one_left, one_right in zip(left.split(1), right.split(1), strict=True):
@@ -107,8 +109,10 @@ def gradient(network: StereoNetwork, left: Tensor, right: Tensor) -> Tensor:
             random_options = network.random_options(torch.Generator().manual_seed(0))
             disparity = network(*views.unbind(1), **random_options).disparity
             if not disparity.requires_grad:
-                return torch.zeros(len(left), *views.shape[1:], device=left.device)
+                return no_gradient
             (pair_gradient,) = torch.autograd.grad(disparity.mean(), views)
+            if not pair_gradient.isfinite().all():
+                return no_gradient
             gradients.append(pair_gradient)
     return torch.cat(gradients)
 
@@ -183,7 +187,7 @@ def warnings(numbers: Mapping[str, float]) -> list[str]:
     if "largest_gradient" not in numbers:
         return sentences
     if numbers["largest_gradient"] == 0:
-        sentences.append("no gradient: it is missing or zero everywhere. Attack a differentiable substitute.")
+        sentences.append("no gradient: it is missing, not finite, or zero everywhere. Attack a differentiable substitute.")
         return sentences
 
     # A gradient that leads to strong attacks needs no further check. On photographs, the gradient of an honest network

@@ -94,6 +94,21 @@ def test_a_network_without_a_gradient_is_an_error(sup, images):
     assert network.training
 
 
+class NotANumber(WithoutGradient):
+    """Its disparities are finite, but their gradient is that of the square root at zero."""
+
+    def estimate(self, left, right, *, finest_only, **options):
+        return [1 + (left + right + (left - left).abs().sqrt()).mean(dim=1, keepdim=True)]
+
+
+def test_a_gradient_that_is_not_finite_is_an_error_and_no_attack_without_effect(sup, images):
+    message = r"^network NotANumber: its gradient is infinite or NaN; attack a differentiable substitute"
+    with pytest.raises(SupError, match=message):
+        UniversalAttack(NotANumber(), sup).step(*images)
+    with pytest.raises(SupError, match=message):
+        PerImageAttack(NotANumber(), 0.02, PER_IMAGE_ATTACKS["fgsm"])(*images, [0, 1])
+
+
 class OneView(StereoNetwork):
     """Ignores the right view."""
 

@@ -27,6 +27,13 @@ class Detached(Rounded):
         return image.detach()
 
 
+class NotANumber(Rounded):
+    """Adds the square root of zero, whose gradient is NaN."""
+
+    def defend(self, image):
+        return image + (image - image).abs().sqrt()
+
+
 class Stairs(Rounded):
     """Rounds by steep stairs, which have a gradient at their edges alone."""
 

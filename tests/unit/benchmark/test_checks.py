@@ -28,7 +28,7 @@ def test_a_network_that_ignores_a_view_is_not_changed_by_it(defense, pairs):
     assert checks.change_by_a_view(defense().eval(), *pairs) == 0
 
 
-@pytest.mark.parametrize("defense", [defenses.Bits, defenses.Detached])
+@pytest.mark.parametrize("defense", [defenses.Bits, defenses.Detached, defenses.NotANumber])
 def test_the_gradient_of_a_network_without_one_is_zero(defense, pairs):
     gradients = checks.gradient(defense().eval(), *pairs)
     assert gradients.shape == (2, 2, 3, 96, 192)
