@@ -2,13 +2,14 @@
 
 Placeholders in a pattern, such as ``{frame}``, stand for what the files of a pair have in common. ``{part/}`` stands
 for any number of folders. ``*`` and ``?`` match anything, as in a shell, and ``**/`` matches any folders. Nothing else
-crosses a ``/``. The path of a folder stands for the files in it.
+crosses a ``/``.
 """
 
 import os
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from fnmatch import fnmatchcase
 from itertools import count
 from pathlib import Path, PurePosixPath
 from unicodedata import normalize
@@ -40,8 +41,8 @@ _WILDCARDS = {"**/": "(?:[^/]+/)*", "*": "[^/]*", "?": "[^/]"}  # as regular exp
 def match_pairs(root: Path, *patterns: Mapping[str, str]) -> list[Paths]:
     """List the stereo pairs whose files match patterns.
 
-    Patterns may have stars instead of placeholders. The first star of each pattern then stands for the same text in all
-    files of a pair, and so does the second.
+    Patterns may have stars instead of placeholders. The n-th star of each pattern then stands for the same text in all
+    files of a pair.
 
     A missing file is listed with the path that it should have. It is an error only if its pair is in the chosen split,
     see :func:`supcore.data.indexing.index_pairs`.
@@ -177,6 +178,8 @@ def folders_of(pattern: str) -> str:
 def matching_files(root: Path, pattern: str, suffixes: Collection[str], *, strict: bool = True) -> list[Path]:
     """Sorted files below ``root`` that match a relative pattern and have one of the suffixes, given in lower case.
 
+    The path of a folder stands for the files in it.
+
     Raises:
         SupError: there are none, if ``strict``.
     """
@@ -217,7 +220,7 @@ def files_by_parts(root: Path, pattern: str, suffixes: Collection[str]) -> dict[
             raise SupError(f"{file}: has {same}, like {found[parts]}; make the pattern {pattern} tell them apart")
         found[parts] = file
     if files and not found:
-        raise SupError(f"{root / pattern}: no files match; a placeholder stands for the same text everywhere")
+        raise SupError(f"{root / pattern}: no files match; a repeated placeholder must have one value")
     return found
 
 
@@ -241,8 +244,14 @@ def _expression(pattern: str) -> re.Pattern[str]:
 
 
 def filled(root: Path, pattern: str, parts: Parts) -> Path:
-    """The path with values in place of the placeholders."""
+    """The path with values in place of the placeholders.
+
+    Raises:
+        SupError: a placeholder has no value, because another pattern of the pair lacks it.
+    """
     values = dict(parts)
+    if not placeholders(pattern) <= values.keys():
+        raise SupError(f"{root / pattern}: another pattern has fewer placeholders or stars; give all of them the same")
     return root / _PLACEHOLDER.sub(lambda match: values[match[1]], pattern)
 
 
@@ -287,12 +296,23 @@ def visible_files(folder: Path, *patterns: str) -> Iterator[Path]:
     """Files below a folder that match any of the shell patterns, unsorted.
 
     Names with a leading dot are skipped, such as the AppleDouble files (``._000000_10.png``) that macOS leaves on
-    foreign disks.
+    foreign disks. So are hidden folders, such as Jupyter's ``.ipynb_checkpoints`` with its copies of images, unless the
+    pattern has their dot.
     """
     for pattern in patterns:
         for file in matching(folder, pattern):
-            if not file.name.startswith("."):
+            *folder_names, file_name = file.parts[len(folder.parts) :]
+            is_hidden = file_name.startswith(".") or any(_is_hidden(name, pattern) for name in folder_names)
+            if not is_hidden:
                 yield file
+
+
+def _is_hidden(folder_name: str, pattern: str) -> bool:
+    """Whether a folder's name begins with a dot, and no part of a shell pattern asks for that dot."""
+    if not folder_name.startswith("."):
+        return False
+    parts_with_dot = [part for part in pattern.split("/") if part.startswith(".")]
+    return not any(fnmatchcase(folder_name, part) for part in parts_with_dot)
 
 
 def _no_match(folder: Path, patterns: Sequence[str]) -> SupError:

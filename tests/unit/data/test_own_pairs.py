@@ -9,7 +9,7 @@ import pytest
 import torch
 from PIL import Image
 
-from supcore.data import find_pairs, read_pair
+from supcore.data import find_pairs, match_pairs, read_pair
 from supcore.data.conversion import cut_frames
 from supcore.data.dataset import StereoDataset, cropped, read_ground_truth, whole_tiles
 from supcore.data.image_io import read_image, write_image
@@ -116,6 +116,21 @@ def test_two_stars_look_behind_links_to_folders(root, touch):
     assert lefts(pairs, root) == ["own/monday/l/1.png", "own/tuesday/rig/l/2.png"]
 
 
+@pytest.mark.parametrize("pattern", ["{side}/**/*.png", "{side}/{{folders/}}{{frame}}.png"])
+def test_wildcards_leave_out_hidden_folders_but_a_pattern_may_name_one(root, touch, pattern):
+    for side in ("l", "r"):
+        touch(f"{side}/1.png", f"{side}/.ipynb_checkpoints/1-checkpoint.png", f".data/{side}/2.png")
+    left, right = (pattern.format(side=side) for side in ("l", "r"))
+    assert lefts(find_pairs(root / left, root / right), root) == ["l/1.png"]
+    assert lefts(find_pairs(root / ".data" / left, root / ".data" / right), root) == [".data/l/2.png"]
+
+
+def test_patterns_with_different_numbers_of_stars_are_refused(root, touch):
+    touch("l/a_1.png", "r/a_1.png")
+    with pytest.raises(SupError, match="another pattern has fewer placeholders or stars"):
+        match_pairs(root, {"left": "l/*_*.png", "right": "r/*.png"})
+
+
 def test_a_folder_may_have_braces_in_its_name(root, touch):
     touch("{drive}/l/1.png", "{drive}/r/1.png")
     assert lefts(find_pairs(root / "{drive}/l", root / "{drive}/r"), root) == ["{drive}/l/1.png"]
@@ -156,7 +171,7 @@ def test_slices_go_by_the_numbers_in_names_or_by_the_rows_of_a_table(root, touch
 
 def test_a_placeholder_that_stands_for_two_things_is_refused(root, touch):
     touch("day0/cam0/1.png", "day0/cam1/1.png")
-    with pytest.raises(SupError, match="no files match; a placeholder stands for the same text everywhere"):
+    with pytest.raises(SupError, match="no files match; a repeated placeholder must have one value"):
         find_pairs(root / "{n}/cam0/{n}.png", root / "{n}/cam1/{n}.png")
 
 
