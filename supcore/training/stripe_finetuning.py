@@ -55,6 +55,9 @@ class StripeFinetuning(Finetuning):
     def __post_init__(self) -> None:
         if not self.epsilons or not all(0 < epsilon <= 1 for epsilon in self.epsilons):
             raise SupError(f"stripes need epsilons above 0 and up to 1, got {list(self.epsilons)}")
+        for name, share in (("probability", self.probability), ("fgsm", self.fgsm)):
+            if not 0 <= share <= 1:
+                raise SupError(f"{name} must be from 0 to 1, got {share}")
         if not 0 <= self.original_share < 1:
             raise SupError(f"original_share must be at least 0 and below 1, got {self.original_share}")
         if self.selection == "best" and self.validation is None:

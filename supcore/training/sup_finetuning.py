@@ -41,6 +41,8 @@ class AdversarialFinetuning(Finetuning):
     def __post_init__(self) -> None:
         if not self.sups:
             raise SupError("adversarial fine-tuning needs at least one SUP; list sources, sizes and epsilons")
+        if not 0 <= self.probability <= 1:
+            raise SupError(f"probability must be from 0 to 1, got {self.probability}")
         if self.selection == "best" and self.validation is None:
             raise SupError('selection="best" needs validation pairs to compare the weights on')
 

@@ -35,6 +35,11 @@ def test_fine_tuning_needs_sups_and_validation_pairs_to_select_the_best_weights(
         AdversarialFinetuning(sups, selection="best")
 
 
+def test_a_probability_in_percent_is_refused(sups):
+    with pytest.raises(SupError, match="probability must be from 0 to 1, got 50"):
+        AdversarialFinetuning(sups, probability=50)
+
+
 def test_batches_are_perturbed_with_the_given_probability_by_all_sups(sups):
     extension = AdversarialFinetuning(sups, probability=0.75)
     counts = Counter(sup and sup.epsilon for sup in map(extension.chosen, range(2000)))

@@ -134,6 +134,8 @@ def test_every_setting_is_part_of_the_identity(make_pairs):
         ({"epsilons": ()}, "need epsilons above 0"),
         ({"epsilons": (0.02, 8)}, "need epsilons above 0"),
         ({"selection": "best"}, "needs validation pairs"),
+        ({"fgsm": 50}, "fgsm must be from 0 to 1"),
+        ({"probability": -0.1}, "probability must be from 0 to 1"),
         ({"original_share": 1}, "at least 0 and below 1"),
     ],
 )
