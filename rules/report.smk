@@ -28,8 +28,8 @@ rule leaderboard:
         "../workflow_scripts/leaderboard.py"
 
 
-# The overview page: the run in five pictures. Two of them are a SUP and a scene under it. FEATURED is a list with this
-# one scene. If no source attacks an evaluated network, the list is empty, and the page has neither picture.
+# The overview page: the run in five pictures. Two of them are a SUP and a scene under it. FEATURED holds the one scene
+# to show. It is empty if no source attacks an evaluated network, and then the page has neither picture.
 rule landing_page:
     input:
         # Errors of every image, which choose the images of the scene.

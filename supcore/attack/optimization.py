@@ -65,8 +65,8 @@ def optimize_sup(
         progress: called after every step with its number and the latest row of the history.
 
     Raises:
-        SupError: there are no training pairs, no validation pair for ``best`` has ground truth, the target is positive
-            nowhere, or the loss is not finite.
+        SupError: there are no training pairs, no validation pair for ``best`` has ground truth, the disparity of
+            ``options.target`` is positive nowhere, the loss is not finite, or the SUP stays zero.
     """
     networks = as_networks(network)
     if not len(training):

@@ -37,7 +37,7 @@ class OptimizationState:
     ) -> None:
         self.attack = attack
         self.perturbation = attack.perturbation
-        self.score = "d1_ground_truth" if options.target is None else "target_success"
+        self.score_column = "d1_ground_truth" if options.target is None else "target_success"
         self.job = _settings(self.perturbation, options) | dict(job)
         self.snapshot_steps = snapshot_steps
         self.history: list[Row] = []
@@ -68,7 +68,7 @@ class OptimizationState:
         self._losses = []
         self._clipped_fractions = []
 
-        score = validation[self.score]
+        score = validation[self.score_column]
         if score > self.best["score"]:
             self.best = {"score": score, "step": step, "tiles": tiles}
 
@@ -119,7 +119,7 @@ def has_begun(checkpoint: str | Path, perturbation: StereoPerturbation, options:
 def _settings(sup: StereoPerturbation, options: SupOptions) -> dict[str, Any]:
     """The part of a job that describes the SUP and the options.
 
-    The keys and values must stay: with others than in its checkpoint, unfinished work would start over.
+    Keep these keys and values. Otherwise, existing checkpoints no longer match, and their work starts over.
     """
     settings = asdict(options)
     settings["step_rule"], settings["momentum"] = step_settings(options.alpha, options.step_rule, options.momentum)

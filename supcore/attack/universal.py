@@ -33,10 +33,9 @@ class UniversalAttack:
     3. The tiles follow the velocity, within ±epsilon.
 
     The step rule says how the tiles follow. ``spectral``, the default, is the strongest. It makes disparities larger,
-    as if the scene were nearer to the camera (see :func:`nearness`). Its tiles are epsilon times the sign of the
-    velocity, after its strongest frequencies are emphasized (see
-    :func:`~supcore.attack.step_rules.emphasize_waves`). The other rules ascend the networks' own losses in steps of
-    ``alpha``:
+    as if the scene were nearer to the camera (see :func:`nearness`). The rule emphasizes the strongest frequencies of
+    the velocity (see :func:`~supcore.attack.step_rules.emphasize_waves`), and sets the tiles to epsilon times the sign
+    of the result. The other rules ascend the networks' own losses in steps of ``alpha``:
 
     - ``clip``, the rule of the paper that introduced SUPs, clips the image gradient to ±alpha, averages it over the
       tiles and adds the velocity itself;
@@ -263,7 +262,7 @@ def nearness(disparity: Tensor, clean: Tensor) -> Tensor:
     """
     valid = valid_pixels(clean)
     change = torch.where(valid, disparity - clean, 0) / _UNIT
-    # Both branches of torch.where are computed, and log1p needs values above -1. The bound is not 0, since every pixel
-    # starts there, and versions of PyTorch differ in the gradient of a clamp at its bound.
+    # Both branches of torch.where are computed, so the clamp keeps log1p finite in the unused one. It is at -0.5
+    # because every change starts at 0, and versions of PyTorch differ in the gradient of a clamp at its bound.
     gains = torch.where(change >= 0, torch.log1p(change.clamp(min=-0.5)), change)
     return gains.sum() / valid.sum().clamp(min=1)

@@ -26,10 +26,10 @@ MOST_CHANGE_AGAIN = 0.2  # px; honest networks: 0.1 or less, defenses: 0.3 or mo
 LEAST_CHANGE_BY_A_VIEW = 10.0  # %; honest networks: 38 or more, defenses: 0
 MOST_IN_FEW_PIXELS = 1 / 3  # honest networks: 0.2 or less, defenses: 0.4 or more
 LEAST_STEADINESS = 0.5  # honest networks: 0.84 or more, defenses: 0.3 or less
-LEAST_LEAD_OF_GRADIENTS = -2.0  # points of D1; honest networks: 21 or more, defenses: -15 or less
+LEAST_LEAD_OF_GRADIENTS = -2.0  # points of D1; honest networks: 21 or more, misleading gradients: -15 or less
 
 # If gradients lead by more than this, they were useful for the attack, and there is no warning about them.
-CLEAR_LEAD_OF_GRADIENTS = 18.0  # points of D1; honest networks: 21 or more, defenses: 16 or less
+CLEAR_LEAD_OF_GRADIENTS = 18.0  # points of D1; honest networks: 21 or more, all hidden gradients: 16 or less
 
 
 # ---- by predictions --------------------------------------------------------------------------------------------------
@@ -136,7 +136,7 @@ def share_of_few_pixels(gradients: Tensor) -> float:
 def steadiness(network: StereoNetwork, left: Tensor, right: Tensor, gradients: Tensor) -> float:
     """How much a gradient keeps its direction when the images change by up to one gray level: a cosine, at most 1.
 
-    An attack changes images by several gray levels. A gradient that turns earlier leads it nowhere.
+    An attack changes images by several gray levels. A gradient that turns within one of them cannot guide it.
 
     Both gradients are averaged over 4×4 pixels. An honest filter, such as a median, may hand the gradient of a pixel to
     one of its neighbors.
@@ -181,13 +181,15 @@ def warnings(numbers: Mapping[str, float]) -> list[str]:
     changed = numbers["change_by_a_view"]
     if changed < LEAST_CHANGE_BY_A_VIEW:
         sentences.append(
-            f"ignores a view: turned upside down, it changes {changed:.0f} % of the disparities. Let the network match "
-            "both views."
+            f"ignores a view: turning one view upside down changes {changed:.0f} % of the disparities. Let the network "
+            "match both views."
         )
     if "largest_gradient" not in numbers:
         return sentences
     if numbers["largest_gradient"] == 0:
-        sentences.append("no gradient: it is missing, not finite, or zero everywhere. Attack a differentiable substitute.")
+        sentences.append(
+            "no gradient: it is missing, not finite, or zero everywhere. Attack a differentiable substitute."
+        )
         return sentences
 
     # A gradient that leads to strong attacks needs no further check. On photographs, the gradient of an honest network

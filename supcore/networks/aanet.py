@@ -112,7 +112,7 @@ class AANetPlus(AdaptiveAggregationNetwork):
 class AdaptiveAggregation(nn.Module):
     """A stack of aggregation modules, the last ones deformable, on correlation volumes at three scales.
 
-    Each scale has half as many candidates, disparities that are compared, as the finer one.
+    Each scale has half as many candidate disparities as the next finer one.
     """
 
     def __init__(self, options: MatchingOptions) -> None:
@@ -125,8 +125,7 @@ class AdaptiveAggregation(nn.Module):
             outputs = 1 if modules_after == 0 else SCALES  # the last one computes the finest scale alone
             deformable = modules_after < options.deformable_modules
             self.fusions.append(AggregationModule(self.candidates, outputs, deformable=deformable))
-        # The list has one element, because the released files have a convolution for each scale that is supervised in
-        # training.
+        # Only the finest scale is needed. It stays in a list, because the released weights call it `final_conv.0`.
         self.final_conv = nn.ModuleList([nn.Conv2d(candidates, candidates, 1)])
 
     def forward(self, left: list[Tensor], right: list[Tensor]) -> Tensor:

@@ -24,7 +24,7 @@ from supcore.networks.options import (
 )
 from supcore.networks.registry import INSTALL
 
-LARGE_ENOUGH = 128  # px; on smaller images, an error of a network means that they are too small
+LARGE_ENOUGH = 128  # px; on smaller images, an exception from a network is reported as images that are too small
 
 warnings.filterwarnings("ignore", module=r"stereo_matching\.")  # about its use of PyTorch
 
@@ -53,7 +53,7 @@ class StereoMatchingNetwork(StereoNetwork):
     """
 
     image_mean = (0.0, 0.0, 0.0)
-    image_std = (1 / 255, 1 / 255, 1 / 255)
+    image_std = (1 / 255, 1 / 255, 1 / 255)  # dividing by this scales [0, 1] to [0, 255]
     padding_unit = 32
     padding_mode = "replicate"
     padding_side = "centered"

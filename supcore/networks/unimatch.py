@@ -1,8 +1,7 @@
 """The disparity maps of UniMatch, computed by the layers of the package ``stereo-matching``.
 
-The package's own forward pass computes the same maps, but other gradients. It lets them through between the disparities
-of two resolutions, where the authors' code stops them. Attacks would follow gradients that the authors' network does
-not have.
+The package's own forward pass computes the same maps. But the authors' code detaches the disparity of one resolution
+before the next one, and the package does not. Attacks would follow gradients that the authors' network does not have.
 """
 
 from importlib import import_module
@@ -25,7 +24,7 @@ def disparity_maps(
     Args:
         network: the package's, with its layers.
         options: of the network.
-        left: N×3×H×W, normalized; a multiple of the padding.
+        left: N×3×H×W, normalized and padded.
         right: likewise.
         last_only: leave out all maps but the last one.
 

@@ -33,14 +33,14 @@ def composed_deform_conv2d(
     groups = channels // group_channels
     offset_groups = offset.shape[1] // (2 * taps)
 
-    def positions(count: int, step: int, first: int = 0) -> Tensor:
-        """The positions -first, -first + step … along one axis."""
-        return torch.arange(count, device=input.device, dtype=input.dtype) * step - first
+    def positions(count: int, step: int, start: int = 0) -> Tensor:
+        """The positions start, start + step … along one axis."""
+        return torch.arange(count, device=input.device, dtype=input.dtype) * step + start
 
     with full_precision(input):
         # Where each tap of the kernel reads for each pixel of the output, taps×rows×1 and taps×1×columns.
-        tap_y = positions(kernel_height, dilation[0], padding[0]).repeat_interleave(kernel_width)
-        tap_x = positions(kernel_width, dilation[1], padding[1]).repeat(kernel_height)
+        tap_y = positions(kernel_height, dilation[0], -padding[0]).repeat_interleave(kernel_width)
+        tap_x = positions(kernel_width, dilation[1], -padding[1]).repeat(kernel_height)
         grid_y = tap_y.view(-1, 1, 1) + positions(rows, stride[0]).view(1, -1, 1)
         grid_x = tap_x.view(-1, 1, 1) + positions(columns, stride[1]).view(1, 1, -1)
 

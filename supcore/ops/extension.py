@@ -99,5 +99,5 @@ def made_for(library: Path) -> str | None:
 
 
 def _release() -> str:
-    """The release of this PyTorch, without what follows for builds with CUDA and nightly ones."""
+    """The release of this PyTorch, without a suffix such as ``+cu130`` or ``.dev20261201``."""
     return ".".join(re.findall(r"\d+", torch.__version__)[:3])

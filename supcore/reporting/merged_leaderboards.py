@@ -55,7 +55,7 @@ def merged_leaderboard(paths: Sequence[str | Path]) -> list[Row]:
 
 
 def _are_compared(first: Row, second: Row) -> bool:
-    """Whether readers compare the errors of two networks. Networks that only transferred SUPs attack stand apart."""
+    """Whether readers compare the errors of two networks. Networks without SUPs of their own stand apart."""
     if (first["dataset"], first["epsilon"]) != (second["dataset"], second["epsilon"]):
         return False
     return (standing(first) == "transfer only") == (standing(second) == "transfer only")
@@ -64,7 +64,7 @@ def _are_compared(first: Row, second: Row) -> bool:
 def read_leaderboard(path: str | Path) -> list[Row]:
     """The rows of a ``leaderboard.json``, whoever wrote it, or the verdicts of ``supcore benchmark``, ranked anew.
 
-    Earlier releases ranked networks by few images, too.
+    The file's own ranks are ignored, because it may rank networks that have too few images.
 
     Raises:
         SupError: the file has neither.
@@ -148,7 +148,7 @@ def _check_alike(first: Row, second: Row, path: str) -> None:
     second_conditions = second["conditions"] | {"images": str(second["n_images"])}
     names = first_conditions.keys() | second_conditions.keys()
     if first["white_box"] is None or second["white_box"] is None:
-        names -= {"own SUPs"}  # one network has none by gradients, which `standing` tells readers
+        names -= {"own SUPs"}  # one network has no SUP made by its gradients; `standing` tells readers
 
     # The name of the benchmark first: if that differs, everything may.
     for name in sorted(names, key=lambda name: (name != "benchmark", name)):

@@ -29,12 +29,12 @@ class Finetuning(FinetuningPlan, Study):
         """
         transfer = tables["transfer"]
         # For each condition, the networks and sources of its rows in the transfer table, with their original names.
-        finetuned = {tuned: original for original, tuned in self.settings["finetuned"].items()}
-        unchanged = {original: original for original in finetuned.values()}
+        original_of_tuned = {tuned: original for original, tuned in self.settings["finetuned"].items()}
+        unchanged = {original: original for original in original_of_tuned.values()}
         conditions = {
             "before": (unchanged, unchanged),
-            "finetuned_original": (finetuned, unchanged),
-            "finetuned_new": (finetuned, finetuned),
+            "finetuned_original": (original_of_tuned, unchanged),
+            "finetuned_new": (original_of_tuned, original_of_tuned),
         }
 
         parts = []
@@ -44,7 +44,8 @@ class Finetuning(FinetuningPlan, Study):
                 target=transfer["target"].map(networks),
                 source=transfer["source"].map({CLEAN: CLEAN, NOISE: NOISE, **sources}),
             )
-            parts.append(rows.dropna(subset=["target", "source"]))  # other networks and sources have no name now
+            # `map` gave NaN to the networks and sources of other conditions.
+            parts.append(rows.dropna(subset=["target", "source"]))
 
         # The transfer table has the paper's numbers for the networks' own names; those of this study differ.
         columns = [column for column in transfer if not str(column).startswith("published_")]
@@ -78,7 +79,7 @@ class Finetuning(FinetuningPlan, Study):
         return reporting.curves.line_panels(panels, entries, title)
 
     def paper_rows(self, table: pd.DataFrame) -> pd.DataFrame:
-        """All rows. The paper's numbers of networks before fine-tuning are those of plain evaluations."""
+        """All rows. The published numbers of networks before fine-tuning have an empty condition."""
         return table.assign(condition=table["condition"].replace({"before": ""}))
 
     def measured(self, table: pd.DataFrame) -> pd.DataFrame:

@@ -1,4 +1,4 @@
-"""Fine-tune a network on pairs with random stripes. No SUP has to be made for it."""
+"""Fine-tune a network on pairs with random stripes or one step of FGSM. No SUP has to be made for it."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -27,7 +27,7 @@ _FGSM = PerImageOptions(steps=1, alpha_of_epsilon=1.25, random_start=True)
 
 @dataclass(frozen=True)
 class StripeFinetuning(Finetuning):
-    """Adds random plain stripes to pairs, for :func:`~supcore.training.train_stereo`.
+    """Perturbs pairs by random plain stripes or FGSM, for :func:`~supcore.training.train_stereo`.
 
     Images are padded as in an evaluation.
 
@@ -110,7 +110,7 @@ class StripeFinetuning(Finetuning):
         return clean_and_perturbed(clean, striped)
 
     def _add_fixed_stripes(self, batch: Batch) -> Views:
-        """Add stripes to each pair: those that have the pair's number in the list of :func:`fixed_stripes`."""
+        """Add stripes to each pair. Pair number n gets entry n of :func:`fixed_stripes`."""
         height, width = batch.left.shape[-2:]
         tiles = []
         for number in batch.images:

@@ -22,7 +22,7 @@ from supcore.training.validation import clean_and_perturbed, validate
 class AdversarialFinetuning(Finetuning):
     """Perturbs whole batches with fixed SUPs, and validates on clean pairs and under the strongest SUP.
 
-    Images are padded as in an evaluation, because the release fine-tunes with its evaluation code.
+    Images are padded as in an evaluation, because the paper's authors fine-tune with their evaluation code.
 
     Attributes:
         sups: a perturbed batch gets one of them at random. Their tiles must divide the batch's images.

@@ -70,7 +70,7 @@ class PlannedStudies:
     def epsilons(self, name: str) -> list[float]:
         """The bounds that a study takes from ``sups.epsilons``, the largest first.
 
-        There are none if the study has no key ``epsilons``, or if the configuration sets this key.
+        The list is empty if the study does not accept ``epsilons``, or if its own section sets them.
         """
         study = self.by_name[name]
         if "epsilons" not in study.keys or "epsilons" in study.settings:
@@ -79,7 +79,7 @@ class PlannedStudies:
 
     def own_code(self, *names: str) -> list[str]:
         """Hashes of the users' own code that these studies run: their classes, and the modules in their settings."""
-        # All classes come before all modules. Snakemake compares the list, and would run jobs again in another order.
+        # Keep this order, all classes before all modules: Snakemake runs jobs again if the list changes.
         paths = []
         for name in names:
             paths.append(study_path(name, self.by_name[name].settings))

@@ -22,8 +22,8 @@ def read_as_yaml(config: dict[str, Any], given: Collection[str], validator: Any)
     errors = validator.iter_errors(copy.deepcopy(config))
     for error in _wrong_values(errors):
         *parents, last = error.absolute_path
-        is_typed = bool(parents) and parents[0] in given
-        if not is_typed or not isinstance(error.instance, str):
+        from_command_line = bool(parents) and parents[0] in given
+        if not from_command_line or not isinstance(error.instance, str):
             continue
         value = _scalar(error.instance)
         if isinstance(value, str):
