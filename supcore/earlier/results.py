@@ -62,12 +62,16 @@ def keep_earlier_errors(todays: Callable[..., None], kept: Any, snakemake: Any, 
     if not any(folder.glob("from-*.json")) or Path(snakemake.params.kept, "forgotten").exists():
         return
 
+    # The list of the pairs and the param `images` change with the ground truth, which no prediction depends on.
     files = snakemake.input
+    common_files = (files.weights, files.predictions, files.manifest)
+    params = kept.params | {"images": snakemake.params.images}
+
     # Noise comes last, and has no file.
     for perturbation, sup in zip_longest(snakemake.params.perturbations, files.sups):
         if kept.read(perturbation, sup) is not None:
             continue
-        errors = earlier_errors(folder, perturbation, (files.weights, files.predictions, sup), kept.params)
+        errors = earlier_errors(folder, perturbation, (*common_files, sup), params)
         if errors is not None:
             kept.keep(perturbation, sup, errors)
 
@@ -80,7 +84,7 @@ def earlier_errors(
     Args:
         folder: of the evaluation.
         perturbation: source, size, epsilon and seed.
-        files: that decide them: weights, clean predictions, and the SUP, which is None for noise.
+        files: that decide them: weights, clean predictions, list of pairs, and the SUP, which is None for noise.
         params: that decide them, by name.
     """
     source, *name = perturbation
@@ -91,6 +95,10 @@ def earlier_errors(
         before = stored["settings"]["params"]
     except (OSError, ValueError, KeyError, TypeError, AttributeError):
         return None
+    # The rule select_source copies such files from today's, whose errors are kept with the code that measured them.
+    if "perturbations" in before:
+        return None
+    before.setdefault("images", [])  # 2a12016 lacks it
     same_files = all(hashes.get(path) == sha256(path) for path in files if path)
     same_params = all(_is_same(before.get(name, value), value) for name, value in params.items())
     own = [row for row in rows if row.split(",")[3:6] == list(map(str, name))]

@@ -5,6 +5,7 @@ import tarfile
 from collections import Counter
 from pathlib import Path
 
+import cv2
 import pytest
 import torch
 
@@ -20,9 +21,16 @@ STORED = Path(__file__).with_name("stored")
 SUPS = "results/sups/{}/trained/tile16_eps0.02/seed0"
 SUP, WEIGHTS = f"{SUPS.format('own')}/sup", "results/weights/own/{}.safetensors"
 EVALUATION, TRANSFER = "results/evaluations/things/own/trained", "results/tables/transfer.csv"
+WITH_A_FILE_PER_SOURCE = ["2a12016", "f9c89cd", "f40571a"]
+UNFINISHED_LOGS = ["train_sup/unfinished/trained/tile16_eps0.02_seed0.log", "train_stereo/own/unfinished.log"]
 
 
-@pytest.fixture(params=["2a12016", "f9c89cd", "f40571a"])
+def finished_jobs(said):
+    """The number of finished jobs by rule, from the output of a run."""
+    return Counter(re.findall(r"^Finished jobid: \d+ \(Rule: (\w+)\)", said, re.MULTILINE))
+
+
+@pytest.fixture(params=[*WITH_A_FILE_PER_SOURCE, "45200deb"])
 def release(request, tmp_path, monkeypatch):
     """The name of a release; the working directory is one that it has left."""
     with tarfile.open(STORED / f"{request.param}.tar.xz") as archive:
@@ -41,7 +49,8 @@ def test_files_open_whole(release):
     assert network.options.channels == 2
     pairs = open_pairs("results/manifests/things/test.csv", (16, 32), "results/cache/things/test")
     assert isinstance(pairs, CachedStereoDataset)
-    assert len(read_records([f"{EVALUATION}/from-own.csv"])) == 2
+    errors = read_records([f"{EVALUATION}/{'from-own' if release in WITH_A_FILE_PER_SOURCE else 'perturbed'}.csv"])
+    assert sum(errors["source"] == "own") == 2
     assert merged_leaderboard([TRANSFER])[0]["target"] == "own"
     described = card(f"{SUP}.safetensors", TRANSFER)
     for fact in ("data set streets, split train", "| Step rule | sign |", "alpha 0.002", "under the SUP"):
@@ -49,6 +58,7 @@ def test_files_open_whole(release):
 
 
 @pytest.mark.workflow
+@pytest.mark.parametrize("release", WITH_A_FILE_PER_SOURCE, indirect=True)
 def test_runs_go_on(release, tmp_path):
     finished = [f"{SUP}.safetensors", f"{EVALUATION}/from-own.csv", f"{EVALUATION}/from-noise.csv"]
     begun = [f"{SUPS.format('unfinished')}/sup.safetensors", WEIGHTS.format("unfinished")]
@@ -57,13 +67,38 @@ def test_runs_go_on(release, tmp_path):
         Path("shorter.yaml").write_text("{sups: {sources: {unfinished: {steps: 2}}}, training: {long: {steps: 2}}}")
     configs = ["stored.yaml", "unfinished.yaml", *Path().glob("shorter.yaml")]
     said = Workspace(tmp_path).make(*finished, *begun, config=configs)
-    run = Counter(re.findall(r"^Finished jobid: \d+ \(Rule: (\w+)\)", said, re.MULTILINE))
     # One file for all sources, from which those of the release are made again. What it has measured is taken from them.
-    assert run == {"train_sup": 1, "train_stereo": 1, "evaluate_perturbed": 1, "select_source": 2}
+    assert finished_jobs(said) == {"train_sup": 1, "train_stereo": 1, "evaluate_perturbed": 1, "select_source": 2}
     assert "own: 1 perturbations, 1 of them measured before" in said
     assert len(re.findall(r"results/checkpoints/.*begins anew.*can delete", said)) == (0 if resumes else 2)
-    for log in "train_sup/unfinished/trained/tile16_eps0.02_seed0.log", "train_stereo/own/unfinished.log":
+    for log in UNFINISHED_LOGS:
         assert bool(re.search(r"resuming from step \d", Path("logs", log).read_text())) == resumes
+
+
+@pytest.mark.workflow
+@pytest.mark.parametrize("release", ["45200deb"], indirect=True)
+def test_a_run_with_one_file_for_all_sources_only_finishes_what_it_has_begun(release, tmp_path):
+    finished = [f"{SUP}.safetensors", f"{EVALUATION}/clean.csv"]
+    workspace = Workspace(tmp_path)
+    assert set(workspace.plan(TRANSFER, config="stored.yaml").rules) == {"find_overlap", "study_table"}
+
+    begun = [f"{SUPS.format('unfinished')}/sup.safetensors", WEIGHTS.format("unfinished")]
+    said = workspace.make(*finished, *begun, config=["stored.yaml", "unfinished.yaml"])
+    assert finished_jobs(said) == {"train_sup": 1, "train_stereo": 1}
+    for log in UNFINISHED_LOGS:
+        assert re.search(r"resuming from step \d", Path("logs", log).read_text())
+
+
+@pytest.mark.workflow
+@pytest.mark.parametrize("release", ["f40571a"], indirect=True)
+def test_errors_of_a_release_are_not_taken_over_when_the_ground_truth_has_changed(release, tmp_path):
+    """Weights, SUP and clean predictions keep their bytes."""
+    truth = "results/data/things/test/disp_occ_0/000000_10.png"
+    cv2.imwrite(truth, cv2.imread(truth, cv2.IMREAD_UNCHANGED) + 20 * 256)  # 20 px more
+    Workspace(tmp_path).make(f"{EVALUATION}/perturbed.csv", config="stored.yaml")
+    errors = read_records([f"{EVALUATION}/clean.csv", f"{EVALUATION}/perturbed.csv"])
+    against_truth = errors[errors["reference"] == "ground_truth"]
+    assert list(against_truth["d1"]) == [100, 100, 100]
 
 
 @pytest.mark.workflow
