@@ -3,7 +3,7 @@
 import sys
 
 from supcore.earlier.records import ORIGINALS, convert_records, plan_with_copies
-from supcore.earlier.replaced_sups import keep_replaced_sups
+from supcore.earlier.replaced_sups import keep_replaced_benchmark, keep_replaced_sups
 from supcore.earlier.results import unfinished_work
 from supcore.earlier.rule_names import (
     chosen_jobs,
@@ -84,20 +84,24 @@ for line in set_resources(workflow, RULE_NAMES):
         logger.warning(line)
 
 
-# Say so before SUPs are replaced because a bundled configuration has changed, and keep them.
+# Say so before results are replaced because a bundled configuration has changed, and keep them.
 if workflow.is_main_process:
     try:
-        replaced = keep_replaced_sups(
+        replaced_sups = keep_replaced_sups(
             PLAN,
             files=workflow.configfiles,
             results=RESULTS,
             shared=SHARED,
             dry_run=not MAKES_RESULTS,
         )
+        replaced_benchmark = keep_replaced_benchmark(
+            PLAN, results=RESULTS, shared=SHARED, dry_run=not MAKES_RESULTS
+        )
     except SupError as error:
         raise WorkflowError(str(error)) from None
-    if replaced:
-        logger.warning(replaced)
+    for replaced in (replaced_sups, replaced_benchmark):
+        if replaced:
+            logger.warning(replaced)
 
 
 # By rule: the params that Snakemake has recorded in another form for results of earlier releases.

@@ -25,6 +25,6 @@ The workflow, whose rules for this are in ``rules/earlier.smk``:
 - ``rule_names.py``: rules in options such as ``--set-resources``
 - ``targets.py``: results that somebody asks for
 - ``results.py``: errors and predictions that were measured before
-- ``replaced_sups.py``: SUPs that a changed configuration would replace
+- ``replaced_sups.py``: SUPs and leaderboards that a changed configuration would replace
 - ``records.py``, ``record_contents.py``: what Snakemake has recorded about results
 """

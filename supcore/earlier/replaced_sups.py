@@ -1,13 +1,15 @@
-"""Keep SUPs of an earlier release that a run is about to replace, because a bundled configuration has changed since."""
+"""Keep results of an earlier release that a run is about to replace, because a bundled configuration has changed."""
 
 import json
+import re
 import shutil
 from collections.abc import Iterable
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
-from supcore.errors import file_errors
+from supcore.errors import file_errors, sanitized
+from supcore.files import read_json
 from supcore.files.package_files import portable_path
 from supcore.provenance import read_provenance
 from supcore.workflow.plan import Plan
@@ -47,9 +49,8 @@ def keep_replaced_sups(plan: Plan, files: Iterable[str | Path], results: str, sh
         return None
 
     copies = Path(results, "replaced")
-    if not dry_run and not copies.exists():
-        with file_errors(f"{copies}: cannot be written", "make the folder writable"):
-            _copy([Path(shared, "sups"), Path(results, "tables"), Path(results, "figures")], copies)
+    if not dry_run:
+        _copy([Path(shared, "sups"), Path(results, "tables"), Path(results, "figures")], copies)
 
     file = changed_files[0]
     options = [f"'{key}={json.dumps(value)}'" for key, value in SETTINGS_OF_F40571A[file].items()]
@@ -58,6 +59,30 @@ def keep_replaced_sups(plan: Plan, files: Iterable[str | Path], results: str, sh
         "makes them again, and measures anew. "
         f"Copies of the earlier SUPs, tables and figures {'would be' if dry_run else 'are'} in {copies}. "
         f"To go on with the earlier ones instead, add --config {' '.join(options)}"
+    )
+
+
+def keep_replaced_benchmark(plan: Plan, results: str, shared: str, dry_run: bool) -> str | None:
+    """Copy the results of a folder if its leaderboard is of another version of the benchmark than the planned one.
+
+    See :func:`keep_replaced_sups` for the arguments and the result.
+    """
+    leaderboard = Path(results, "leaderboard.json")
+    try:
+        finished = str(read_json(leaderboard)[0]["conditions"]["benchmark"])
+    except (OSError, ValueError, LookupError, TypeError):  # there is none, or it is of no benchmark
+        return None
+    planned = str(plan.config.get("benchmark", finished))
+    if finished == planned:
+        return None
+
+    version = re.sub(r"\W+", "_", finished)
+    copies = Path(results, f"replaced_{version}")
+    if not dry_run:
+        _copy([Path(shared, "sups"), Path(results, "tables"), Path(results, "figures"), leaderboard], copies)
+    return (
+        f"{leaderboard} is of the benchmark '{sanitized(finished)}', and this run makes '{planned}' in its place. "
+        f"Copies of the earlier leaderboard, SUPs, tables and figures {'would be' if dry_run else 'are'} in {copies}"
     )
 
 
@@ -78,10 +103,22 @@ def _count_replaced(plan: Plan, shared: str) -> int:
     return count
 
 
-def _copy(folders: Iterable[Path], target: Path) -> None:
-    """Copy folders, as far as they exist; the target is there when all are complete."""
-    with TemporaryDirectory(prefix="replaced.", dir=target.parent) as temporary:
-        for folder in folders:
-            if folder.exists():
-                shutil.copytree(folder, Path(temporary, "copies", folder.name))
-        Path(temporary, "copies").rename(target)
+def _copy(paths: Iterable[Path], target: Path) -> None:
+    """Copy files and folders into a new folder, as far as they exist. The target appears when all are complete.
+
+    An existing target has the copies from the first run, and stays.
+    """
+    if target.exists():
+        return
+    with (
+        file_errors(f"{target}: cannot be written", "make the folder writable"),
+        TemporaryDirectory(prefix="replaced.", dir=target.parent) as temporary,
+    ):
+        copies = Path(temporary, "copies")
+        copies.mkdir()
+        for path in paths:
+            if path.is_dir():
+                shutil.copytree(path, copies / path.name)
+            elif path.exists():
+                shutil.copy2(path, copies)
+        copies.rename(target)

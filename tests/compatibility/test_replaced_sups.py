@@ -10,6 +10,7 @@ from snakemake.utils import update_config
 from supcore.earlier.replaced_sups import SETTINGS_OF_F40571A, keep_replaced_sups
 from supcore.workflow.configuration import read_plan
 from tests.configurations import REPOSITORY
+from tests.workflow.conftest import Workspace
 
 HERE = Path(__file__).parent
 FILE = REPOSITORY / "config/config.yaml"
@@ -68,3 +69,19 @@ def test_nothing_is_said_where_the_sups_stay(results):
     assert keep(results, sups={"alpha_of_epsilon": 0.2}) is None
     (results / "sups/psmnet/demo/tile48_eps0.02/seed0/sup.json").unlink()
     assert keep(results) is None
+
+
+@pytest.mark.workflow
+def test_the_leaderboard_of_an_earlier_benchmark_is_kept(tmp_path):
+    folder = tmp_path / "results/benchmark"
+    folder.mkdir(parents=True)
+    earlier = json.dumps([{"conditions": {"benchmark": "synthetic 2"}}])
+    (folder / "leaderboard.json").write_text(earlier)
+    workspace = Workspace(tmp_path)
+    config = [FILE, REPOSITORY / "config/benchmark.yaml"]
+    target = "results/benchmark/weights/psmnet/demo.safetensors"
+
+    assert "is of the benchmark 'synthetic 2'" in workspace.plan(target, config=config).text
+    assert not list(folder.glob("replaced*"))
+    workspace.make(target, "--touch", config=config)
+    assert (folder / "replaced_synthetic_2/leaderboard.json").read_text() == earlier
