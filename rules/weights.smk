@@ -79,8 +79,8 @@ rule released_weights:
 # A recipe of the section `training`.
 rule train_stereo:
     input:
-        training=lambda wc: [manifest(split) for split in training_splits(wc)],
-        validation=lambda wc: [manifest(split) for split in validation_splits(wc)],
+        training=training_manifests,
+        validation=validation_manifests,
         images=training_images,
         start=starting_weights,
     output:
@@ -104,7 +104,7 @@ rule train_stereo:
         settings=settings("device", "deterministic", "threads", "seed"),
         network=lambda wc: PLAN.built(wc.network, wc.weights, trains=True),
         training=training_recipe,
-        images=lambda wc: changed_images(*training_splits(wc), *validation_splits(wc)),
+        images=changed_training_images,
         versions=versions("images", "networks", "training"),
         # These two change no result. They are functions of the output, since Snakemake ignores changes of such params.
         checkpoint_every=lambda wc, output: recipe(wc)["checkpoint_every"],
@@ -116,11 +116,11 @@ rule train_stereo:
 # A recipe of the section `finetuning`: clean pairs, and pairs under SUPs or stripes.
 rule finetune_stereo:
     input:
-        training=lambda wc: [manifest(split) for split in training_splits(wc)],
-        validation=lambda wc: [manifest(split) for split in validation_splits(wc)],
+        training=training_manifests,
+        validation=validation_manifests,
         images=training_images,
         start=starting_weights,
-        sups=lambda wc: files(SUP, PLAN.recipe_sups(recipe(wc))),
+        sups=finetuning_sups,
     output:
         weights="<shared>/weights/{network}/{weights}.safetensors",
         history="<shared>/weights/{network}/{weights}.csv",
@@ -142,7 +142,7 @@ rule finetune_stereo:
         settings=settings("device", "deterministic", "threads", "seed", "image_size"),
         network=lambda wc: PLAN.built(wc.network, wc.weights, trains=True),
         training=training_recipe,
-        images=lambda wc: changed_images(*training_splits(wc), *validation_splits(wc)),
+        images=changed_training_images,
         versions=versions("images", "networks", "training"),
         # These two change no result. They are functions of the output, since Snakemake ignores changes of such params.
         checkpoint_every=lambda wc, output: recipe(wc)["checkpoint_every"],
