@@ -20,6 +20,10 @@ from tests.workflow.conftest import REPOSITORY, SMOKE, TRAINING, Workspace, fork
 
 pytestmark = pytest.mark.workflow
 
+ALL_PAIRS = {"dataset": "streets", "split": "all"}
+SOME_PAIRS = {"dataset": "streets", "split": "some"}
+ONE_SUP = {"sizes": ["tile32"], "epsilons": [0.02]}
+
 # Keys of a source of SUPs: the values before and after, and whether its SUP is made again. Each has its own source.
 SOURCES = {
     "step_rule": ("sign", "normalized", True),
@@ -31,7 +35,7 @@ SOURCES = {
     "steps": (4, 2, True),
     "selection": ("last", "best", True),
     "snapshots": ([2], [1], True),
-    "training": ({"dataset": "streets", "split": "all"}, {"dataset": "streets", "split": "some"}, True),
+    "training": (ALL_PAIRS, SOME_PAIRS, True),
     "target": ({"shift": 5}, {"shift": 4}, True),
     "network": ("psmnet", "aanet", True),
     "stripes": (8, 4, True),
@@ -40,6 +44,9 @@ SOURCES = {
     "transfer": (True, False, False),
     "seeds": ([0], [0, 1], False),
     "epsilons": ([0.02], [0.02, 0.01], False),
+    "sizes": (["tile32"], ["tile32", "tile16"], False),
+    "epsilon_seeds": ({0.02: [0]}, {0.02: [0, 1]}, False),
+    "further_steps": (1, 2, True),
 }
 # Keys of a recipe, in the same way.
 RECIPES = {
@@ -55,16 +62,40 @@ RECIPES = {
     "freeze_batch_norm_from": (0, 1, True),
     "batch_norm_groups": (1, 2, True),
     "checkpoint_every": (2, 1, False),
+    "steps": (1, 2, True),
+    "schedule": ("piecewise", "one_cycle", True),
+    "learning_rate": (0.001, 0.002, True),
+    "learning_rates": ([1e-4, 1e-5], [1e-4, 2e-5], True),
+    "change_at": ([1], [2], True),
+    "datasets": ([ALL_PAIRS], [SOME_PAIRS], True),
+    "validation": ([ALL_PAIRS], [SOME_PAIRS], True),
+}
+# Keys that only a fine-tuning has, in the same way.
+FINETUNINGS = {
+    "start": ({"network": "psmnet", "weights": "demo"}, {"network": "psmnet", "weights": "other"}, True),
+    "stripes": ({"fgsm": 0.5}, {"fgsm": 0.25}, True),
+    "sups": (ONE_SUP | {"sources": ["seeds"]}, ONE_SUP | {"sources": ["sizes"]}, True),
+    "probability": (0.5, 0.6, True),
+    "selection": ("last", "best", True),
+}
+# What the source or the recipe of a key needs beside it. None takes a key out.
+NEEDED = {
+    "further_steps": {"epsilons": [0.01, 0.02]},
+    "steps": {"epochs": None},
+    "learning_rate": {"schedule": "one_cycle", "learning_rates": None, "change_at": None},
+    "sups": {"stripes": None},
 }
 
 SUP = "results/sups/{}/demo/tile32_eps0.02/seed0/sup.safetensors"
 WEIGHTS = "results/weights/{}/trained.safetensors"
+FINETUNED = "results/weights/tuned_{}/tuned.safetensors"
 TABLE = "results/tables/transfer.csv"
 
 # Rules that run a network, and those behind them.
 OPTIMIZE = {"train_sup", "search_stripes"}
 EVALUATE = {"evaluate_clean", "evaluate_perturbed"}
-ALL = {"train_stereo", *OPTIMIZE, *EVALUATE, "study_table"}
+TRAIN = {"train_stereo", "finetune_stereo"}
+ALL = {*TRAIN, *OPTIMIZE, *EVALUATE, "study_table"}
 
 
 def configuration(position):
@@ -75,23 +106,42 @@ def configuration(position):
     config["evaluation"]["datasets"]["streets"] |= {"networks": ["psmnet"], "sources": ["steps", "stripes"]}
     splits = {"all": ":", "some": ":2"}
     config["datasets"] = {"streets": {"layout": "pairs", "root": "streets", "splits": splits}}
-    pairs = {"dataset": "streets", "split": "all"}
+    psmnet = config["networks"]["psmnet"]
+    psmnet["weights"]["other"] = psmnet["weights"]["demo"].copy()
 
     sources = {}
     for key, values in SOURCES.items():
-        sources[key] = {"network": "psmnet"} | {key: values[position]}
-    config["sups"] |= {"training": pairs, "validation": pairs, "sources": sources}
+        sources[key] = with_key({"network": "psmnet"}, key, values[position])
+    config["sups"] |= {"training": ALL_PAIRS, "validation": ALL_PAIRS, "sources": sources}
 
+    network = psmnet | {"architecture": "psmnet", "target_only": True}
+    training = TRAINING | {"datasets": [ALL_PAIRS], "validation": [ALL_PAIRS]}
     config["training"] = {}
     for key, values in RECIPES.items():
-        recipe = TRAINING | {"datasets": [pairs], "validation": [pairs], key: values[position]}
-        config["training"][key] = recipe
-        config["networks"][key] = config["networks"]["psmnet"] | {
-            "architecture": "psmnet",
-            "weights": {"trained": {"train": key}},
-            "target_only": True,
-        }
+        config["training"][key] = with_key(training, key, values[position])
+        config["networks"][key] = network | {"weights": {"trained": {"train": key}}}
+
+    finetuning = training | {"validation": ALL_PAIRS, "start": FINETUNINGS["start"][0], "stripes": {}}
+    config["finetuning"] = {}
+    for key, values in FINETUNINGS.items():
+        config["finetuning"][key] = with_key(finetuning, key, values[position])
+        config["networks"][f"tuned_{key}"] = network | {"weights": {"tuned": {"finetune": key}}}
     return config
+
+
+def with_key(section, key, value):
+    """A source or a recipe with a value of a key, and with what this key needs."""
+    section = dict(section)
+    needed = NEEDED.get(key, {})
+    if value == "one_cycle":
+        needed = NEEDED["learning_rate"] | {"learning_rate": 0.001}
+    for name, needed_value in needed.items():
+        if needed_value is None:
+            section.pop(name, None)
+        else:
+            section[name] = needed_value
+    section[key] = value
+    return section
 
 
 def changed(config, changes):
@@ -112,7 +162,9 @@ class Finished:
     def __init__(self, workspace, config):
         self.workspace = workspace
         self.config = config
-        self.targets = [SUP.format(name) for name in SOURCES] + [WEIGHTS.format(name) for name in RECIPES] + [TABLE]
+        self.targets = [TABLE]
+        for path, keys in ((SUP, SOURCES), (WEIGHTS, RECIPES), (FINETUNED, FINETUNINGS)):
+            self.targets += [path.format(key) for key in keys]
         shutil.copytree(REPOSITORY / "resources/streets", workspace.folder / "streets")
         self.list_pairs(config["datasets"]["streets"])
         self.mark(config)
@@ -161,45 +213,93 @@ def finished(tmp_path_factory):
 def test_each_key_of_a_source_and_of_a_recipe(finished):
     assert finished.rules(finished.config) == set()
     made = finished.outputs(configuration(1))
-    assert {key for key in SOURCES if SUP.format(key) in made} == {key for key, row in SOURCES.items() if row[2]}
-    assert {key for key in RECIPES if WEIGHTS.format(key) in made} == {key for key, row in RECIPES.items() if row[2]}
+    for path, table in ((SUP, SOURCES), (WEIGHTS, RECIPES), (FINETUNED, FINETUNINGS)):
+        expected = {key for key, (_, _, is_made_again) in table.items() if is_made_again}
+        assert {key for key in table if path.format(key) in made} == expected
+
+
+# Changes of the other keys, and the rules whose jobs then run.
+COMMON = [
+    ({"seed": 2}, ALL - {"evaluate_clean"}),
+    ({"threads": 2}, ALL),
+    ({"device": "cuda"}, ALL),
+    ({"deterministic": True}, ALL),
+    ({"precision": "bfloat16"}, {*ALL, "bundled_weights"}),
+    ({"image_size": [96, 128]}, ALL - {"train_stereo"}),
+    ({"evaluation__batch": 1}, {*EVALUATE, "study_table"}),
+    ({"evaluation__metrics": ["bad2"]}, {*EVALUATE, "study_table"}),
+    ({"mode": "as_published"}, ALL - {"train_stereo", "search_stripes", "evaluate_clean"}),
+    ({"sups__validation": SOME_PAIRS}, ALL - {"train_stereo", "search_stripes", "evaluate_clean"}),
+    ({"sups__network_alpha": {"psmnet": 0.001}}, ALL - {"train_stereo", "search_stripes", "evaluate_clean"}),
+    ({"networks__psmnet__options__max_disparity": 64}, {*ALL, "bundled_weights"}),
+    ({"studies": {"corruptions": {"corruptions": ["jpeg"]}}}, set()),
+    ({"published": "numbers"}, {"study_table"}),
+    ({"names": {"psmnet": "Ours"}}, {"study_table"}),
+    ({"datasets__streets__fit": "crop"}, {*ALL, "index_dataset"}),
+    ({"datasets__streets__layout_options": {"bits": 12}}, {*ALL, "index_dataset"}),
+    ({"datasets__streets__splits__all": ":3"}, {*ALL, "index_dataset"}),
+    ({"datasets__streets__root": "moved"}, set()),
+    (
+        {
+            "benchmark": "mine 1",
+            "workers": 1,
+            "keep_in_memory": False,
+            "downloads": "elsewhere",
+            "weights_registry": "copy.yaml",
+            "datasets__streets__cache": True,
+            "pathvars": {"logs": "elsewhere", "benchmarks": "elsewhere"},
+        },
+        set(),
+    ),
+]
+
+
+def test_every_key_of_the_schema_is_changed_here():
+    schema = yaml.safe_load((REPOSITORY / "config/config.schema.yaml").read_text(encoding="utf-8"))
+    sections = schema["properties"]
+    paths = [path.split("__") for changes, _ in COMMON for path in changes]
+
+    def common_keys(section):
+        return {path[1] for path in paths if path[0] == section}
+
+    assert sections.keys() <= {path[0] for path in paths} | {"training", "finetuning"}
+    # The names of weights, sources and evaluated data sets are parts of paths, so that others give other files.
+    assert sections["sups"]["properties"].keys() <= {*SOURCES, *common_keys("sups"), "weights", "sources"}
+    assert sections["evaluation"]["properties"].keys() <= {*common_keys("evaluation"), "datasets"}
+    assert schema["$defs"]["recipe"]["properties"].keys() <= RECIPES.keys()
+    for section in ("training", "finetuning"):
+        assert sections[section]["additionalProperties"]["properties"].keys() <= {*RECIPES, *FINETUNINGS}
 
 
 @pytest.mark.parametrize(
     ("changes", "rules"),
-    [
-        ({"seed": 2}, ALL - {"evaluate_clean"}),
-        ({"threads": 2}, ALL),
-        ({"device": "cuda"}, ALL),
-        ({"deterministic": True}, ALL),
-        ({"precision": "bfloat16"}, {*ALL, "bundled_weights"}),
-        ({"image_size": [96, 128]}, ALL - {"train_stereo"}),
-        ({"evaluation__batch": 1}, {*EVALUATE, "study_table"}),
-        ({"evaluation__metrics": ["bad2"]}, {*EVALUATE, "study_table"}),
-        ({"names": {"psmnet": "Ours"}}, {"study_table"}),
-        ({"datasets__streets__fit": "crop"}, {*ALL, "index_dataset"}),
-        ({"datasets__streets__layout_options": {"bits": 12}}, {*ALL, "index_dataset"}),
-        ({"datasets__streets__splits__all": ":3"}, {*ALL, "index_dataset"}),
-        ({"datasets__streets__root": "moved"}, set()),
-        (
-            {
-                "workers": 1,
-                "keep_in_memory": False,
-                "downloads": "elsewhere",
-                "weights_registry": "copy.yaml",
-                "datasets__streets__cache": True,
-                "pathvars": {"logs": "elsewhere", "benchmarks": "elsewhere"},
-            },
-            set(),
-        ),
-    ],
+    COMMON,
     ids=lambda value: ", ".join(value) if isinstance(value, dict) else "",
 )
 def test_a_common_key(finished, changes, rules):
     folder = finished.workspace.folder
     shutil.copy(REPOSITORY / "config/weights.yaml", folder / "copy.yaml")
     shutil.copytree(folder / "streets", folder / "moved", dirs_exist_ok=True)
+    numbers = shutil.copytree(REPOSITORY / "resources/published", folder / "numbers", dirs_exist_ok=True)
+    with (numbers / "line_plots.csv").open("a") as table:
+        table.write("\n")
     assert finished.rules(changed(finished.config, changes)) == rules
+
+
+def test_the_distance_of_checkpoints_counts_where_the_best_step_is_kept(finished):
+    best = changed(finished.config, {"sups__sources__selection__selection": "best"})
+    try:
+        finished.mark(best)
+        assert finished.rules(changed(best, {"sups__checkpoint_every": 1})) == {"train_sup"}
+    finally:
+        finished.mark(finished.config)
+
+
+def test_a_tile_that_does_not_divide_the_images_is_refused_in_the_plan(finished):
+    target = SUP.format("steps").replace("tile32", "tile48")
+    refused = finished.workspace.snakemake("--dry-run", target, config=finished.write(finished.config))
+    assert refused.returncode != 0
+    assert "does not divide" in refused.stdout
 
 
 def test_a_dry_run_says_in_few_lines_what_has_changed(finished):
