@@ -76,7 +76,9 @@ def run(arguments: tuple[str, ...]) -> None:
     results = _results_folder(files, snakemake_options.config or [])
     transfer_table = str(results / "tables/transfer.csv")
 
-    # Options that the user leaves to us.
+    # Options that the user leaves to us. A batch is a part of `all`, and may lack the table and the report.
+    if not targets and snakemake_options.batch:
+        targets = ["all"]
     if not targets:
         options += ["--prioritize", transfer_table]
     if not targets and runs_jobs:

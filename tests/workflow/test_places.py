@@ -21,6 +21,7 @@ module sup:
         "{snakefile}"
     config:
         config
+    {more}
 
 use rule * from sup
 """
@@ -40,19 +41,21 @@ def git(folder, *arguments):
 
 
 def test_a_module_from_a_snapshot_gives_the_same_bytes_on_one_core(elsewhere, smoke, tmp_path_factory):
-    """The snapshot is the workflow as it is now, in a repository of its own."""
+    """The snapshot is the workflow as it is now, in a repository of its own. All files go below the prefix."""
     snapshot = tmp_path_factory.mktemp("snapshot")
     copy_repository(snapshot)
     git(snapshot, "init", "--quiet", "--initial-branch=main")
     git(snapshot, "add", ".")
     git(snapshot, "commit", "--quiet", "-m", "now")
-    module = MODULE.format(snakefile=f"git+file://{snapshot}/Snakefile@main")
+    module = MODULE.format(snakefile=f"git+file://{snapshot}/Snakefile@main", more='prefix: "sup"')
     (elsewhere.folder / "Snakefile").write_text(module)
-    finished = forked_snakemake(elsewhere.folder, ["--cores", "1", RECORDS])
+    finished = forked_snakemake(elsewhere.folder, ["--cores", "1", f"sup/{RECORDS}"])
     assert finished.returncode == 0, finished.stdout[-4000:]
-    assert elsewhere.read(RECORDS) == smoke.read(RECORDS)
+    assert elsewhere.read(f"sup/{RECORDS}") == smoke.read(RECORDS)
+    assert not (elsewhere.folder / "results").exists()
     # The record of a commit is that of the code, not of the repository around the working directory.
-    assert git(REPOSITORY, "rev-parse", "HEAD") in elsewhere.read(RECORDS.replace(".csv", ".json")).decode()
+    provenance = elsewhere.read(f"sup/{RECORDS}".replace(".csv", ".json")).decode()
+    assert git(REPOSITORY, "rev-parse", "HEAD") in provenance
 
 
 def test_the_demo_is_planned_from_a_folder_without_any_file(elsewhere):
@@ -60,10 +63,17 @@ def test_the_demo_is_planned_from_a_folder_without_any_file(elsewhere):
     assert Plan(planned.stdout).rules["train_sup"] == 20
 
 
+def test_the_first_batch_leaves_out_the_last_pages(elsewhere):
+    command = ["run", "--dry-run", "--quiet", "host", "--batch", "all=1/3"]
+    rules = Plan(forked_snakemake(elsewhere.folder, command, main=supcore).stdout).rules
+    assert rules["train_sup"] == 20
+    assert "landing_page" not in rules
+
+
 def test_the_snakefile_of_the_catalogue_plans_the_same(elsewhere):
     """Deployed as snakedeploy does it: a module in the folder ``workflow``, without a target."""
     (elsewhere.folder / "workflow").mkdir()
-    deployed = MODULE.format(snakefile=REPOSITORY / "workflow/Snakefile")
+    deployed = MODULE.format(snakefile=REPOSITORY / "workflow/Snakefile", more="")
     (elsewhere.folder / "workflow/Snakefile").write_text(deployed)
     found = Plan(forked_snakemake(elsewhere.folder, ["--dry-run"]).stdout).rules
     assert found["all"] == 1
