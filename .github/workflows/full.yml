@@ -24,6 +24,7 @@ jobs:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8  # v5.0.0
         with:
           persist-credentials: false
+          fetch-depth: 0  # names are compared with those of released commits
       # The folder is another user's, which git refuses.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run
