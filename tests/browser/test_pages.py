@@ -88,6 +88,15 @@ def test_a_page_needs_no_other_file_and_fits_the_screen(open_tab, results, tmp_p
     assert max(tab.page.evaluate(cells)) <= width, "no column is hidden"
 
 
+def test_on_a_phone_the_names_of_a_heat_map_s_rows_stay_while_it_scrolls(open_tab):
+    names = open_tab("index.html", width=300).page.locator(".names").first
+    before = names.bounding_box()
+    scrolled = names.evaluate("(names) => { names.parentNode.scrollLeft = 1000; return names.parentNode.scrollLeft; }")
+    assert scrolled > 0
+    assert before["width"] > 0
+    assert names.bounding_box()["x"] == before["x"]
+
+
 def test_the_landing_page_shows_its_pictures(open_tab):
     widths = open_tab("index.html").pictures()
     assert len(widths) == 5

@@ -83,6 +83,10 @@ CASES = {
     "networks.recurrent_update.halved": (lambda f: f(IMAGE).sum(), 202.44444),
     "networks.recurrent_update.resized": (lambda f: f(IMAGE, IMAGE[..., :3]).std(), 14.197367),
     "networks.disparity_samples.matching_volume": (lambda f: f(IMAGE, IMAGE, IMAGE.long() % 3, IMAGE).sum(), 6720),
+    "networks.layers.residual_features.PyramidFeatures": (
+        lambda f: list(f(4, [1, 1, 1, 1], [4, 2], [], False).eval()(torch.zeros(1, 3, 16, 32))[0].shape[-3:]),
+        [4, 4, 8],
+    ),
     "evaluation.classes.mean_error": (lambda f: f(IMAGE + 2, IMAGE, IMAGE > 9), [2]),
     "reporting.robustness.corruption_errors": (lambda f: f(SCORES, "a")["fog"].tolist(), [100, 150]),
     "reporting.robustness.relative_corruption_errors": (lambda f: f(SCORES, "a")["fog"].tolist(), [100, 142.30769]),

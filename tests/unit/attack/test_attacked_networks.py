@@ -128,3 +128,12 @@ def test_a_network_may_ignore_a_view(sup, images):
     left, right = PerImageAttack(OneView(), 0.02, PER_IMAGE_ATTACKS["fgsm"])(*images, [0, 1])
     assert not torch.equal(left, images[0])
     assert torch.equal(right, images[1])
+
+
+@pytest.mark.parametrize("dtype", [torch.float64, torch.float16])
+def test_images_of_any_precision_are_attacked(small_network, sup, images, dtype):
+    left, right = (image.to(dtype) for image in images)
+    UniversalAttack(small_network, sup).step(left, right)
+    assert sup.left.abs().max() == pytest.approx(0.02)
+    attacked, _ = PerImageAttack(small_network, 0.02, PER_IMAGE_ATTACKS["fgsm"])(left, right, [0, 1])
+    assert float((attacked - left).abs().max()) == pytest.approx(0.02, abs=0.001)  # half has steps of 0.0005

@@ -10,6 +10,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
+import requests
 import torch
 from huggingface_hub import constants
 
@@ -262,3 +263,11 @@ def test_a_missing_or_ambiguous_member_is_an_error(tmp_path, names, count):
     archive = make_zip(tmp_path / "x", dict.fromkeys(names, b""))
     line = f"{archive}: contains {count} w, but {', '.join(names)}; correct 'member'"
     check_refusal(lambda: extract_member(archive, "w", tmp_path / "out"), tmp_path, line)
+
+
+@pytest.mark.parametrize("with_session", [False, True])
+def test_fetch_takes_the_arguments_of_earlier_releases(server, tmp_path, with_session):
+    address = server.serve("/weights.tar", CHECKPOINT)
+    with requests.Session() as session, pytest.warns(DeprecationWarning, match="fetch"):
+        fetch(url=address, target=tmp_path / "weights.tar", session=session if with_session else None)
+    assert (tmp_path / "weights.tar").read_bytes() == CHECKPOINT

@@ -63,6 +63,7 @@ def test_sups_cost_one_pass_over_the_complete_data_set_each():
     assert faster.milliseconds / cost.milliseconds == pytest.approx(2 / 3, abs=0.001)
     assert "predicting training pairs" not in small
     assert (stored["predicting training pairs"].jobs, stored["predicting training pairs"].steps) == (1, 47890)
+    assert stored["predicting training pairs"].gigabytes == 31.4  # 4 bytes for each of 256×640 pixels
 
 
 def test_validation_and_evaluation_cost_their_looks_at_every_pair():
