@@ -18,6 +18,7 @@ COLUMN_WIDTH = 237
 PAGE_WIDTH = 497
 
 _TYPE_SIZE = 8  # pt, of \footnotesize
+_LINES_OF_A_PAGE = 46  # of rows; with the head and a caption they fill the 641 pt of a page
 _GAP = 8  # pt between columns
 # Characters of a name before it continues on the next line.
 _ROW_NAME = 20
@@ -35,7 +36,7 @@ def to_latex(matrix: Matrix, *, intervals: bool = True, caption: str | None = No
     """The matrix as a LaTeX table, which needs the package booktabs.
 
     It stands in one column of a paper if it fits there, and else across both. One that is wider than the page is
-    scaled down, which needs the package graphicx, too.
+    scaled down, which needs the package graphicx, too. One that is longer than a page continues in further tables.
 
     Args:
         matrix: the table.
@@ -51,29 +52,60 @@ def to_latex(matrix: Matrix, *, intervals: bool = True, caption: str | None = No
         cells = [_cell(matrix, number, column, intervals) for column in range(matrix.cells.shape[1])]
         rows.append([_name(name, _ROW_NAME), *cells])
 
-    tabular = [f"\\begin{{tabular}}{{@{{}}l{'c' * matrix.cells.shape[1]}@{{}}}}", "\\toprule"]
+    width = _width([head, *rows])
+    if caption is None:
+        caption = _caption(matrix, intervals)
+
+    tables = []
+    for page, numbers in enumerate(_pages(rows), start=1):
+        tabular = _tabular(head, [rows[number] for number in numbers], matrix.bold.iloc[numbers])
+        if page == 1:
+            tables.append(_float(tabular, width, _escaped(caption), matrix.label))
+        else:
+            continued = f"Table~\\ref{{tab:{matrix.label}}}, continued."
+            tables.append(_float(tabular, width, continued, f"{matrix.label}-part{page}"))
+    return "\n".join(tables)
+
+
+def _pages(rows: Sequence[Sequence[Cell]]) -> list[list[int]]:
+    """The numbers of the rows on each page."""
+    pages: list[list[int]] = [[]]
+    lines = 0
+    for number, row in enumerate(rows):
+        height = max(map(len, row))
+        if lines + height > _LINES_OF_A_PAGE:
+            pages.append([])
+            lines = 0
+        pages[-1].append(number)
+        lines += height
+    return pages
+
+
+def _tabular(head: Sequence[Cell], rows: Sequence[Sequence[Cell]], bold: pd.DataFrame) -> list[str]:
+    """The lines of a tabular. ``bold`` says for each row which cells behind its name are bold."""
+    tabular = [f"\\begin{{tabular}}{{@{{}}l{'c' * (len(head) - 1)}@{{}}}}", "\\toprule"]
     tabular += _lines(head, at_bottom=True)
     tabular.append("\\midrule")
     for number, row in enumerate(rows):
         if number and len(max(row, key=len)) > 1:
             tabular.append("\\addlinespace[2pt]")
-        tabular += _lines(row, bold=[False, *matrix.bold.iloc[number]])
-    tabular += ["\\bottomrule", "\\end{tabular}"]
+        tabular += _lines(row, bold=[False, *bold.iloc[number]])
+    return [*tabular, "\\bottomrule", "\\end{tabular}"]
 
-    width = _width([head, *rows])
+
+def _float(tabular: Sequence[str], width: float, caption: str, name: str) -> str:
+    """A table for one or both columns, by the width of its tabular in pt. The caption is LaTeX."""
     if width > PAGE_WIDTH:
         tabular = ["\\resizebox{\\textwidth}{!}{%", *tabular, "}"]
     environment = "table" if width <= COLUMN_WIDTH else "table*"
-    if caption is None:
-        caption = _caption(matrix, intervals)
     lines = [
         f"\\begin{{{environment}}}[t]",
         "\\centering",
         "\\footnotesize",
         f"\\setlength{{\\tabcolsep}}{{{_GAP / 2:g}pt}}",
         *tabular,
-        f"\\caption{{{_escaped(caption)}}}",
-        f"\\label{{tab:{matrix.label}}}",
+        f"\\caption{{{caption}}}",
+        f"\\label{{tab:{name}}}",
         f"\\end{{{environment}}}",
     ]
     return "\n".join(lines) + "\n"
