@@ -106,7 +106,7 @@ sups:
   batch: 2
   steps: 20
   further_steps: 10  # from the SUP with the first epsilon to that with another one
-  checkpoint_every: 10
+  checkpoint_every: 4  # each is a point of the figure sup_curves
 
 evaluation:
   batch: 8

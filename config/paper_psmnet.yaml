@@ -38,7 +38,7 @@ sups:
   steps: 16
   further_steps: 6
   store_clean: true
-  checkpoint_every: 16
+  checkpoint_every: 2  # each is a point of the figure sup_curves
   selection: last
 
 evaluation:
