@@ -1,11 +1,19 @@
-# Adds to config/paper_psmnet.yaml: PSMNet after a short fine-tuning against plain stripes. It is measured under the SUPs of the
-# original network and under new ones, beside the paper's fine-tuned PSMNet. With a few frames only, put frames.yaml between
-# the two. The fine-tuning takes 150 steps and no SUP.
+# Adds to config/paper_psmnet.yaml: PSMNet after the fine-tuning of `supcore defend`, under SUPs of the original network and
+# under new ones. With a few frames only, put frames.yaml between the two.
+
+pathvars:
+  results: results/paper_defense
+  shared: results/paper_psmnet  # SUPs of the original network are not made again
+  logs: logs/paper_defense
+  benchmarks: benchmarks/paper_defense
 
 networks:
   psmnet_robust:
     architecture: psmnet
-    weights: {robust: {finetune: stripes}}
+    weights:
+      robust:
+        finetune: stripes
+        options: {align_corners: true}  # the up-sampling that the original weights were trained with
 
 finetuning:
   stripes:
@@ -21,15 +29,18 @@ finetuning:
     steps: 150
     batch: 1
     learning_rate: 0.0002
-    checkpoint_every: 20
+    checkpoint_every: 50
 
 sups:
   weights: [kitti15, robust]
-  sources: {psmnet: {}, psmnet_robust: {}}
+  sources:
+    psmnet: {epsilons: [0.01, 0.02], seeds: [0]}
+    psmnet_robust: {epsilon_seeds: {0.005: [0], 0.002: [0]}}
 
 evaluation:
   datasets:
-    kitti2015: {weights: [kitti15, robust]}
+    kitti2015: {networks: [psmnet_robust], weights: [robust]}
 
 studies:
+  corruptions: null
   finetuning: {finetuned: {psmnet: psmnet_robust}}
