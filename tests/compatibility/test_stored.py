@@ -1,6 +1,7 @@
 """What released versions stored opens whole, and their runs go on: see stored/README.md."""
 
 import re
+import sys
 import tarfile
 from collections import Counter
 from pathlib import Path
@@ -10,6 +11,7 @@ import pytest
 import torch
 
 from supcore.data.image_cache import CachedStereoDataset, open_pairs
+from supcore.imports import code_of
 from supcore.networks import load_pretrained
 from supcore.perturbation import StereoPerturbation
 from supcore.reporting.summary import read_records
@@ -37,6 +39,9 @@ def release(request, tmp_path, monkeypatch):
         archive.extractall(tmp_path, filter="data")
     monkeypatch.chdir(tmp_path)
     monkeypatch.syspath_prepend(tmp_path)
+    # Each release has another module of this name, and runs are forks of this process.
+    monkeypatch.delitem(sys.modules, "own_network", raising=False)
+    code_of.cache_clear()
     return request.param
 
 
