@@ -5,7 +5,7 @@ import torch.nn.functional as F
 from stereo_matching.models.crestereo import modeling_crestereo as package
 from torch import Tensor
 
-from supcore.networks.stereo_matching import with_names
+from supcore.networks.function_copies import with_names
 
 
 class Correlation(package.AGCL):

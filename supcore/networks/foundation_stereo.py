@@ -15,7 +15,7 @@ from stereo_matching.models.foundation_stereo import modeling_foundation_stereo 
 from torch import Tensor, nn
 
 from supcore.networks.dinov2 import DINOv2
-from supcore.networks.stereo_matching import with_names
+from supcore.networks.function_copies import with_names
 
 
 class ResidualBlock(nn.Module):

@@ -4,7 +4,6 @@ import warnings
 from abc import abstractmethod
 from dataclasses import asdict
 from importlib import import_module
-from types import FunctionType
 from typing import Any, ClassVar
 
 import torch
@@ -27,21 +26,6 @@ from supcore.networks.registry import INSTALL
 LARGE_ENOUGH = 128  # px; on smaller images, an exception from a network is reported as images that are too small
 
 warnings.filterwarnings("ignore", module=r"stereo_matching\.")  # about its use of PyTorch
-
-
-def with_names(function: Any, **names: Any) -> Any:
-    """A copy of a function of the package that uses other objects in place of some of the package's.
-
-    With ``Layer=OurLayer``, the copy uses ``OurLayer`` wherever the function says ``Layer``. A subclass takes the copy
-    as its method. The package itself stays as it is for other programs.
-    """
-    return FunctionType(
-        function.__code__,
-        {**function.__globals__, **names},
-        function.__name__,
-        function.__defaults__,
-        function.__closure__,
-    )
 
 
 class StereoMatchingNetwork(StereoNetwork):
