@@ -99,3 +99,24 @@ def test_claims_that_are_not_seen(page):
     tiles, design = claims[claims["verdict"] == "not seen"][["ours", "ours_ci_low", "ours_ci_high"]].to_numpy()
     assert "(by {:.0f} points of D1, 95 % interval {:.0f} to {:.0f})".format(*tiles).replace("-", "−") in page
     assert "(by {:.0f} %, {:.0f} to {:.0f})".format(*design).replace("-", "−") in page
+
+
+@pytest.mark.parametrize(
+    ("attack", "query"),
+    [
+        ("three seeds", "source == 'psmnet_robust' and epsilon == 0.02"),
+        ("a SUP of 200 steps", "source == 'long'"),
+        ("as large as the image", "source == 'other_tiles'"),
+        ("other step rules", "source in ('clip', 'sign', 'clipped_sign', 'normalized')"),
+        ("without this defense", "source in ('psmnet', 'deeppruner', 'aanet', 'raft_stereo')"),
+        ("the strongest stripes", "source == 'stripes'"),
+        ("a SUP with ε = 0.05", "source == 'psmnet_robust' and epsilon == 0.05"),
+    ],
+)
+def test_errors_of_the_fine_tuned_network_under_every_attack(attack, query):
+    table = pd.read_csv(REPOSITORY / "reference_results/defense/transfer.csv")
+    rows = table.query("dataset == 'synthetic_driving' and target == 'psmnet_robust' and reference == 'ground_truth'")
+    d1 = rows.query(query)["d1_mean"]
+    ends = dict.fromkeys([f"{d1.min():.1f}", f"{d1.max():.1f}"])  # a single number is no range
+    text = (REPOSITORY / "docs/how-to/make-robust.md").read_text(encoding="utf-8")
+    assert f"{attack} | {' to '.join(ends)} |" in text
