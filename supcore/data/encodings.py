@@ -19,9 +19,9 @@ BITS = (8, 10, 12, 14, 16)  # bits per channel that cameras have
 _NUMBERED = re.compile(r"(scale|depth|meters) (\d{1,20}(?:\.\d{1,20})?)")
 
 
-def scale(factor: float | None) -> str:
-    """The encoding of files that store disparity × ``factor``. None stands for the usual factor of their format."""
-    return "" if factor is None else f"scale {_number(factor)}"
+def scale(divisor: float | None) -> str:
+    """The encoding of files whose values / ``divisor`` are disparities. None stands for the usual one of the format."""
+    return "" if divisor is None else f"scale {_number(divisor)}"
 
 
 def depth(product: float, *, in_meters: bool = False) -> str:

@@ -16,6 +16,7 @@ Function = Callable[..., Any]
 # Arguments with another name today: by module, and by function there. Those of a class are its attributes, too.
 ARGUMENTS = {
     "supcore.data.layouts.datasets": {"kitti2012": {"grey": "gray"}},
+    "supcore.data.overlap": {"shared_images": {"looks": "fingerprints"}},
     "supcore.download.registry": {"RemoteFile": {"licence": "license"}},
     "supcore.training.options": {
         "OneCycle.scheduler": {"optimiser": "optimizer"},

@@ -12,6 +12,7 @@ from pathlib import Path
 
 import griffe
 
+from supcore.earlier.adapters import ARGUMENTS
 from supcore.earlier.calls import CALLS
 
 HERE = Path(__file__).parent
@@ -43,6 +44,14 @@ def explained(breakage):
     return re.sub(r"\x1b\[\d+m", "", breakage.explain())
 
 
+def is_renamed_argument(breakage):
+    """Whether a function has lost an argument that ``supcore/earlier`` passes on under today's name."""
+    if breakage.kind is not griffe.BreakageKind.PARAMETER_REMOVED:
+        return False
+    module, _, function = breakage.obj.path.rpartition(".")
+    return breakage.old_value.name in ARGUMENTS.get(module, {}).get(function, {})
+
+
 def breaks(release):
     """A line for each break since a release that is neither taken care of nor decided."""
     before = griffe.load_git("supcore", ref=release, repo=REPOSITORY)
@@ -53,7 +62,7 @@ def breaks(release):
         path = breakage.obj.path.removesuffix(".__init__")
         is_removed = breakage.kind is griffe.BreakageKind.OBJECT_REMOVED
         is_call = any(path == f"{module}.{name}" for module, calls in CALLS.items() for name in calls)
-        if is_call or (is_removed and path in found):
+        if is_call or is_renamed_argument(breakage) or (is_removed and path in found):
             continue
         if not any(fnmatchcase(path, pattern) for pattern in patterns):
             lines.append(f"{release}: {path}: {explained(breakage)}")

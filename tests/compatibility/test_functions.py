@@ -76,6 +76,7 @@ CASES = {
     "data.spring.spring_total": (lambda f: f(subset="test"), 1000),
     "data.driving_stereo.driving_stereo_encoding": (lambda f: f(size="full"), "scale 128"),
     "data.image_io.read_png16": (lambda f: f(gray("d.png", [0, 7, 65535]))[0].tolist(), [0, 7, 65535]),
+    "data.overlap.shared_images": (lambda f: f([], [], looks=()), []),
     "download.locks.locked": (content_after, "kept"),
     "device.prepare_device": (lambda f: str(f("cpu", 1, deterministic=False)), "cpu"),
     "resume.fingerprint": (lambda f: f(torch.nn.BatchNorm1d(2))[:12], "6385e1d979c6"),
