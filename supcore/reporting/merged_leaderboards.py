@@ -121,11 +121,19 @@ def _rows_of_table(table: pd.DataFrame) -> list[Row]:
     """The rows of a transfer table. The conditions that it tells are its SUPs and its numbers of images."""
     conditions: dict[str, dict[str, Conditions]] = {}
     for (dataset, target), rows in groups(table, ["dataset", "target"]):
-        conditions_of_network = {}
+        conditions_of_network = {"own SUPs": _count_of_sups(rows[rows["source"] == target])}
         for row in rows.to_dict("records"):
             conditions_of_network[_condition(row)] = OWN if row["source"] == target else "evaluated"
         conditions.setdefault(dataset, {})[target] = conditions_of_network
     return leaderboard(table, conditions=conditions)
+
+
+def _count_of_sups(rows: pd.DataFrame) -> str:
+    """How many seeds each size and epsilon has in these rows of a transfer table, in words."""
+    counts = []
+    for (size, epsilon), sups in rows.groupby(["size", "epsilon"]):
+        counts.append(f"{sups['seed'].nunique()} of {size} at {epsilon}")
+    return ", ".join(counts)
 
 
 def _condition(row: Mapping[Any, Any]) -> str:

@@ -190,6 +190,20 @@ def test_networks_that_were_evaluated_under_different_conditions_are_refused(who
     assert line.startswith(f"Error: {tables[1]}: ")
 
 
+@pytest.mark.parametrize("fewer", ["seed != 1", "epsilon != 0.01"])
+def test_tables_of_white_box_sups_are_joined_only_if_each_network_has_as_many(whole, tables, fewer):
+    """The worst of two SUPs is worse than one, also if no network faces the SUPs of the other."""
+    white_box = whole[~whole["source"].isin(["psmnet", "aanet"]) | (whole["source"] == whole["target"])]
+    psmnet = white_box[white_box["target"] == "psmnet"]
+    aanet = white_box[white_box["target"] == "aanet"]
+    write_csv(psmnet, tables[0])
+    write_csv(aanet, tables[1])
+    assert {row["target"] for row in merged_leaderboard(tables)} == {"psmnet", "aanet"}
+
+    write_csv(aanet.query(f"source != 'aanet' or {fewer}"), tables[1])
+    assert "under the same conditions (own SUPs: " in refused("leaderboard", *tables)
+
+
 def test_the_command_prints_the_leaderboard_and_writes_it_as_csv(tables, tmp_path):
     """Scripts read both. So names are those of files and commands, and columns are where earlier releases had them."""
     shown = supcore("leaderboard", *tables, "-o", tmp_path / "board.csv")
