@@ -63,3 +63,28 @@ class StepProgress:
             return f"step {step} of {self._total} ({speed})"
         time_left = tqdm.format_interval((self._total - step) / rate)
         return f"step {step} of {self._total} ({speed}, {time_left} left)"
+
+
+def pair_progress(
+    total: int, log: Callable[[str], object], *, seconds: float = 60, clock: Callable[[], float] = time.monotonic
+) -> Callable[[int], None]:
+    """A function of the number of finished pairs, which logs this number now and then. A short job logs nothing.
+
+    There is no bar and no time left, because an evaluation may go through its pairs several times.
+
+    Args:
+        total: number of pairs.
+        log: takes a line.
+        seconds: between two lines, at least.
+        clock: time in seconds.
+    """
+    last_line = clock()
+
+    def report(finished: int) -> None:
+        nonlocal last_line
+        now = clock()
+        if now - last_line >= seconds:
+            last_line = now
+            log(f"pair {finished} of {total}")
+
+    return report

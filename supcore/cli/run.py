@@ -4,6 +4,7 @@ import logging
 import os
 import re
 import sys
+import time
 from collections.abc import Sequence
 from contextlib import suppress
 from importlib.util import find_spec
@@ -94,6 +95,8 @@ def run(arguments: tuple[str, ...]) -> None:
         if "--logger" not in options and find_spec("snakemake_logger_plugin_rich") is not None:
             options += ["--logger", "rich"]
             keep_lines_whole()
+            if not sys.stderr.isatty() and _QUIET.keys().isdisjoint(options):
+                logging.getLogger("snakemake.logging").addFilter(_count_finished_jobs)
         click.echo(f"Results go to {results}", err=True)
 
     command = ["--snakefile", str(shipped_file("Snakefile")), *options]
@@ -176,6 +179,19 @@ def _create_missing_logs(record: logging.LogRecord) -> bool:
             if not log.exists():
                 log.parent.mkdir(parents=True, exist_ok=True)
                 log.write_text("The job ended before it wrote anything.\n", encoding="utf-8")
+    return True
+
+
+def _count_finished_jobs(record: logging.LogRecord) -> bool:
+    """Print a line for each finished job, since the logger ``rich`` draws its progress on terminals only.
+
+    Always true, as this is a filter of records.
+    """
+    from snakemake_interface_logger_plugins.common import LogEvent
+
+    details = vars(record)
+    if details.get("event") == LogEvent.PROGRESS:
+        click.echo(f"{time.strftime('%H:%M:%S')} {details['done']} of {details['total']} jobs done", err=True)
     return True
 
 

@@ -12,7 +12,7 @@ from supcore.attack.options import Goal
 from supcore.data.augmentation import AugmentationOptions
 from supcore.data.dataset import StereoDataset
 from supcore.perturbation import StereoPerturbation
-from supcore.progress import StepProgress
+from supcore.progress import StepProgress, pair_progress
 from supcore.resume import load_checkpoint, save_checkpoint
 from supcore.training import AdversarialFinetuning, Piecewise, StripeFinetuning, TrainingOptions, train_stereo
 
@@ -231,3 +231,12 @@ def test_a_job_that_reports_every_250_steps_is_not_taken_for_a_resumed_one():
         "step 500 of 500 (5.00 steps/s): b",
     ]
     assert lines([(50.0, 500, "b")], 500, interval=250)[0] == "resuming from step 250"
+
+
+def test_pairs_are_counted_in_the_log_once_a_minute_in_every_pass():
+    lines = []
+    times = iter(range(0, 1000, 25))
+    report = pair_progress(4, lines.append, clock=lambda: next(times))
+    for finished in (1, 2, 3, 4, 1, 2, 3, 4):
+        report(finished)
+    assert lines == ["pair 3 of 4", "pair 2 of 4"]

@@ -2,6 +2,7 @@
 
 import csv
 import json
+import re
 import zipfile
 
 import pytest
@@ -48,6 +49,12 @@ def test_a_run_says_nothing_twice_and_ends_with_the_lines_that_matter(smoke):
     warnings = [line.partition(" (logs/")[0] for line in said if " (logs/" in line]
     assert len(set(warnings)) == len(warnings)
     assert not any(line.startswith("Adding ") for line in said)
+
+
+def test_a_run_whose_output_goes_to_a_file_counts_its_jobs(smoke):
+    counts = re.findall(r"(\d+) of (\d+) jobs done", smoke.output.read_text())
+    total = int(counts[-1][1])
+    assert [int(done) for done, _ in counts] == list(range(1, total + 1))
 
 
 def test_provenance_names_inputs_code_and_device(smoke):

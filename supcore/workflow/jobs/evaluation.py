@@ -1,5 +1,6 @@
 """What an evaluation job measures: the network with its pairs, and the perturbations."""
 
+import logging
 from collections.abc import Iterator
 from typing import Any
 
@@ -11,19 +12,24 @@ from supcore.evaluation.predictions import Target
 from supcore.evaluation.study_job import StudyJob, Sup
 from supcore.networks import StereoNetwork
 from supcore.perturbation import StereoPerturbation
+from supcore.progress import pair_progress
 from supcore.workflow.jobs.networks import load_network
 from supcore.workflow.jobs.pairs import load_pairs
+
+_LOG = logging.getLogger("supcore")
 
 
 def load_target(snakemake: Any, device: torch.device) -> Target:
     """The attacked network, the pairs of the reported split, and where its clean predictions are."""
     files = snakemake.input
+    pairs = load_pairs(snakemake)
     return Target(
         network=load_network(snakemake.params.network, files.weights, device),
-        pairs=load_pairs(snakemake),
+        pairs=pairs,
         clean_predictions=files.get("predictions") or snakemake.output.predictions,
         dataset=snakemake.wildcards.dataset,
         name=snakemake.wildcards.network,
+        progress=pair_progress(len(pairs), _LOG.info),
         **target_options(snakemake),
     )
 
@@ -61,6 +67,7 @@ def study_job(snakemake: Any, device: torch.device) -> StudyJob:
                 clean_predictions=predictions,
                 dataset=snakemake.wildcards.dataset,
                 name=name,
+                progress=pair_progress(len(pairs), _LOG.info),
                 **target_options(snakemake),
             )
 
