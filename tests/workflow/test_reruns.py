@@ -86,3 +86,11 @@ def test_a_changed_grid_measures_only_what_it_adds(smoke, tmp_path):
     assert measure([0.02], 1) == alone
     shutil.rmtree(tmp_path / "results/cells")
     assert measure([0.02, 0.01], 0) == grown
+
+
+def test_a_forced_evaluation_measures_every_perturbation_again(smoke, tmp_path):
+    """The user has changed something that the workflow cannot see, such as the code of their own metric."""
+    run = smoke.copy(tmp_path)
+    run.make("results/evaluations/synthetic_things/psmnet/demo/perturbed.csv", "--forcerun", "evaluate_perturbed")
+    log = run.read("logs/evaluate_perturbed/synthetic_things/psmnet/demo.log").decode()
+    assert re.findall(r"(\d+) of them measured before", log) == ["0", "0", "0"]
