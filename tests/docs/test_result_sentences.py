@@ -116,7 +116,33 @@ def test_claims_that_are_not_seen(page):
 def test_errors_of_the_fine_tuned_network_under_every_attack(attack, query):
     table = pd.read_csv(REPOSITORY / "reference_results/defense/transfer.csv")
     rows = table.query("dataset == 'synthetic_driving' and target == 'psmnet_robust' and reference == 'ground_truth'")
-    d1 = rows.query(query)["d1_mean"]
-    ends = dict.fromkeys([f"{d1.min():.1f}", f"{d1.max():.1f}"])  # a single number is no range
-    text = (REPOSITORY / "docs/how-to/make-robust.md").read_text(encoding="utf-8")
-    assert f"{attack} | {' to '.join(ends)} |" in text
+    assert f"{attack} | {d1_range(rows.query(query))} |" in page_of_the_defense()
+
+
+def test_errors_of_the_fine_tuned_network_on_photographs():
+    table = pd.read_csv(REPOSITORY / "reference_results/paper_defense/transfer.csv")
+    rows = table.query("reference == 'ground_truth'")
+    page = page_of_the_defense()
+    for sources in (["none", "psmnet_robust"], ["psmnet"]):
+        by_epsilon = rows[rows["source"].isin(sources)].groupby("epsilon")
+        cells = [d1_range(sups) for _, sups in by_epsilon]
+        assert f"| second network | {' | '.join(cells)} |" in page
+    noise = rows.query("source == 'noise' and epsilon == 0.02")
+    assert f"| random signs | {d1_range(noise)} |" in page
+
+
+@pytest.mark.parametrize(("attack", "name"), [("fgsm", "FGSM"), ("stripes", "of stripes"), ("apgd", "of ten steps")])
+def test_errors_of_the_fine_tuned_network_on_single_photographs(attack, name):
+    table = pd.read_csv(REPOSITORY / "reference_results/paper_defense/per_image.csv")
+    rows = table.query("reference == 'ground_truth' and attack == @attack")
+    assert f"{name} | {d1_range(rows)} |" in page_of_the_defense()
+
+
+def d1_range(rows):
+    ends = dict.fromkeys([f"{rows['d1_mean'].min():.1f}", f"{rows['d1_mean'].max():.1f}"])  # one number is no range
+    return " to ".join(ends)
+
+
+def page_of_the_defense():
+    """Without bold type."""
+    return (REPOSITORY / "docs/how-to/make-robust.md").read_text(encoding="utf-8").replace("**", "")

@@ -34,7 +34,7 @@ finetuning:
 sups:
   weights: [kitti15, robust]
   sources:
-    psmnet: {epsilons: [0.01, 0.02], seeds: [0]}
+    psmnet: {seeds: [0]}
     psmnet_robust: {epsilon_seeds: {0.005: [0], 0.002: [0]}}
 
 evaluation:

@@ -1,0 +1,22 @@
+# Adds to frames.yaml and defense.yaml: attacks on single pairs, on the fine-tuned PSMNet. A pair takes minutes without a GPU,
+# so there are only three: 000038 to 000040.
+
+datasets:
+  kitti2015_few:
+    layout: kitti2015
+    root: data/real_frames/kitti2015
+    layout_options: {disparity: disp_noc_0}
+    splits: {validation: "38:41"}
+
+evaluation:
+  datasets:
+    kitti2015_few: {split: validation, networks: [psmnet_robust], weights: [robust], studies_only: true}
+
+studies:
+  per_image:
+    datasets: [kitti2015_few]
+    networks: [psmnet_robust]
+    sources: [psmnet_robust]
+    attacks: [fgsm, apgd, stripes]
+    epsilons: [0.02]
+    steps: 10
