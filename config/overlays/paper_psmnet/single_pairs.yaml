@@ -1,5 +1,5 @@
-# Adds to frames.yaml and defense.yaml: attacks on single pairs, on the fine-tuned PSMNet. A pair takes minutes without a GPU,
-# so there are only three: 000038 to 000040.
+# Adds to config/overlays/paper_psmnet/defense.yaml: attacks on single pairs, on the fine-tuned PSMNet. It takes the frames of
+# frames.yaml. A pair takes minutes without a GPU, so there are only three: 000038 to 000040.
 
 datasets:
   kitti2015_few:
