@@ -66,7 +66,9 @@ properties:
     $ref: "#/$defs/path"
     default: config/weights.yaml
   downloads:
-    description: folder for downloaded files
+    description: >-
+      folder for downloaded files. Released weights with a known hash are not downloaded if a copy of any name is there,
+      or in a folder or link there
     $ref: "#/$defs/path"
     default: downloads
   published:
@@ -75,7 +77,8 @@ properties:
     default: resources/published
   names:
     description: >-
-      how networks, sources of SUPs and data sets are called in tables, figures and pages, such as `{my_network: Ours}`
+      how networks, sources of SUPs and data sets are called in tables, figures and pages, such as `{my_network: Ours}`;
+      `null` removes a name
     type: object
     additionalProperties: {type: string, minLength: 1}
   pathvars:
@@ -100,7 +103,7 @@ properties:
     additionalProperties: {$ref: "#/$defs/dataset"}
 
   networks:
-    description: stereo networks and their weights, under names of your choice
+    description: stereo networks and their weights, under names of your choice; `null` removes one
     type: object
     minProperties: 1
     propertyNames: {$ref: "#/$defs/name"}
@@ -174,6 +177,7 @@ properties:
             epsilons: {$ref: "#/properties/sups/properties/epsilons"}
             seeds: {$ref: "#/properties/sups/properties/seeds"}
             epsilon_seeds: {$ref: "#/properties/sups/properties/epsilon_seeds"}
+            crop_size: {$ref: "#/properties/sups/properties/crop_size"}
             step_rule: {$ref: "#/properties/sups/properties/step_rule"}
             alpha: {$ref: "#/properties/sups/properties/alpha"}
             alpha_of_epsilon: {$ref: "#/properties/sups/properties/alpha_of_epsilon"}
@@ -187,7 +191,7 @@ properties:
             selection: {$ref: "#/properties/sups/properties/selection"}
             snapshots: {$ref: "#/properties/sups/properties/snapshots"}
       sizes:
-        description: "`tile64`, `tile32x64` (height × width) or `full`"
+        description: "`tile64`, `tile32x64` (height × width) or `full`. The last tiles of an image are cut off"
         $ref: "#/$defs/tile_sizes"
       epsilons:
         description: >-
@@ -203,6 +207,14 @@ properties:
         type: object
         propertyNames: {type: number, exclusiveMinimum: 0, maximum: 1}
         additionalProperties: {$ref: "#/$defs/seeds"}
+      crop_size:
+        description: >-
+          `[height, width]` of the random crops that SUPs are made on, by gradients or as stripes; they cost a part of
+          the time of whole pairs. A crop is never smaller than the tile or larger than the pair. `null` for whole pairs
+        type: [array, "null"]
+        minItems: 2
+        maxItems: 2
+        items: {$ref: "#/$defs/count"}
       step_rule:
         description: >-
           `spectral`, the default, makes the strongest SUPs, in a few dozen steps. `clip` is the published rule, and the

@@ -3,7 +3,7 @@
 # Unchanged, it uses a few street scenes that come with supcore and takes some minutes.
 
 mode: corrected
-image_size: [256, 512]  # height and width that all pairs are resized to: multiples of the tile
+image_size: [256, 512]  # height and width that all pairs are resized to
 device: cpu  # or cuda
 
 pathvars:  # where results go

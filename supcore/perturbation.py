@@ -27,7 +27,7 @@ class StereoPerturbation:
     """Two independent tiles, for the left and the right view, bounded by epsilon.
 
     Args:
-        size: (h, w) of a tile; must divide ``image_size``. ``"full"`` means the whole image.
+        size: (h, w) of a tile, at most ``image_size``; the last tiles are cut off. ``"full"`` means the whole image.
         image_size: (H, W) of the images to optimize on.
         epsilon: bound of every element, in the images' intensity units, in (0, 1].
 
@@ -50,8 +50,11 @@ class StereoPerturbation:
         self.size = self.image_size if size == "full" else _two_sides("size", size)
         self.epsilon = float(epsilon)
         height, width = self.size
-        if min(self.size + self.image_size) < 1 or self.image_size[0] % height or self.image_size[1] % width:
-            raise SupError(_not_dividing(self.size, self.image_size))
+        if not (1 <= height <= self.image_size[0] and 1 <= width <= self.image_size[1]):
+            raise SupError(
+                f"tile {height}x{width} does not fit into the image {self.image_size[0]}x{self.image_size[1]}; "
+                "choose a tile whose sides are from 1 to the image's"
+            )
         if not 0 < self.epsilon <= 1:
             raise SupError(f"epsilon must be in (0, 1] (image intensities are in [0, 1]), got {epsilon}")
         self.left = torch.zeros(3, height, width)
@@ -255,16 +258,6 @@ def clamp_unit(image: Tensor) -> Tensor:
     """
     inside = (image >= 0) & (image <= 1)
     return torch.where(inside, image, image.detach().clamp(0, 1))
-
-
-def _not_dividing(tile: tuple[int, int], image: tuple[int, int]) -> str:
-    """The message for a tile that does not fit the image a whole number of times, with the nearest size that does."""
-    problem = f"tile {tile[0]}x{tile[1]} does not divide the image {image[0]}x{image[1]}"
-    remedy = "choose a tile whose sides divide the image's"
-    if min(tile) >= 1:
-        height, width = (max(1, round(side / step)) * step for side, step in zip(image, tile, strict=True))
-        remedy += f", or resize the images to {height}x{width}"
-    return f"{problem}; {remedy}"
 
 
 def _two_sides(name: str, sides: Any) -> tuple[int, int]:

@@ -67,18 +67,16 @@ def tile_size(size: str, image_size: tuple[int, int]) -> tuple[int, int]:
 
 
 def check_tile(key: str, size: str, image_size: tuple[int, int]) -> None:
-    """Check that tiles of a size divide an image.
+    """Check that a tile of a size fits into an image.
 
     Raises:
-        SupError: they do not; the message begins with ``key``.
+        SupError: it does not; the message begins with ``key``.
     """
     try:
         height, width = tile_size(size, image_size)
     except SupError as error:
         raise SupError(f"{key}: {error}") from None
-    if image_size[0] % height or image_size[1] % width:
-        near = [max(1, round(side / tile)) * tile for side, tile in zip(image_size, (height, width), strict=True)]
+    if height > image_size[0] or width > image_size[1]:
         raise SupError(
-            f"{key}: {size} does not divide the image_size {image_size[0]}x{image_size[1]}; "
-            f"set image_size to {near}, or choose other tiles"
+            f"{key}: {size} is larger than the image_size {image_size[0]}x{image_size[1]}; choose smaller tiles"
         )

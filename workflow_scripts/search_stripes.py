@@ -44,6 +44,7 @@ with job(snakemake) as running:
         checkpoint=params.checkpoint,
         identity=job_identity(snakemake),
         progress=progress,
+        crop_size=params.attack.get("crop_size"),
     )
 
     # The results.

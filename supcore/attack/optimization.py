@@ -93,6 +93,7 @@ def optimize_sup(
         step_rule=options.step_rule,
         momentum=options.momentum,
         goal=options.target,
+        crop_size=options.crop_size,
     )
     job = {
         "networks": [network_identity(source) for source in networks],

@@ -124,6 +124,9 @@ def _settings(sup: StereoPerturbation, options: SupOptions) -> dict[str, Any]:
     settings = asdict(options)
     settings["step_rule"], settings["momentum"] = step_settings(options.alpha, options.step_rule, options.momentum)
     del settings["workers"]  # their number changes no result
+    del settings["crop_size"]
+    if options.crop_size is not None:
+        settings["crop_size"] = list(options.crop_size)
     settings["epsilon"] = sup.epsilon
     settings["size"] = list(sup.size)
     settings["image_size"] = list(sup.image_size)

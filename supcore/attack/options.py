@@ -84,7 +84,7 @@ class SupOptions:
         momentum: decay of the accumulated directions; None is 0.95 for ``spectral`` and 0 for the others.
         batch: stereo pairs per step.
         steps: number of steps; None is one pass over the training pairs, as published.
-        seed: the seed of the order of the pairs and the target noise.
+        seed: the seed of the order of the pairs, their crops and the target noise.
         checkpoint_every: steps between validations, rows of the history and checkpoints.
         snapshot_steps: also keep the SUPs after these steps, to show how the error grows with the number of pairs. For
             steps after the end of the run, the last SUP is kept.
@@ -92,6 +92,8 @@ class SupOptions:
             by success.
         target: the target of a targeted SUP, whose history has ``target_success``; None is untargeted.
         workers: threads that decode images ahead; 0 for none.
+        crop_size: (h, w) of the random crop that a step takes of each pair; None takes whole pairs. The validation
+            always does.
     """
 
     alpha: float | None = None
@@ -105,6 +107,7 @@ class SupOptions:
     selection: Selection = "last"
     target: Goal | None = None
     workers: int = 0
+    crop_size: tuple[int, int] | None = None
 
     def length(self, count: int) -> int:
         """Number of steps with ``count`` training pairs."""

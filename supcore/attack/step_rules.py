@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 import torch
+import torch.nn.functional as F
 from torch import Tensor
 
 from supcore.attack.options import StepRule
@@ -112,18 +113,27 @@ def mean_over_tiles(images: Sequence[Tensor], tile_size: tuple[int, int]) -> Ten
     """Cut both images into tiles and average these.
 
     Args:
-        images: left and right, 3×H×W each; H and W are multiples of the tile's sides.
+        images: left and right, 3×H×W each, at least as large as a tile. Where the last tiles are cut off, each element
+            is the mean over the tiles that have it.
         tile_size: (h, w) in pixels.
 
     Returns:
         2×3×h×w.
     """
+    # The share of the tiles that have an element is 1 unless they are cut off.
+    share = _mean_of_padded_tiles(torch.ones_like(images[0][:1]), tile_size)
+    return torch.stack([_mean_of_padded_tiles(image, tile_size) / share for image in images])
+
+
+def _mean_of_padded_tiles(image: Tensor, tile_size: tuple[int, int]) -> Tensor:
+    """The mean tile, C×h×w, of a C×H×W image whose last tiles are completed with zeros."""
     height, width = tile_size
-    means = []
-    for image in images:
-        tiles = image.unflatten(2, (-1, width)).unflatten(1, (-1, height))  # 3 × rows × h × columns × w
-        means.append(tiles.mean(dim=(1, 3)))
-    return torch.stack(means)
+    missing_rows = -image.shape[1] % height
+    missing_columns = -image.shape[2] % width
+    if missing_rows or missing_columns:
+        image = F.pad(image, (0, missing_columns, 0, missing_rows))
+    tiles = image.unflatten(2, (-1, width)).unflatten(1, (-1, height))  # C × rows × h × columns × w
+    return tiles.mean(dim=(1, 3))
 
 
 def clip_to_median(gradient: Tensor, times: float = 1.0) -> Tensor:

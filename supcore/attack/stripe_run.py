@@ -9,6 +9,7 @@ from typing import Any
 from torch import Tensor
 
 from supcore.attack.attacked_networks import frozen
+from supcore.attack.crops import RandomCrops
 from supcore.attack.options import SEARCHED_PAIRS
 from supcore.attack.stripe_patterns import Attempt, strongest
 from supcore.attack.stripe_search import StripeSearch
@@ -31,6 +32,7 @@ def search_stripes(
     checkpoint: str | Path,
     identity: Mapping[str, Any] | None = None,
     progress: Callable[[int, str], None] | None = None,
+    crop_size: tuple[int, int] | None = None,
 ) -> StripeSearch:
     """Search for the strongest pattern of stripes, and put it into ``perturbation``.
 
@@ -43,10 +45,11 @@ def search_stripes(
         pairs: the search takes eight of them, spread evenly over all.
         predictions: the number of predictions that the search may take. It finishes the last pattern, which may take a
             few more.
-        seed: the seed of the patterns that follow the fixed list.
+        seed: the seed of the crops, and of the patterns that follow the fixed list.
         checkpoint: file for unfinished work.
         identity: plain values that the result also depends on, such as the version of the code.
         progress: called after every pattern with the number of predictions so far, and a note if it is the strongest.
+        crop_size: (h, w): search on one random crop of each pair, the same for all patterns. None takes whole pairs.
 
     Raises:
         SupError: there are no pairs.
@@ -63,11 +66,20 @@ def search_stripes(
         "image_size": list(perturbation.image_size),
         "rest": dict(identity or {}),
     }
+    if crop_size is not None:
+        job["crop_size"] = list(crop_size)
     state = load_checkpoint(checkpoint, job)
     attempts = [] if state is None else [_attempt(values) for values in state["attempts"]]
 
     with frozen(*networks):
-        images = [pairs[index].views(networks[0].device) for index in chosen]
+        images = []
+        for index in chosen:
+            left, right = pairs[index].views(networks[0].device)
+            if crop_size is not None:
+                crop = RandomCrops(left.shape, crop_size, perturbation.size, torch_generator(seed, "crop", index))
+                left = crop(left)
+                right = crop(right)
+            images.append((left, right))
         predicts = [partial(predict, network, seed) for network in networks]
         search = StripeSearch(predicts, perturbation, images, seed, attempts)
         while search.predictions < predictions:

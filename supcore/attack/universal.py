@@ -7,6 +7,7 @@ import torch
 from torch import Tensor
 
 from supcore.attack.attacked_networks import as_networks, frozen, gradients_of, with_gradients
+from supcore.attack.crops import RandomCrops
 from supcore.attack.options import Goal, StepRule, step_settings
 from supcore.attack.step_rules import STEP_RULES, divide_by_l1_norm
 from supcore.errors import SupError
@@ -53,12 +54,14 @@ class UniversalAttack:
         perturbation: updated in place by :meth:`step`. If its tiles are not zero, ``spectral`` starts from their signs,
             at ±epsilon right away.
         alpha: bound (``clip``) or length of one step, in intensity units; ``spectral`` needs none.
-        generator: draws the target noise, and the random numbers of networks that need some. It is on the CPU, and may
-            be replaced between steps.
+        generator: draws the crops, the target noise, and the random numbers of networks that need some. It is on the
+            CPU, and may be replaced between steps.
         step_rule: how steps follow the gradient; by default ``spectral``, or ``clip`` if there is an alpha.
         momentum: decay of the velocity, in [0, 1]; by default 0.95 for ``spectral`` and 0, as published, for the
             others. With ``clip`` an element moves by up to alpha / (1 - momentum).
         goal: the disparity to lead to; None moves away from the clean prediction.
+        crop_size: (h, w) in pixels: each step takes a random crop of every pair, which costs less than the whole pair.
+            See :class:`~supcore.attack.crops.RandomCrops`. None takes whole pairs.
 
     Attributes:
         velocity: 2×3×h×w, accumulated directions of the left and the right tile; zero before the first step, unless
@@ -79,6 +82,8 @@ class UniversalAttack:
         0.02
     """
 
+    crop_size: tuple[int, int] | None = None  # for attacks that an earlier version has pickled
+
     def __init__(
         self,
         network: StereoNetwork | Sequence[StereoNetwork],
@@ -88,6 +93,7 @@ class UniversalAttack:
         step_rule: StepRule | None = None,
         momentum: float | None = None,
         goal: Goal | None = None,
+        crop_size: tuple[int, int] | None = None,
     ) -> None:
         step_rule, momentum = step_settings(alpha, step_rule, momentum)
         if step_rule not in STEP_RULES:
@@ -106,6 +112,7 @@ class UniversalAttack:
         self.step_rule = step_rule
         self.momentum = momentum
         self.goal = goal
+        self.crop_size = crop_size
         self.velocity = torch.zeros(2, 3, *perturbation.size)
         self.clipped_fraction = 0.0
         self._check_pair = PairCheck()
@@ -139,6 +146,14 @@ class UniversalAttack:
         sup = self.perturbation
         rule = STEP_RULES[self.step_rule](self.alpha, sup.epsilon, sup.size)
 
+        # A crop takes the place of its pair: tiles begin at its corner, as they will at that of every image.
+        if self.crop_size is not None:
+            crop = RandomCrops(left.shape, self.crop_size, sup.size, self.generator)
+            left = crop(left)
+            right = crop(right)
+            target = None if target is None else crop(target)
+            clean = None if clean is None else [crop(prediction) for prediction in clean]
+
         # The loss of each network, and its gradients with respect to both images.
         losses = []
         gradients = []
@@ -171,11 +186,6 @@ class UniversalAttack:
         h, w = self.perturbation.size
         if height < h or width < w:
             raise SupError(f"images of {height}x{width} are smaller than the tile, {h}x{w}; choose a smaller tile")
-        if height % h or width % w:
-            raise SupError(
-                f"tile {h}x{w} does not divide the training images of {height}x{width}; "
-                f"crop them to whole tiles, {height // h * h}x{width // w * w}"
-            )
         if target is not None:
             check_maps(image=left[:, :1], target=target)
         if clean is not None:

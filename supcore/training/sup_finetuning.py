@@ -25,7 +25,7 @@ class AdversarialFinetuning(Finetuning):
     Images are padded as in an evaluation, because the paper's authors fine-tune with their evaluation code.
 
     Attributes:
-        sups: a perturbed batch gets one of them at random. Their tiles must divide the batch's images.
+        sups: a perturbed batch gets one of them at random. Their tiles must fit into the batch's images.
         validation: pairs with ground truth; None skips the validation.
         probability: the probability that a batch is perturbed.
         seed: the seed of all random choices. A choice depends on the seed and the step alone.

@@ -16,7 +16,7 @@ from supcore.files.tables import read_rows
 from supcore.studies import StudyPlan
 from supcore.workflow.plan import Plan
 from supcore.workflow.planned_studies import PlannedStudies
-from supcore.workflow.sources import CONTROLS
+from supcore.workflow.sources import CONTROLS, Source
 
 # For each network, one step of optimizing a SUP was timed: on this number of pairs, of this height and width.
 STEP_PAIRS = 2
@@ -142,9 +142,10 @@ class CostEstimate:
 
             # Stored clean predictions save one of the passes of a step.
             share_of_passes = (PASSES - 1) / PASSES if source.store_clean else 1
+            share = share_of_passes * batch / STEP_PAIRS
             # A job optimizes a SUP on all networks of the source, and validates it.
             for network in source.networks:
-                yield self._cost("optimizing SUPs", network, jobs, all_steps, share_of_passes * batch / STEP_PAIRS)
+                yield self._cost("optimizing SUPs", network, jobs, all_steps, share, self._cropped_size(source))
                 yield self._predictions("validating SUPs", network, 0, validated_pairs)
                 jobs = 0
 
@@ -157,7 +158,7 @@ class CostEstimate:
             striped_predictions = round(int(source.stripes or 0) / len(source.networks))
             predictions = jobs * (clean_predictions + striped_predictions)
             for network in source.networks:
-                yield self._predictions("searching stripes", network, jobs, predictions)
+                yield self._predictions("searching stripes", network, jobs, predictions, self._cropped_size(source))
                 jobs = 0  # those of the first network search on all of them
 
     def _evaluations(self) -> Iterator[Cost]:
@@ -228,9 +229,14 @@ class CostEstimate:
         stop = int(end) if end else total
         return len(range(total)[start:stop])
 
-    def _predictions(self, stage: str, network: str, jobs: int, pairs: int) -> Cost:
-        """The cost of one pass forward for each pair."""
-        return self._cost(stage, network, jobs, pairs, 1 / (PASSES * STEP_PAIRS))
+    def _cropped_size(self, source: Source) -> list[int]:
+        """Height and width of what the SUPs of a source are made on: whole pairs, or their crops."""
+        image_size = self.plan.config["image_size"]
+        return [min(sides) for sides in zip(source.crop_size or image_size, image_size, strict=True)]
+
+    def _predictions(self, stage: str, network: str, jobs: int, pairs: int, size: Sequence[int] | None = None) -> Cost:
+        """The cost of one pass forward for each pair; see :meth:`_cost`."""
+        return self._cost(stage, network, jobs, pairs, 1 / (PASSES * STEP_PAIRS), size)
 
     def _cost(
         self, stage: str, network: str, jobs: int, steps: int, share: float, size: Sequence[int] | None = None

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from typing import Any
 
 REGISTRY, PUBLISHED = "weights.yaml", "published"
-IMAGE_SIZE = (128, 128)  # the tiles of 128 px still divide it
+IMAGE_SIZE = (128, 128)  # the tiles of 128 px still fit into it
 CROP_SIZE = (64, 128)
 NATIVE_SIZE = (96, 312)  # of recipes that crop from images at about KITTI's own size
 BATCH, STEPS = 2, 6

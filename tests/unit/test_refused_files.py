@@ -167,7 +167,7 @@ CODE = "refused, … could run code; save the tensors alone, as torch.save(netwo
 NOT_FINITE = "1 entries are not finite, e.g. …; download or train the weights again"
 NOT_OURS = "not a perturbation file (without tiles, epsilon or image_size); choose a SUP's file"
 NOT_THEIRS = "not a perturbation file (no perturb0_state_dict / perturb1_state_dict); choose a SUP's file"
-NOT_DIVIDING = "tile {} does not divide the image {}; choose a tile whose sides divide the image's"
+TOO_LARGE = "tile {} does not fit into the image {}; choose a tile whose sides are from 1 to the image's"
 BEYOND = "elements reach {}, beyond its epsilon {}; correct one of them"
 TILE = "tiles must both be 3×h×w, found {} and {}; choose a SUP's file"
 UNREADABLE = "unreadable checkpoint (…); delete it"
@@ -211,8 +211,8 @@ REFUSED = [
     (weights, "deep header.safetensors", safetensors("[" * 100_000), DAMAGED_TENSORS.format("maximum recursion")),
     (weights, "a list.safetensors", safetensors("[1]"), DAMAGED_TENSORS.format("its header contains no names")),
     # ---- perturbations ----
-    (sup, "odd tile.safetensors", ours(image_size=[100, 100]), NOT_DIVIDING.format("64x64", "100x100")),
-    (sup, "no size.safetensors", ours(image_size=[0, 0]), NOT_DIVIDING.format("64x64", "0x0")),
+    (sup, "large tile.safetensors", ours(image_size=[100, 63]), TOO_LARGE.format("64x64", "100x63")),
+    (sup, "no size.safetensors", ours(image_size=[0, 0]), TOO_LARGE.format("64x64", "0x0")),
     (sup, "infinite size.safetensors", ours(image_size=[float("inf"), 640]), NOT_OURS),
     (sup, "text.safetensors", ours(epsilon="large"), NOT_OURS),
     (sup, "8 bits.safetensors", ours(epsilon=5), "epsilon must be in (0, 1] (image intensities are in [0, 1]), got 5"),

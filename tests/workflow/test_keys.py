@@ -30,6 +30,7 @@ SOURCES = {
     "alpha": (0.001, 0.002, True),
     "alpha_of_epsilon": (0.1, 0.2, True),
     "epsilon_alpha": ({0.02: 0.001}, {0.02: 0.002}, True),
+    "crop_size": ([32, 64], [32, 96], True),
     "momentum": (0.5, 0.6, True),
     "batch": (2, 1, True),
     "steps": (4, 2, True),
@@ -295,11 +296,11 @@ def test_the_distance_of_checkpoints_counts_where_the_best_step_is_kept(finished
         finished.mark(finished.config)
 
 
-def test_a_tile_that_does_not_divide_the_images_is_refused_in_the_plan(finished):
-    target = SUP.format("steps").replace("tile32", "tile48")
+def test_a_tile_that_is_larger_than_the_images_is_refused_in_the_plan(finished):
+    target = SUP.format("steps").replace("tile32", "tile96")
     refused = finished.workspace.snakemake("--dry-run", target, config=finished.write(finished.config))
     assert refused.returncode != 0
-    assert "does not divide" in refused.stdout
+    assert "is larger than the image_size" in refused.stdout
 
 
 def test_a_dry_run_says_in_few_lines_what_has_changed(finished):

@@ -123,20 +123,27 @@ def test_an_untargeted_sup_has_no_goal():
     assert Goal.of(None) is None
 
 
-@pytest.mark.parametrize(
-    ("height", "width", "message"),
-    [
-        (40, 64, "crop them to whole tiles, 32x64"),
-        (32, 72, "crop them to whole tiles, 32x64"),
-        (8, 64, "images of 8x64 are smaller than the tile, 16x32"),
-    ],
-)
-def test_images_to_optimize_on_must_consist_of_whole_tiles(small_network, height, width, message):
-    """Applied to other images tiles are cut off; a mean over partial tiles would be another update."""
-    image = torch.rand(1, 3, height, width)
+def test_images_to_optimize_on_must_hold_a_tile(small_network):
+    image = torch.rand(1, 3, 8, 64)
     attack = UniversalAttack(small_network, StereoPerturbation((16, 32), SIZE, EPSILON), 1e-3)
-    with pytest.raises(SupError, match=message):
+    with pytest.raises(SupError, match="images of 8x64 are smaller than the tile, 16x32"):
         attack.step(image, image)
+
+
+@pytest.mark.parametrize("sides", [(41, 64), (32, 73), (33, 97)])
+def test_a_step_on_tiles_that_are_cut_off_follows_the_mean_gradient_of_each_element(small_network, sides):
+    """The gradient of the tile itself is the sum over all places of an element."""
+    left, right = torch.rand(2, 1, 3, *sides, generator=torch.Generator().manual_seed(0))
+    target = small_network.predict(left, right) + 2
+    sup = StereoPerturbation((16, 32), sides, epsilon=1)
+    tile = sup.left.requires_grad_()
+    (summed,) = torch.autograd.grad(small_network.loss(small_network(*sup(left, right)), target), tile)
+    (places,) = torch.autograd.grad(sup.tiled(tile, *sides).sum(), tile)
+    assert places.min() < places.max()
+
+    sup = StereoPerturbation((16, 32), sides, epsilon=1)
+    UniversalAttack(small_network, sup, alpha=1.0, step_rule="clip").step(left, right, target)
+    torch.testing.assert_close(sup.left, summed / places, rtol=1e-3, atol=1e-4 * float(summed.abs().max()))
 
 
 def test_stored_predictions_of_another_size_are_refused(small_network, sup, images):

@@ -81,9 +81,9 @@ WRONG_VALUES = [
     (WEIGHTS, {"hub": "stereo", "file": "w.pth"}, ".hub: stereo is no repository; write owner/name"),
     ("networks.wide.weights.demo", {"registry": "a"}, ": is 'registry' here but 'bundled' for … another name"),
     ("networks", TARGETS_ONLY, ": every network is target_only; leave one to optimize SUPs on"),
-    ("sups.sizes", ["tile48"], ": tile48 does not divide the image_size 64x128; set image_size to [48, 144], or "),
-    ("sups.sizes", ["full", "tile64x96"], ": tile64x96 does not divide the image_size 64x128"),
-    ("sups.sources", {"wide": {"sizes": ["tile48"]}}, ".wide.sizes: tile48 does not divide the image_size 64x128"),
+    ("sups.sizes", ["tile65"], ": tile65 is larger than the image_size 64x128; choose smaller tiles"),
+    ("sups.sizes", ["full", "tile64x129"], ": tile64x129 is larger than the image_size 64x128"),
+    ("sups.sources", {"wide": {"sizes": ["tile96"]}}, ".wide.sizes: tile96 is larger than the image_size 64x128"),
     ("sups.sources", {"x": {"network": "wide", "networks": ["wide"]}}, ".x: give network or networks, not both"),
     (
         "sups.sources",

@@ -1,0 +1,59 @@
+"""Random crops of stereo pairs. A small tile needs no whole frame, and a step on a crop costs a part of the time."""
+
+import torch
+from torch import Tensor
+
+from supcore.errors import SupError
+
+Sides = tuple[int, int]
+
+
+class RandomCrops:
+    """One window for each pair of a batch, at a random place. Both views have the same window, which keeps disparities.
+
+    A window is never larger than the images, and never smaller than a tile. So a perturbation of whole images gets
+    whole images.
+
+    Args:
+        shape: (N, C, H, W) of the images.
+        crop_size: (h, w) of the windows in pixels.
+        tile_size: (h, w) of the perturbation's tiles.
+        generator: draws the places; on the CPU.
+
+    Examples:
+        >>> images = torch.zeros(2, 3, 100, 200)
+        >>> crop = RandomCrops(images.shape, (128, 32), (64, 64), torch.Generator().manual_seed(0))
+        >>> crop(images).shape
+        torch.Size([2, 3, 100, 64])
+    """
+
+    def __init__(
+        self, shape: torch.Size, crop_size: Sides, tile_size: Sides, generator: torch.Generator | None
+    ) -> None:
+        _check_crop_size(crop_size)
+        count, _, image_height, image_width = shape
+        self.height = min(max(crop_size[0], tile_size[0]), image_height)
+        self.width = min(max(crop_size[1], tile_size[1]), image_width)
+        self.tops = _places(image_height - self.height, count, generator)
+        self.lefts = _places(image_width - self.width, count, generator)
+
+    def __call__(self, maps: Tensor) -> Tensor:
+        """The windows of N×C×H×W images or disparity maps: N×C×h×w."""
+        windows = []
+        for whole, top, left in zip(maps, self.tops, self.lefts, strict=True):
+            windows.append(whole[:, top : top + self.height, left : left + self.width])
+        return torch.stack(windows)
+
+
+def _places(last: int, count: int, generator: torch.Generator | None) -> list[int]:
+    """Random numbers from 0 to ``last``. Without a choice nothing is drawn, so that a whole image is no crop at all."""
+    if last == 0:
+        return [0] * count
+    return torch.randint(last + 1, (count,), generator=generator).tolist()
+
+
+def _check_crop_size(crop_size: object) -> None:
+    """Raise an error unless a value is a height and a width."""
+    sides = crop_size if isinstance(crop_size, tuple | list) else ()
+    if len(sides) != 2 or not all(isinstance(side, int) and side > 0 for side in sides):
+        raise SupError(f"crop_size must be (height, width) in pixels, got {crop_size!r}")
