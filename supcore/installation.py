@@ -26,7 +26,7 @@ from supcore.files import read_json, write_json
 from supcore.files.package_files import shipped_file
 from supcore.metrics import d1_error
 from supcore.networks import NETWORKS, StereoNetwork, build_network, load_pretrained
-from supcore.networks.options import IterativeOptions
+from supcore.networks.options import IterativeOptions, RAFTSmallOptions
 from supcore.networks.pretrained import DEMO, REGISTRY, default_cache
 from supcore.ops import backend, deform_conv2d
 from supcore.ops.deform_conv import VARIABLE
@@ -262,7 +262,7 @@ def statistics(name: str, size: tuple[int, int], device: str = "cpu") -> dict[st
         to each view.
     """
     network: StereoNetwork = build_network(name)
-    if isinstance(network.options, IterativeOptions):
+    if isinstance(network.options, IterativeOptions | RAFTSmallOptions):
         network = build_network(name, iterations=ITERATIONS)
     random = numpy_generator(0, "checksum", name)
     _fill_parameters(network, random)

@@ -214,7 +214,7 @@ def obtain_checkpoint(
     """Write a checkpoint that the paper's authors released, such as weights or a perturbation, to a file.
 
     It comes from ``entry.path`` if that is set, else from a file in ``downloads``, else from the first source that
-    works.
+    works. If its hash and size are known, the file may have any name, and be in a folder or link in ``downloads``.
 
     Args:
         entry: the checkpoint and its sources.
@@ -256,6 +256,11 @@ def _file_with_checkpoint(entry: Checkpoint, downloads: Path) -> Iterator[tuple[
         yield resolve_path(entry.path), None
         return
 
+    copy = _find_copy(entry, downloads)
+    if copy is not None:
+        yield copy, None
+        return
+
     # What has been downloaded, or saved by the user, is not downloaded from another source.
     downloaded = [origin for origin in entry.origins if (downloads / origin.file.name).exists()]
     candidates = downloaded[:1] or entry.origins
@@ -272,3 +277,13 @@ def _file_with_checkpoint(entry: Checkpoint, downloads: Path) -> Iterator[tuple[
             yield file, origin.member
             return
     raise SupError(f"{entry.label}: {'; '.join(problems)}")
+
+
+def _find_copy(entry: Checkpoint, downloads: Path) -> Path | None:
+    """A file with the checkpoint's size and hash, in ``downloads`` or in a folder there; None if there is none."""
+    if entry.sha256 is None or entry.size is None:
+        return None
+    for file in sorted([*downloads.glob("[!.]*"), *downloads.glob("[!.]*/[!.]*")]):
+        if find_problem(file, Expected(entry.sha256, entry.size)) is None:
+            return file
+    return None

@@ -61,9 +61,13 @@ class StereoNetwork(nn.Module, ABC):
         image_std: divides the result. For a network that takes [-1, 1], both are 0.5. For 0 … 255, they are 0 and
             1/255.
         padding_unit: the sides of normalized images are padded to a multiple of this.
+        padding_remainder: and then have this many pixels more: 1 with a unit of 8 for sides of 8n + 1.
         padding_mode: pad with zeros, or repeat the border.
-        padding_side: pad at the top and the right, or equally on all sides. If a number of pixels is odd, the right and
-            the bottom get one more.
+        padding_side: pad at the top and the right, at the bottom and the right, or equally on all sides. If a number of
+            pixels is odd, the right and the bottom get one more.
+        smallest_image_side: images with a shorter side are refused.
+        fixed_image_size: the only (H, W) that the network takes, as an exported one may. Images are resized to it, and
+            disparities back to the size and the pixels of the images. None for any size.
         pads_full_block: add a full ``padding_unit`` to a side that is already a multiple of it. The release does so for
             some networks when it evaluates, attacks or fine-tunes them, but not when it trains them.
         optional_weights: prefixes of checkpoint entries that are accepted though the network lacks them.
@@ -83,8 +87,11 @@ class StereoNetwork(nn.Module, ABC):
     image_mean: ClassVar[Sequence[float]] = IMAGENET_MEAN
     image_std: ClassVar[Sequence[float]] = IMAGENET_STD
     padding_unit: int = 1
+    padding_remainder: ClassVar[int] = 0
     padding_mode: ClassVar[Literal["zeros", "replicate"]] = "zeros"
-    padding_side: ClassVar[Literal["top right", "centered"]] = "top right"
+    padding_side: ClassVar[Literal["top right", "bottom right", "centered"]] = "top right"
+    smallest_image_side: ClassVar[int] = 1
+    fixed_image_size: tuple[int, int] | None = None
     pads_full_block: bool = False
     optional_weights: ClassVar[Sequence[str]] = ()
     renamed_weights: ClassVar[Mapping[str, str | None]] = {}
@@ -156,14 +163,41 @@ class StereoNetwork(nn.Module, ABC):
             return {}
         return {"generator": generator}
 
+    def convert_released_weights(self, stored: Mapping[str, Tensor]) -> dict[str, Tensor]:
+        """The entries of a file of weights in the network's shapes, for a release where more than names differ."""
+        return dict(stored)
+
     def _run(self, left: Tensor, right: Tensor, extra_block: bool, **options: Any) -> list[Tensor]:
-        """From images in [0, 1] to all disparity maps that :meth:`estimate` returns, without their padding."""
+        """From images in [0, 1] to all disparity maps that :meth:`estimate` returns, in pixels of these images."""
         self._check_pair(left, right)
+        height, width = left.shape[-2:]
+        self._check_size(height, width)
 
         # Convolutions refuse images in another precision than their weights. Those of NumPy are often in double.
         left = left.to(self._mean.dtype)
         right = right.to(self._mean.dtype)
 
+        if self.fixed_image_size is None or tuple(self.fixed_image_size) == (height, width):
+            return self._run_padded(left, right, extra_block, **options)
+
+        # To the network's only size, and back. A disparity is a distance along a row, so it changes with the width.
+        left = _resized(left, self.fixed_image_size)
+        right = _resized(right, self.fixed_image_size)
+        maps = self._run_padded(left, right, extra_block, **options)
+        stretch = width / self.fixed_image_size[1]
+        return [stretch * _resized(disparity, (height, width)) for disparity in maps]
+
+    def _check_size(self, height: int, width: int) -> None:
+        """Raise an error for images that are too small for the network."""
+        side = self.smallest_image_side
+        if min(height, width) < side:
+            raise SupError(
+                f"network {self.architecture or type(self).__name__}: images of {height}x{width} are too small; "
+                f"it needs at least {side}x{side}, so resize them, or choose larger crops"
+            )
+
+    def _run_padded(self, left: Tensor, right: Tensor, extra_block: bool, **options: Any) -> list[Tensor]:
+        """The maps of :meth:`estimate` for images in [0, 1], which are normalized and padded for it."""
         # Normalize.
         left = (left - self._mean) / self._std
         right = (right - self._mean) / self._std
@@ -193,13 +227,15 @@ class StereoNetwork(nn.Module, ABC):
         horizontal = self._pixels_to_add(width, extra_block)
         if self.padding_side == "top right":
             return 0, horizontal, vertical, 0
+        if self.padding_side == "bottom right":
+            return 0, horizontal, 0, vertical
         left = horizontal // 2
         top = vertical // 2
         return left, horizontal - left, top, vertical - top
 
     def _pixels_to_add(self, size: int, extra_block: bool) -> int:
         """Pixels to add to the height or the width of an image."""
-        to_next_multiple = -size % self.padding_unit
+        to_next_multiple = (self.padding_remainder - size) % self.padding_unit
         if to_next_multiple == 0 and self.pads_full_block and extra_block:
             return self.padding_unit
         return to_next_multiple
@@ -229,6 +265,12 @@ class StereoNetwork(nn.Module, ABC):
         for number, shape in enumerate(other_shapes, start=1):
             if len(shape) != 4 or shape[:2] != (batch, 1):
                 raise SupError(f"{name} returned disparity {number} of {shape} {images}; it must be N×1×H×W")
+
+
+def _resized(maps: Tensor, size: tuple[int, int]) -> Tensor:
+    """N×C×H×W images or disparities at another (H, W), with the same values; where they shrink, pixels are averaged."""
+    resized = F.interpolate(at_least_float32(maps), tuple(size), mode="bilinear", antialias=True)
+    return resized.to(maps.dtype)
 
 
 def _crop(disparity: Tensor, height: int, width: int, padding: tuple[int, int, int, int]) -> Tensor:

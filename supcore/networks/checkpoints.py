@@ -9,6 +9,7 @@ from torch import Tensor, nn
 
 from supcore.errors import SupError, sanitized
 from supcore.files.tensors import write_tensors
+from supcore.networks.base import StereoNetwork
 from supcore.networks.state_dicts import read_state_dict
 
 # Entries whose names end like this count batches. Files from before PyTorch 0.4.1 lack them, and evaluation does not
@@ -32,7 +33,7 @@ def save_weights(network: nn.Module, path: str | Path, metadata: Mapping[str, An
 
 
 def load_weights(network: nn.Module, path: str | Path, *, key: str | None = None, prefix: str = "") -> list[str]:
-    """Load weights into a network, from safetensors or a PyTorch file such as the authors' ``.tar`` and ``.pth``.
+    """Load weights into a network, from safetensors or a file as its authors released it: ``.tar``, ``.pth``, ``.bin``.
 
     Names and shapes must match exactly, except for entries that the network declares optional (``optional_weights``).
 
@@ -58,6 +59,8 @@ def load_weights(network: nn.Module, path: str | Path, *, key: str | None = None
 
     # The weights in the file, by the names that the network has for them.
     stored = read_state_dict(path, key)
+    if isinstance(network, StereoNetwork):
+        stored = network.convert_released_weights(stored)
     stored = _renamed(path, stored, getattr(network, "renamed_weights", {}))
     weights = _matched(path, stored, expected, prefix)
 

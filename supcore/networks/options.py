@@ -322,6 +322,89 @@ class MCCNNOptions:
 
 
 @dataclass(frozen=True)
+class AnyNetOptions:
+    """Architecture of an AnyNet; the defaults are the published network.
+
+    Attributes:
+        max_disparity: range of the first stage, in pixels from 0 up; a multiple of 16. The others may exceed it.
+        align_corners: align corners when the right features are warped. The weights were trained with PyTorch 1.0,
+            which does. The authors' code leaves it at the default, and with today's PyTorch has twice the error.
+        propagation: end with the spatial propagation network, the fourth stage.
+    """
+
+    max_disparity: int = 192
+    align_corners: bool = True
+    propagation: bool = True
+
+    def __post_init__(self) -> None:
+        check_multiple(self, 16, "max_disparity")
+
+
+@dataclass(frozen=True)
+class RTStereoNetOptions:
+    """Architecture of an RTStereoNet; the defaults are the published network.
+
+    Attributes:
+        max_disparity: range of the first stage, in pixels from 0 up; a multiple of 16. The others may exceed it.
+        align_corners: align corners when the right features are warped. The authors' code leaves it at the default;
+            which PyTorch they trained with is unknown.
+    """
+
+    max_disparity: int = 192
+    align_corners: bool = False
+
+    def __post_init__(self) -> None:
+        check_multiple(self, 16, "max_disparity")
+
+
+@dataclass(frozen=True)
+class NVTinyOptions:
+    """Architecture of an NVTiny; the default is the published network, which was made for images of 161×513.
+
+    Attributes:
+        max_disparity: number of disparities, in pixels from 0 up; a multiple of 8.
+    """
+
+    max_disparity: int = 48
+
+    def __post_init__(self) -> None:
+        check_multiple(self, 8, "max_disparity")
+
+
+@dataclass(frozen=True)
+class NVResNet2DOptions:
+    """Architecture of NVIDIA's ResNet-18 2D; the defaults are the published network, made for images of 257×513.
+
+    Attributes:
+        max_disparity: range of the correlation, in pixels from 0 up; even.
+        disparity_factor: pixels of disparity for an output of 1. The authors' program takes the width of its images,
+            513, with which the disparities of the released weights are too small.
+    """
+
+    max_disparity: int = 96
+    disparity_factor: float = 513.0
+
+    def __post_init__(self) -> None:
+        check_multiple(self, 2, "max_disparity")
+        if not 0 < self.disparity_factor < math.inf:
+            raise ValueError(f"disparity_factor must be positive, got {self.disparity_factor}")
+
+
+@dataclass(frozen=True)
+class RAFTSmallOptions:
+    """Options of the small model of RAFT.
+
+    Attributes:
+        iterations: number of corrections of the flow.
+    """
+
+    iterations: int = 12
+
+    def __post_init__(self) -> None:
+        check_positive(self, "iterations")
+
+
+@dataclass(frozen=True)
 class ExternalNetworkOptions:
     """Options of :class:`ExternalNetwork`.
 

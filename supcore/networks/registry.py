@@ -57,6 +57,11 @@ NETWORKS: dict[str, NetworkEntry] = {
     "igev_stereo": NetworkEntry("supcore.networks.igev", "IGEVStereo"),
     "mccnn": NetworkEntry(*_MCCNN),
     "mccnn_sgm": NetworkEntry(*_MCCNN, {"semi_global": True}),
+    "anynet": NetworkEntry("supcore.networks.anynet", "AnyNet"),
+    "rtstereonet": NetworkEntry("supcore.networks.rtstereonet", "RTStereoNet"),
+    "nvtiny": NetworkEntry("supcore.networks.nvtiny", "NVTiny"),
+    "nvresnet2d": NetworkEntry("supcore.networks.nvresnet2d", "NVResNet2D"),
+    "raft_small": NetworkEntry("supcore.networks.raft_small", "RAFTSmall"),
 }
 """The networks by name."""
 

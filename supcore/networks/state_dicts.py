@@ -9,6 +9,7 @@ import torch
 from torch import Tensor
 
 from supcore.errors import SupError, sanitized
+from supcore.files.tensorrt_weights import is_tensorrt_weights, read_tensorrt_weights
 from supcore.files.tensors import is_safetensors, read_tensors, read_torch
 
 # The entry of a PyTorch file that usually has the weights; "model" is that of GwcNet's files.
@@ -57,13 +58,15 @@ def read_state_dict(path: str | Path, key: str | None = None) -> dict[str, Tenso
     """Read a state dict; the prefix ``module.`` of the authors' files is dropped.
 
     Args:
-        path: the file; safetensors are recognized by their content.
+        path: the file; safetensors and NVIDIA's weights for TensorRT are recognized by their content.
         key: the entry of a PyTorch file that is the state dict, or has a single one. By default ``state_dict`` or
             ``model``, and if these have none, the file itself or its only entry that is a state dict.
     """
     tensors: Mapping[str, Tensor]
     if Path(path).suffix == ".safetensors" or is_safetensors(path):
         tensors, _ = read_tensors(path)  # empty for a network without weights
+    elif is_tensorrt_weights(path):
+        tensors = read_tensorrt_weights(path)
     else:
         tensors = _find_state_dict(path, _read_checkpoint(path), key)
 

@@ -27,6 +27,7 @@ from supcore.networks.fast.correlation_volume import correlation_volume
 from supcore.networks.fast.matching_convolution import convolve_matching_volume, warp_right
 from supcore.networks.fast.saved_tensors import MemorySavingBackward
 from supcore.networks.fast.soft_argmin import soft_argmin
+from supcore.networks.fast.thin_convolution import ThinConvolution3d
 from supcore.networks.layers.blocks import conv_norm_2d, conv_norm_3d
 from supcore.networks.layers.cost_volume import concatenation_volume, group_correlation_volume
 from supcore.networks.layers.regression import expected_disparity
@@ -207,6 +208,13 @@ def saving(dimensions: int) -> Comparison:
     return network, fast, shapes
 
 
+# ---- a convolution with few channels ---------------------------------------------------------------------------------
+def thin() -> Comparison:
+    """A layer of the last stage of AnyNet and RTStereoNet; the plain one already avoids PyTorch's slow kernels."""
+    layer = with_channels_last(ThinConvolution3d(4, 4).requires_grad_(False))
+    return partial(Convolution3d.forward, layer), layer, [(1, 4, 5, 64, 160)]
+
+
 # ---- deformable convolution ------------------------------------------------------------------------------------------
 def deformable(plain: Function) -> Comparison:
     """A layer with two groups of offsets, by another implementation and by ours."""
@@ -243,6 +251,7 @@ ROWS: dict[str, Callable[[], Comparison]] = {
     "3-D, exchanged": exchanged,
     "3-D, copied": copied,
     "3-D, transposed": transposed,
+    "3-D, thin": thin,
     "batch norm, 2-D": lambda: folding(2),
     "batch norm, 3-D": lambda: folding(3),
     "channels last, 2-D": lambda: channels_last(2),

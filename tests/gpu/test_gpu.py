@@ -16,7 +16,7 @@ from supcore.ops import deform_conv2d
 from supcore.ops.toolchain import missing_tool
 from supcore.perturbation import StereoPerturbation
 from supcore.workflow.jobs.device import claim_device
-from tests.unit.networks.small import untrained
+from tests.unit.networks.small import sides, untrained
 from tests.unit.networks.test_base import scenes
 from tests.unit.ops.test_deform_conv import GRID, ODD, Case, run
 
@@ -113,9 +113,9 @@ def outcome(network, left, right, target):
     return [value.detach().cpu().double() for value in (output.disparity, *output.auxiliary, loss, *gradients)]
 
 
-@pytest.fixture(scope="module")
-def views():
-    return torch.rand(2, 1, 3, 64, 128, generator=torch.Generator().manual_seed(0))
+@pytest.fixture
+def views(name):
+    return torch.rand(2, 1, 3, *sides(name), generator=torch.Generator().manual_seed(0))
 
 
 @pytest.mark.parametrize("name", sorted(NETWORKS))

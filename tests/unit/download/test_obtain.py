@@ -271,3 +271,17 @@ def test_fetch_takes_the_arguments_of_earlier_releases(server, tmp_path, with_se
     with requests.Session() as session, pytest.warns(DeprecationWarning, match="fetch"):
         fetch(url=address, target=tmp_path / "weights.tar", session=session if with_session else None)
     assert (tmp_path / "weights.tar").read_bytes() == CHECKPOINT
+
+
+@pytest.mark.parametrize("place", ["any name", "mine/any name"])
+def test_a_copy_with_the_right_hash_is_found_under_any_name(server, downloads, obtain, place):
+    wanted = served(server, sha256=digest(CHECKPOINT), size=len(CHECKPOINT))
+    (downloads / "mine").mkdir()
+    (downloads / "another of this size").write_bytes(CHECKPOINT[::-1])
+    (downloads / place).write_bytes(CHECKPOINT)
+    assert obtain(wanted).read_bytes() == CHECKPOINT
+    assert server.requests == []
+
+    (downloads / place).unlink()
+    assert obtain(wanted, "two").read_bytes() == CHECKPOINT
+    assert server.requests != []

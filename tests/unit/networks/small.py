@@ -1,9 +1,10 @@
-"""Small versions of all networks that take 64×128 images."""
+"""Small versions of all networks. They take 64×128 images, except for the small RAFT."""
 
 import torch
 from torch import nn
 
 from supcore.networks import build_network
+from supcore.networks.registry import network_class
 
 _PSMNET = {"base_channels": 16, "block_counts": (1, 2, 1, 1), "pooling_sizes": (16, 8, 4, 2), "max_disparity": 32}
 _DEEPPRUNER = {"base_channels": 8, "block_counts": (1, 1, 1, 1), "max_disparity": 32}
@@ -29,11 +30,17 @@ SMALL = {
     "mccnn": _MCCNN,
     "mccnn_sgm": _MCCNN,
     "aanet_plus": {"max_disparity": 48, "hourglass_channels": (8, 8, 16, 16, 16)},
+    "anynet": {"max_disparity": 32},
+    "rtstereonet": {"max_disparity": 32},
+    "nvtiny": {"max_disparity": 16},
+    "nvresnet2d": {"max_disparity": 16, "disparity_factor": 128},
+    "raft_small": {"iterations": 2},
 }
 
 # The others are made of parts that these have.
 RICHEST = [
     *("psmnet_deform6", "deeppruner_fast", "aanet", "aanet_plus", "gwcnet_gc"),
+    *("anynet", "rtstereonet", "nvtiny", "nvresnet2d"),
     *("raft_stereo", "raft_stereo_realtime", "igev_stereo", "mccnn_sgm"),
 ]
 
@@ -50,6 +57,12 @@ def untrained(name, **options):
 def random_pair(height=64, width=128, batch=1):
     """Left and right images of noise."""
     return torch.rand(2, batch, 3, height, width, generator=torch.Generator().manual_seed(0)).unbind()
+
+
+def sides(name, height=64, width=128):
+    """These sides, enlarged by 128 px where the network needs more."""
+    smallest = network_class(name).smallest_image_side
+    return [side if side >= smallest else side + smallest for side in (height, width)]
 
 
 def with_random_norms(network):

@@ -43,6 +43,8 @@ def test_accelerated_networks_have_no_batch_norm_and_channels_last(name):
     modules = dict(accelerate(untrained(name)).named_modules())
     norms = {path for path, module in modules.items() if isinstance(module, NORMS)}
     norms.discard("cost_agg.conv1_up.bn")  # of IGEV-Stereo, never used
+    if name in ("anynet", "rtstereonet"):  # the first layer of a block: before its convolution, with a ReLU between
+        norms = {path for path in norms if not path.endswith(".0")}
     assert not {path for path in norms if not path.endswith(".norm3")}  # downsample.1, by another name
     weights = [module.weight for module in modules.values() if isinstance(module, CONVOLUTIONS)]
     assert weights

@@ -154,3 +154,31 @@ def test_images_and_weights_may_have_any_precision(images, weights, tolerance):
     expected = network.predict(left, right)
     found = network.to(weights).predict(left.to(images), right.to(images))
     assert (found - expected).abs().median() < tolerance
+
+
+class OddSides(Recording):
+    padding_unit = 8
+    padding_remainder = 1
+    padding_mode = "replicate"
+    padding_side = "bottom right"
+
+
+@pytest.mark.parametrize(("side", "padded"), [(1, 1), (8, 9), (9, 9), (10, 17)])
+def test_a_network_may_ask_for_sides_of_8n_plus_1(side, padded):
+    network = OddSides()
+    image = random_pair(side, side + 8)[0]
+    disparity = network.predict(image, image)
+    assert network.seen.shape[-2:] == (padded, padded + 8)
+    torch.testing.assert_close(network.seen[..., :side, : side + 8], 2 * image - 1)
+    torch.testing.assert_close(disparity, 2 * image[:, :1] - 1)
+
+
+@pytest.mark.parametrize("sides", [(24, 48), (13, 24), (50, 144)])
+def test_a_network_may_have_one_size_and_its_disparities_are_in_pixels_of_the_images(sides):
+    network = Recording()
+    network.fixed_image_size = (24, 48)
+    image = torch.full((1, 3, *sides), 0.75, requires_grad=True)
+    disparity = network(image, image).disparity
+    assert network.seen.shape[-2:] == (24, 48)
+    torch.testing.assert_close(disparity, torch.full((1, 1, *sides), 0.5 * sides[1] / 48))
+    assert torch.autograd.grad(disparity.sum(), image)[0][:, 0].all()

@@ -6,18 +6,19 @@ import torch.nn.functional as F
 
 from supcore.errors import SupError
 from supcore.networks import StereoOutput, build_network
-from tests.unit.networks.small import RICHEST, SMALL, random_pair, untrained
+from tests.unit.networks.small import RICHEST, SMALL, random_pair, sides, untrained
 
 
 @pytest.mark.parametrize("name", SMALL)
 def test_maps_have_the_size_of_the_images_whatever_the_batch(name):
     """Except for the coarser ones of AANet, which have a third and half of it."""
-    pair = random_pair(49, 70, batch=2)
+    height, width = sides(name, 49, 70)
+    pair = random_pair(height, width, batch=2)
     network = untrained(name)
     output = network(*pair)
     maps = (output.disparity, *output.auxiliary)
     parts = (1, 3, 2) if name.startswith("aanet") else [1] * len(maps)
-    assert [tuple(d.shape) for d in maps] == [(2, 1, round(49 / part), round(70 / part)) for part in parts]
+    assert [tuple(d.shape) for d in maps] == [(2, 1, round(height / part), round(width / part)) for part in parts]
     assert all(disparity.isfinite().all() for disparity in maps)
     assert torch.equal(network.predict(*pair), output.disparity)
     alone = network.predict(*(view[1:] for view in pair))
@@ -25,12 +26,13 @@ def test_maps_have_the_size_of_the_images_whatever_the_batch(name):
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("name", sorted({*RICHEST} - {"aanet_plus", "raft_stereo"}))  # which make the same tensors
+@pytest.mark.parametrize("name", sorted({*RICHEST, "raft_small"} - {"aanet_plus", "raft_stereo"}))  # which add nothing
 def test_every_step_stays_on_the_device_of_the_images(name):
     """On the meta device, where an operation with a CPU tensor fails as it would on a GPU."""
     with torch.device("meta"):
         network = build_network(name, **SMALL[name])
-        left, right, target = torch.rand(1, 3, 64, 128), torch.rand(1, 3, 64, 128), torch.rand(1, 1, 64, 128)
+        left, right = torch.rand(2, 1, 3, *sides(name))
+        target = torch.rand(1, 1, *sides(name))
     output = network(left.requires_grad_(), right)
     (gradient,) = torch.autograd.grad(network.loss(output, target), left)
     assert {tensor.device.type for tensor in (output.disparity, *output.auxiliary, gradient)} == {"meta"}
@@ -43,6 +45,8 @@ def test_every_step_stays_on_the_device_of_the_images(name):
         ("psmnet", (64, 48), "at least 64 px a side"),
         ("deeppruner", (20, 64), r"pooling_sizes \(16, 8, 4, 2\) need images of at least 64 px a side, got \(32, 96\)"),
         ("raft_stereo_realtime", (64, 32), "correlation_levels 4 need images of at least 64 px width, got 32 after"),
+        ("raft_small", (127, 256), "^network raft_small: images of 127x256 are too small; it needs at least 128x128"),
+        ("raft_small", (256, 127), "images of 256x127 are too small"),
     ],
 )
 def test_too_small_images_are_refused(name, size, message):
@@ -62,6 +66,10 @@ def test_too_small_images_are_refused(name, size, message):
         ("raft_stereo", 1, 700),
         ("igev_stereo", 2, 64),
         ("mccnn", 1, 32),
+        ("anynet", 4, None),
+        ("rtstereonet", 3, None),
+        ("nvtiny", 1, None),
+        ("raft_small", 2, None),
     ],
 )
 def test_the_loss_counts_ground_truth_within_its_range(name, maps, bound):
@@ -85,6 +93,27 @@ def test_the_loss_counts_ground_truth_within_its_range(name, maps, bound):
     loss, gradients = loss_and_gradients(target[..., 2:])
     assert loss == 0
     assert not any(gradient.any() for gradient in gradients)
+
+
+@pytest.mark.parametrize(
+    ("name", "weights"),
+    [("anynet", (0.25, 0.5, 1, 1)), ("rtstereonet", (0.5, 0.7, 1)), ("raft_small", (0.64, 0.8, 1))],
+)
+def test_the_loss_weights_the_stages_as_published(name, weights):
+    """The coarsest or earliest map comes first, the prediction last."""
+    maps = [torch.full((1, 1, 2, 2), 20.0, requires_grad=True) for _ in weights]
+    loss = untrained(name).loss(StereoOutput(maps[-1], tuple(maps[:-1])), torch.full((1, 1, 2, 2), 10.0))
+    assert [float(gradient.sum()) for gradient in torch.autograd.grad(loss, maps)] == pytest.approx(weights)
+
+
+@pytest.mark.parametrize("name", ["anynet", "rtstereonet", "nvtiny", "nvresnet2d", "raft_small"])
+def test_disparities_keep_their_precision_in_bfloat16(name):
+    network = untrained(name)
+    network.precision = "bfloat16"
+    left, right = random_pair(*sides(name, 17, 33))
+    disparity = network(left.requires_grad_(), right).disparity
+    assert (disparity != disparity.bfloat16()).float().mean() > 0.9
+    assert torch.autograd.grad(disparity.sum(), left)[0].isfinite().all()
 
 
 # Layers in the authors' files that their networks do not use.

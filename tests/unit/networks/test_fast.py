@@ -16,6 +16,7 @@ from supcore.networks.fast.convolution_3d import Convolution3d, TransposedConvol
 from supcore.networks.fast.correlation_volume import correlation_volume
 from supcore.networks.fast.matching_convolution import convolve_matching_volume, warp_right
 from supcore.networks.fast.soft_argmin import soft_argmin
+from supcore.networks.fast.thin_convolution import ThinConvolution3d
 from supcore.networks.layers.blocks import DeformableConvolution
 from supcore.networks.layers.cost_volume import concatenation_volume, group_correlation_volume
 from supcore.networks.layers.regression import expected_disparity
@@ -65,6 +66,21 @@ def test_correlation_volume(width, disparities):
         return group_correlation_volume(left, right, disparities, groups=1).squeeze(1)
 
     torch.testing.assert_close(result_and_gradients(fast, left, right), result_and_gradients(plain, left, right))
+
+
+@pytest.mark.parametrize("bias", [True, False])
+@pytest.mark.parametrize(("inputs", "outputs", "disparities"), [(1, 4, 5), (4, 1, 12), (3, 2, 1), (8, 8, 12)])
+def test_thin_convolution(inputs, outputs, disparities, bias):
+    layer = ThinConvolution3d(inputs, outputs).double()
+    if bias:  # as after a batch norm was folded into it
+        layer.bias = nn.Parameter(random(outputs, dtype=torch.float64))
+    volume = random(2, inputs, disparities, 4, 6, dtype=torch.float64)
+
+    def plain(volume):
+        return F.conv3d(volume, layer.weight, layer.bias, padding=1)
+
+    found = result_and_gradients(layer, volume, layer=layer)
+    torch.testing.assert_close(found, result_and_gradients(plain, volume, layer=layer))
 
 
 @pytest.mark.parametrize("count", [2, 5])

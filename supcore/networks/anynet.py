@@ -1,0 +1,173 @@
+"""AnyNet (Wang et al., *Anytime Stereo Image Depth Estimation on Mobile Devices*, ICRA 2019).
+
+Layers have the names of the authors' code, because their checkpoints have them.
+"""
+
+from typing import Any
+
+import torch
+import torch.nn.functional as F
+from torch import Tensor, nn
+
+from supcore.device import at_least_float32, full_precision
+from supcore.networks.base import StereoOutput
+from supcore.networks.layers.cascade import CascadeNetwork, preactivated_3d, resized
+from supcore.networks.layers.losses import masked_smooth_l1
+from supcore.networks.options import AnyNetOptions
+
+PROPAGATED_CHANNELS = 8
+LOSS_WEIGHTS = (0.25, 0.5, 1.0, 1.0)  # of the stages, the coarsest first
+
+
+class AnyNet(CascadeNetwork):
+    """U-Net features, three stages of distance volumes from coarse to fine, and a spatial propagation network."""
+
+    year = 2019
+    optional_weights = ("refine_spn.",)  # without `propagation`
+
+    def __init__(self, options: AnyNetOptions = AnyNetOptions()) -> None:
+        super().__init__()
+        self.options = options
+        self.feature_extraction = UNetFeatures()
+        self.volume_postprocess = nn.ModuleList(cost_filter(channels) for channels in (16, 4, 4))
+        if options.propagation:
+            self.refine_spn = SpatialPropagation()
+
+    def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
+        """The disparity map of the last stage, then those of the others, the coarsest first."""
+        size = left.shape[-2:]
+        maps = self.cascade(self.feature_extraction(left), self.feature_extraction(right), size)
+
+        # The fourth stage sharpens the map along the edges of the left image, at a quarter of the resolution.
+        if self.options.propagation:
+            quarter = (size[0] // 4, size[1] // 4)
+            sharpened = self.refine_spn(resized(left, quarter), resized(maps[-1], quarter))
+            maps.append(resized(sharpened, size))
+
+        *coarser, finest = maps
+        return [finest] if finest_only else [finest, *coarser]
+
+    def logits(self, stage: int, volume: Tensor) -> Tensor:
+        """The filtered costs, negated."""
+        return -self.volume_postprocess[stage](volume).squeeze(1)
+
+    def loss(self, output: StereoOutput, target: Tensor) -> Tensor:
+        """Smooth-L1 of the stages on target > 0, with the weights 0.25, 0.5, 1 and 1."""
+        mask = target > 0
+        stages = [*output.auxiliary, output.disparity]
+        losses = []
+        for weight, disparity in zip(LOSS_WEIGHTS, stages, strict=False):  # there may be no fourth stage
+            losses.append(weight * masked_smooth_l1(disparity, target, mask))
+        return torch.stack(losses).sum()
+
+
+def cost_filter(channels: int) -> nn.Sequential:
+    """Six 3-D convolutions, from a cost volume with one channel to another one."""
+    inner = [preactivated_3d(channels, channels) for _ in range(4)]
+    return nn.Sequential(preactivated_3d(1, channels), *inner, preactivated_3d(channels, 1))
+
+
+# ---- features --------------------------------------------------------------------------------------------------------
+class UNetFeatures(nn.Module):
+    """A U-Net whose decoder ends at a quarter of the resolution."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        to_half = nn.Sequential(nn.Conv2d(3, 1, 3, padding=1), preactivated(1, 1, stride=2))
+        self.block0 = nn.Sequential(to_half, down_block(1, 2))
+        self.blocks = nn.ModuleList((down_block(2, 4), down_block(4, 8)))
+        self.upblocks = nn.ModuleList((UpBlock(4 + 8, 4), UpBlock(2 + 4, 2)))
+
+    def forward(self, image: Tensor) -> list[Tensor]:
+        """From N×3×H×W to features with 8, 4 and 2 channels, at 1/16, 1/8 and 1/4 of the size."""
+        quarter = self.block0(image)
+        eighth = self.blocks[0](quarter)
+        sixteenth = self.blocks[1](eighth)
+        eighth = self.upblocks[0](eighth, sixteenth)
+        quarter = self.upblocks[1](quarter, eighth)
+        return [sixteenth, eighth, quarter]
+
+
+class UpBlock(nn.Module):
+    """Joins features of the encoder with the enlarged ones of the next coarser resolution."""
+
+    def __init__(self, inputs: int, outputs: int) -> None:
+        super().__init__()
+        self.conv = nn.Sequential(preactivated(inputs, outputs), preactivated(outputs, outputs))
+
+    def forward(self, fine: Tensor, coarse: Tensor) -> Tensor:
+        """N×C×h×w and N×2C×h/2×w/2 to N×C×h×w."""
+        enlarged = F.interpolate(coarse, fine.shape[-2:], mode="bilinear", align_corners=True)
+        return self.conv(torch.cat((fine, enlarged), dim=1))
+
+
+def down_block(inputs: int, outputs: int) -> nn.Sequential:
+    """Max pooling to half the size, then two convolutions."""
+    return nn.Sequential(nn.MaxPool2d(2), preactivated(inputs, outputs), preactivated(outputs, outputs))
+
+
+def preactivated(inputs: int, outputs: int, stride: int = 1) -> nn.Sequential:
+    """Batch norm, ReLU, then a 3×3 convolution without bias."""
+    convolution = nn.Conv2d(inputs, outputs, 3, stride, padding=1, bias=False)
+    return nn.Sequential(nn.BatchNorm2d(inputs), nn.ReLU(inplace=True), convolution)
+
+
+# ---- spatial propagation ---------------------------------------------------------------------------------------------
+class SpatialPropagation(nn.ModuleList):
+    """The spatial propagation network of Liu et al. (NeurIPS 2017), from left to right only.
+
+    Its three entries compute the gates from the image, features from the disparity, and a disparity from these.
+    """
+
+    def __init__(self) -> None:
+        def convolution(inputs: int, outputs: int) -> nn.Conv2d:
+            return nn.Conv2d(inputs, outputs, 3, padding=1, bias=False)
+
+        guidance = nn.Sequential(
+            convolution(3, 16),
+            nn.ReLU(inplace=True),
+            convolution(16, 16),
+            nn.ReLU(inplace=True),
+            convolution(16, 16),
+            nn.ReLU(inplace=True),
+            convolution(16, 3 * PROPAGATED_CHANNELS),
+        )
+        super().__init__((guidance, convolution(1, PROPAGATED_CHANNELS), convolution(PROPAGATED_CHANNELS, 1)))
+
+    def forward(self, image: Tensor, disparity: Tensor) -> Tensor:
+        """From N×3×h×w images and their N×1×h×w disparities to new disparities, in the same unit."""
+        guidance, encoder, decoder = self
+        gates = at_least_float32(guidance(image)).unflatten(1, (3, -1))
+        # What is propagated are disparities, which bfloat16 would round to whole pixels.
+        with full_precision(disparity):
+            gates = gates / (gates.abs().sum(dim=1, keepdim=True) + 1e-8)
+            return decoder(propagate(encoder(disparity), gates))
+
+
+def propagate(features: Tensor, gates: Tensor) -> Tensor:
+    """Mix every value with three neighbors in the column to its left, which have been mixed before.
+
+    P(y, x) = (1 - Σ g_i) X(y, x) + Σ g_i P(y + i, x - 1), for i = -1, 0, 1. Gates that point outside count as zero.
+
+    Args:
+        features: X, N×C×h×w.
+        gates: N×3×C×h×w, the weights g of the neighbor above, beside and below.
+
+    Returns:
+        P, N×C×h×w.
+    """
+    is_inside = gates.new_ones(3, 1, *gates.shape[-2:])
+    is_inside[..., 0] = 0
+    is_inside[0, :, 0] = 0
+    is_inside[2, :, -1] = 0
+    gates = gates * is_inside
+    own_share = (1 - gates.sum(dim=1)) * features
+
+    # With the columns first, the values of each lie together in memory.
+    own_columns = own_share.movedim(-1, 0).contiguous()  # w×N×C×h
+    gate_columns = gates.permute(4, 0, 2, 3, 1).contiguous()  # w×N×C×h×3
+    columns = [torch.zeros_like(own_columns[0])]
+    for own, gate in zip(own_columns, gate_columns, strict=True):
+        neighbors = F.pad(columns[-1], (1, 1)).unfold(-1, 3, 1)
+        columns.append(own + (gate * neighbors).sum(dim=-1))
+    return torch.stack(columns[1:], dim=-1)

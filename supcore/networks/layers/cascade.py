@@ -1,0 +1,99 @@
+"""What AnyNet and RTStereoNet have in common: a coarse disparity map, and two corrections at finer resolutions.
+
+Each of the three stages compares the features of both views by their L1 distance, filters this cost volume by 3-D
+convolutions, and takes the mean disparity under the softmax of the result.
+"""
+
+from abc import abstractmethod
+from collections.abc import Sequence
+
+import torch
+import torch.nn.functional as F
+from torch import Tensor, nn
+
+from supcore.device import at_least_float32, full_precision
+from supcore.networks.base import StereoNetwork
+from supcore.networks.fast.thin_convolution import ThinConvolution3d
+from supcore.networks.layers.cost_volume import shifted
+from supcore.networks.layers.regression import expected_disparity
+
+COARSEST_STRIDE = 16  # the first stage works at 1/16 of the resolution, the others at 1/8 and 1/4
+RADIUS = 2  # a correction is at most this many cells of its stage
+
+
+class CascadeNetwork(StereoNetwork):
+    """Base class of AnyNet and RTStereoNet, whose options have ``max_disparity`` and ``align_corners``."""
+
+    family = "volume"
+    padding_unit = COARSEST_STRIDE
+
+    def coarse_volume(self, left: Tensor, right: Tensor) -> Tensor:
+        """The cost volume of the first stage, N×1×D×h×w, from N×C×h×w features. Left of the image, they are zero."""
+        disparities = self.options.max_disparity // COARSEST_STRIDE
+        candidates = torch.stack(shifted(right, disparities), dim=2)
+        return l1_distance(left, candidates)
+
+    @abstractmethod
+    def logits(self, stage: int, volume: Tensor) -> Tensor:
+        """From the N×1×D×h×w cost volume of a stage to N×D×h×w logits; larger is better."""
+
+    def cascade(self, lefts: Sequence[Tensor], rights: Sequence[Tensor], size: Sequence[int]) -> list[Tensor]:
+        """The disparity maps of the three stages, the coarsest first, each N×1×H×W in pixels of the images.
+
+        Args:
+            lefts: features of the left images at 1/16, 1/8 and 1/4 of their size.
+            rights: those of the right images.
+            size: (H, W) of the images.
+        """
+        # The first stage searches the whole range.
+        volume = self.coarse_volume(lefts[0], rights[0])
+        cells = expected_disparity(self.logits(0, volume))
+        maps = [resized(COARSEST_STRIDE * cells, size)]
+
+        # Each further stage searches around the map before it, and adds a correction.
+        for stage in (1, 2):
+            stride = COARSEST_STRIDE // 2**stage
+            previous = resized(maps[-1], lefts[stage].shape[-2:]) / stride
+            candidates = candidates_around(rights[stage], previous, self.options.align_corners)
+            volume = l1_distance(lefts[stage], candidates)
+            correction = expected_disparity(self.logits(stage, volume)) - RADIUS
+            maps.append(maps[-1] + resized(stride * correction, size))
+        return maps
+
+
+def l1_distance(left: Tensor, candidates: Tensor) -> Tensor:
+    """The distance of N×C×h×w left features from each of their N×C×D×h×w candidates for a match: N×1×D×h×w."""
+    return (left.unsqueeze(2) - candidates).abs().sum(dim=1, keepdim=True)
+
+
+def candidates_around(right: Tensor, disparity: Tensor, align_corners: bool) -> Tensor:
+    """The right features at the columns x - disparity + j, for j = -2 … 2: N×C×5×h×w, zero outside.
+
+    So slice j is for the disparity minus j, although it counts as plus j in the correction. The released weights were
+    trained with this sign.
+
+    Args:
+        right: N×C×h×w features.
+        disparity: N×1×h×w, in cells of this resolution.
+        align_corners: of ``grid_sample``. The coordinates are those for True; with False they are off by up to half a
+            cell.
+    """
+    with full_precision(right):
+        height, width = right.shape[-2:]
+        offsets = torch.arange(-RADIUS, RADIUS + 1, device=right.device).view(-1, 1, 1)
+        columns = torch.arange(width, device=right.device) - disparity + offsets
+        rows = torch.arange(height, device=right.device).to(columns).view(-1, 1).expand_as(columns)
+        grid = torch.stack((2 * columns / (width - 1) - 1, 2 * rows / (height - 1) - 1), dim=-1)  # N×5×h×w×2
+        # One call samples all five slices, as if they were below each other.
+        sampled = F.grid_sample(at_least_float32(right), grid.flatten(1, 2), align_corners=align_corners)
+        return sampled.unflatten(2, (-1, height))
+
+
+def resized(maps: Tensor, size: Sequence[int]) -> Tensor:
+    """N×C×h×w maps at another size, by bilinear interpolation; their values are not scaled."""
+    return F.interpolate(maps, tuple(size), mode="bilinear", align_corners=False)
+
+
+def preactivated_3d(inputs: int, outputs: int) -> nn.Sequential:
+    """Batch norm, ReLU, then a 3×3×3 convolution without bias."""
+    return nn.Sequential(nn.BatchNorm3d(inputs), nn.ReLU(inplace=True), ThinConvolution3d(inputs, outputs))

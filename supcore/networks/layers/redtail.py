@@ -1,0 +1,75 @@
+"""What NVTiny and ResNet-18 2D have in common. NVIDIA released both with its project Redtail, for drones."""
+
+from collections.abc import Mapping
+
+import torch.nn.functional as F
+from torch import Tensor, nn
+
+from supcore.networks.base import StereoNetwork, StereoOutput
+from supcore.networks.layers.losses import masked_smooth_l1
+
+# The ends of the names in a released file, and PyTorch's.
+_SUFFIXES = {"_k": ".weight", "_b": ".bias"}
+# A released file begins with a layer (shift + scale · image)^power that changes nothing.
+_IDENTITY = {"scale_shift": 0.0, "scale_scale": 1.0, "scale_power": 1.0}
+
+
+class RedtailNetwork(StereoNetwork):
+    """Base class of NVTiny and ResNet-18 2D: images in [0, 1], convolutions with a bias and ELU, and no norms.
+
+    The sides of an image are 8n + 1. A stride of 2 then takes 2m - 1 pixels to m, three times over, and transposed
+    convolutions take them back.
+    """
+
+    year = 2018
+    image_mean = (0.0, 0.0, 0.0)
+    image_std = (1.0, 1.0, 1.0)
+    padding_unit = 8
+    padding_remainder = 1
+    padding_mode = "replicate"
+    padding_side = "bottom right"
+
+    def loss(self, output: StereoOutput, target: Tensor) -> Tensor:
+        """Smooth-L1 on target > 0. The authors released no code for their training."""
+        return masked_smooth_l1(output.disparity, target, target > 0)
+
+    def convert_released_weights(self, stored: Mapping[str, Tensor]) -> dict[str, Tensor]:
+        """Give the records of a ``trt_weights.bin``, which are lists of numbers, the names and shapes of the layers."""
+        expected = self.state_dict()
+        weights = {}
+        for record, values in stored.items():
+            if _is_redundant(record, stored):
+                continue
+            name = record[:-2] + _SUFFIXES.get(record[-2:], record[-2:])
+            is_record_of_layer = name != record and name in expected and values.numel() == expected[name].numel()
+            weights[name] = _shaped(values, expected[name].shape) if is_record_of_layer else values
+        return weights
+
+
+def _is_redundant(record: str, stored: Mapping[str, Tensor]) -> bool:
+    """Whether a record belongs to the layer that changes nothing, or repeats one of the left view for the right."""
+    view, _, layer = record.partition("_")
+    if layer in _IDENTITY:
+        return stored[record].tolist() == [_IDENTITY[layer]]
+    left_record = stored.get(f"left_{layer}")
+    return view == "right" and left_record is not None and stored[record].equal(left_record)
+
+
+def _shaped(values: Tensor, shape: tuple[int, ...]) -> Tensor:
+    """A kernel or a bias from its numbers. In the file, 3-D kernels have the disparity as their second axis."""
+    if len(shape) < 5:
+        return values.reshape(shape)
+    first, second, disparities, height, width = shape
+    return values.reshape(first, disparities, second, height, width).transpose(1, 2)
+
+
+def convolution(inputs: int, outputs: int, kernel: int = 3, stride: int = 1) -> nn.Conv2d:
+    """A 2-D convolution with a bias, padded to keep the size."""
+    return nn.Conv2d(inputs, outputs, kernel, stride, padding=kernel // 2)
+
+
+def with_elu(features: Tensor, *layers: nn.Module) -> Tensor:
+    """Apply the layers one after the other, with an ELU behind each."""
+    for layer in layers:
+        features = F.elu(layer(features), inplace=True)
+    return features

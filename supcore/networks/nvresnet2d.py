@@ -1,0 +1,84 @@
+"""ResNet-18 2D, the fastest network that NVIDIA released with Smolyanskiy et al. (CVPR Workshops 2018).
+
+Layers have the names of the records in the authors' file.
+"""
+
+from typing import Any
+
+import torch
+import torch.nn.functional as F
+from torch import Tensor, nn
+
+from supcore.device import at_least_float32, full_precision
+from supcore.networks.fast.correlation_volume import correlation_volume
+from supcore.networks.layers.redtail import RedtailNetwork, convolution, with_elu
+from supcore.networks.layers.regression import expected_disparity
+from supcore.networks.options import NVResNet2DOptions
+
+BLOCKS = range(1, 9)
+CHANNELS = 32
+
+
+class NVResNet2D(RedtailNetwork):
+    """Residual features, the soft-argmax of their correlation, and a 2-D encoder and decoder that refine it."""
+
+    family = "correlation"
+
+    def __init__(self, options: NVResNet2DOptions = NVResNet2DOptions()) -> None:
+        super().__init__()
+        self.options = options
+
+        # Features; the right view has the same weights.
+        self.left_conv1 = convolution(3, CHANNELS, kernel=5, stride=2)
+        for block in BLOCKS:
+            self.add_module(f"left_resblock{block}_conv1", convolution(CHANNELS, CHANNELS))
+            self.add_module(f"left_resblock{block}_conv2", convolution(CHANNELS, CHANNELS))
+        self.left_encoder2D_out = convolution(CHANNELS, CHANNELS)
+
+        # The encoder.
+        self.conv2D_1 = convolution(CHANNELS + 1, 32)
+        self.conv2D_2 = convolution(32, 32)
+        self.conv2D_3ds = convolution(32, 64, stride=2)
+        self.conv2D_4 = convolution(64, 64)
+        self.conv2D_5 = convolution(64, 64)
+        self.conv2D_6ds = convolution(64, 128, stride=2)
+        self.conv2D_7 = convolution(128, 128)
+        self.conv2D_8 = convolution(128, 128)
+
+        # The decoder.
+        self.deconv2D_1 = nn.ConvTranspose2d(128, 64, 3, stride=2, padding=1)
+        self.deconv2D_2 = nn.ConvTranspose2d(64, 32, 3, stride=2, padding=1)
+        self.deconv2D_3 = nn.ConvTranspose2d(32, 1, 3, stride=2, padding=1)
+
+    def describe(self, features: Tensor) -> Tensor:
+        """From the N×32×h×w features of the first layer to those that are matched, by eight residual blocks."""
+        for block in BLOCKS:
+            first = self.get_submodule(f"left_resblock{block}_conv1")
+            second = self.get_submodule(f"left_resblock{block}_conv2")
+            features = F.elu(features + second(with_elu(features, first)), inplace=True)
+        return self.left_encoder2D_out(features)
+
+    def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
+        """One disparity map."""
+        # Features at half the resolution.
+        left_first = with_elu(left, self.left_conv1)
+        right_first = with_elu(right, self.left_conv1)
+        left_features = at_least_float32(self.describe(left_first))
+        right_features = at_least_float32(self.describe(right_first))
+
+        # A first disparity, in cells of that resolution. The correlation is a sum over the channels, not their mean.
+        with full_precision(left):
+            correlation = CHANNELS * correlation_volume(left_features, right_features, self.options.max_disparity // 2)
+        matched = expected_disparity(correlation)
+
+        # Encode it, beside the first features of the left image, at a half, a quarter and an eighth of the resolution.
+        half = with_elu(torch.cat((left_first, matched), dim=1), self.conv2D_1, self.conv2D_2)
+        quarter = with_elu(half, self.conv2D_3ds, self.conv2D_4, self.conv2D_5)
+        eighth = with_elu(quarter, self.conv2D_6ds, self.conv2D_7, self.conv2D_8)
+
+        # Decode it, with skip connections, to a number in (0, 1) for each pixel.
+        quarter = F.elu(self.deconv2D_1(eighth) + quarter, inplace=True)
+        half = F.elu(self.deconv2D_2(quarter) + half, inplace=True)
+        with full_precision(left):
+            share = torch.sigmoid(self.deconv2D_3(half.to(left.dtype)))
+        return [self.options.disparity_factor * share]

@@ -1,0 +1,95 @@
+"""NVTiny (Smolyanskiy et al., *On the Importance of Stereo for Accurate Depth Estimation*, CVPR Workshops 2018).
+
+Layers have the names of the records in the authors' file.
+"""
+
+from typing import Any
+
+import torch
+import torch.nn.functional as F
+from torch import Tensor
+
+from supcore.networks.fast.convolution_3d import Convolution3d, TransposedConvolution3d
+from supcore.networks.layers.cost_volume import shifted
+from supcore.networks.layers.redtail import RedtailNetwork, convolution, with_elu
+from supcore.networks.layers.regression import expected_disparity
+from supcore.networks.options import NVTinyOptions
+
+
+class NVTiny(RedtailNetwork):
+    """Five convolutions, a concatenation cost volume at half the resolution, a 3-D encoder and decoder, soft-argmin."""
+
+    family = "volume"
+
+    def __init__(self, options: NVTinyOptions = NVTinyOptions()) -> None:
+        super().__init__()
+        self.options = options
+
+        # Features; the right view has the same weights.
+        self.left_conv1 = convolution(3, 32, kernel=5, stride=2)
+        self.left_conv2 = convolution(32, 32)
+        self.left_conv3 = convolution(32, 32)
+        self.left_conv4 = convolution(32, 32)
+        self.left_conv5 = convolution(32, 8)
+
+        # The encoder.
+        self.conv3D_1 = Convolution3d(16, 16, 3, padding=1)
+        self.conv3D_2 = Convolution3d(16, 16, 3, padding=1)
+        self.conv3D_3ds = Halving(16, 32)
+        self.conv3D_4 = Convolution3d(32, 32, 3, padding=1)
+        self.conv3D_5 = Convolution3d(32, 32, 3, padding=1)
+        self.conv3D_6ds = Halving(32, 64)
+        self.conv3D_7 = Convolution3d(64, 64, 3, padding=1)
+        self.conv3D_8 = Convolution3d(64, 64, 3, padding=1)
+
+        # The decoder.
+        self.deconv3D_1 = Doubling(64, 32)
+        self.deconv3D_2 = Doubling(32, 16)
+        self.deconv3D_3 = Doubling(16, 1)
+
+    def describe(self, image: Tensor) -> Tensor:
+        """From N×3×H×W images to N×8×h×w features, with h = (H + 1) / 2 and w = (W + 1) / 2."""
+        features = with_elu(image, self.left_conv1, self.left_conv2, self.left_conv3, self.left_conv4)
+        return self.left_conv5(features)
+
+    def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
+        """One disparity map."""
+        # The cost volume, N×16×D/2×h×w. Unlike PSMNet's, it has the left features also where the right ones end.
+        left_features = self.describe(left)
+        slices = []
+        for right_features in shifted(self.describe(right), self.options.max_disparity // 2):
+            slices.append(torch.cat((left_features, right_features), dim=1).movedim(1, -1))
+        volume = torch.stack(slices, dim=1).movedim(-1, 1)  # with the channels last in memory, which is faster
+
+        # Encode it at a half, a quarter and an eighth of the resolution.
+        half = with_elu(volume, self.conv3D_1, self.conv3D_2)
+        quarter = with_elu(half, self.conv3D_3ds, self.conv3D_4, self.conv3D_5)
+        eighth = with_elu(quarter, self.conv3D_6ds, self.conv3D_7, self.conv3D_8)
+
+        # Decode it, with skip connections, to one cost for each pixel and disparity.
+        quarter = F.elu(self.deconv3D_1(eighth) + quarter, inplace=True)
+        half = F.elu(self.deconv3D_2(quarter) + half, inplace=True)
+        costs = self.deconv3D_3(half).squeeze(1)
+        return [expected_disparity(-costs)]
+
+
+class Halving(Convolution3d):
+    """A convolution with stride 2 that pads the disparities at their far end only, as TensorFlow does."""
+
+    def __init__(self, inputs: int, outputs: int) -> None:
+        super().__init__(inputs, outputs, 3, stride=2, padding=(0, 1, 1))
+
+    def forward(self, volume: Tensor) -> Tensor:
+        """From N×C×2d×(2h - 1)×(2w - 1) to N×outputs×d×h×w."""
+        return super().forward(F.pad(volume, (0, 0, 0, 0, 0, 1)))
+
+
+class Doubling(TransposedConvolution3d):
+    """The transpose of :class:`Halving`."""
+
+    def __init__(self, inputs: int, outputs: int) -> None:
+        super().__init__(inputs, outputs, 3, stride=2, padding=(0, 1, 1))
+
+    def forward(self, volume: Tensor) -> Tensor:  # type: ignore[override]
+        """From N×C×d×h×w to N×outputs×2d×(2h - 1)×(2w - 1)."""
+        return super().forward(volume)[:, :, :-1]

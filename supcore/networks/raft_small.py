@@ -1,0 +1,111 @@
+"""The small model of RAFT (Teed and Deng, *Recurrent All-Pairs Field Transforms for Optical Flow*, ECCV 2020).
+
+It estimates the optical flow from the left image to the right one, and the disparity is minus its horizontal part. The
+layers are torchvision's. The authors' checkpoint has other names for them, and loads as it is.
+"""
+
+from typing import Any
+
+import torch
+import torch.nn.functional as F
+from torch import Tensor
+from torchvision.models.optical_flow import raft_small
+from torchvision.models.optical_flow.raft import CorrBlock
+
+from supcore.device import at_least_float32, full_precision
+from supcore.networks.base import StereoNetwork, StereoOutput
+from supcore.networks.options import RAFTSmallOptions
+
+STRIDE = 8
+HIDDEN_CHANNELS = 96
+LOSS_DECAY = 0.8
+
+
+def _names_in_torchvision() -> dict[str, str | None]:
+    """The names of the layers in the authors' checkpoint, and torchvision's."""
+    names: dict[str, str | None] = {
+        "update_block.encoder.convc1.": "update_block.motion_encoder.convcorr1.0.",
+        "update_block.encoder.convf1.": "update_block.motion_encoder.convflow1.0.",
+        "update_block.encoder.convf2.": "update_block.motion_encoder.convflow2.0.",
+        "update_block.encoder.conv.": "update_block.motion_encoder.conv.0.",
+        "update_block.gru.": "update_block.recurrent_block.convgru1.",
+    }
+    for released, encoder in (("fnet", "feature_encoder"), ("cnet", "context_encoder")):
+        names[f"{released}.conv1."] = f"{encoder}.convnormrelu.0."
+        names[f"{released}.conv2."] = f"{encoder}.conv."
+        for unit in ("layer1.0", "layer1.1", "layer2.0", "layer2.1", "layer3.0", "layer3.1"):
+            names[f"{released}.{unit}.downsample."] = f"{encoder}.{unit}.downsample."
+            for number in (1, 2, 3):
+                names[f"{released}.{unit}.conv{number}."] = f"{encoder}.{unit}.convnormrelu{number}.0."
+    return names
+
+
+class RAFTSmall(StereoNetwork):
+    """Correlations of all pairs of positions, in all rows, and a GRU that corrects the flow by looking them up."""
+
+    family = "iterative"
+    year = 2020
+    image_mean = image_std = (0.5, 0.5, 0.5)
+    padding_unit = STRIDE
+    padding_mode = "replicate"
+    padding_side = "centered"
+    smallest_image_side = 128  # the coarsest correlations, at 1/64, need two cells along each side
+    renamed_weights = _names_in_torchvision()
+
+    def __init__(self, options: RAFTSmallOptions = RAFTSmallOptions()) -> None:
+        super().__init__()
+        self.options = options
+        layers = raft_small()
+        self.feature_encoder = layers.feature_encoder
+        self.context_encoder = layers.context_encoder
+        self.update_block = layers.update_block
+
+    def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
+        """The disparity map of the last iteration, then those of the others in their order."""
+        # The pyramid of correlations, at an eighth of the resolution.
+        left_features = at_least_float32(self.feature_encoder(left))
+        right_features = at_least_float32(self.feature_encoder(right))
+        correlations = CorrBlock(num_levels=4, radius=3)
+        with full_precision(left):
+            correlations.build_pyramid(left_features, right_features)
+
+        # The first hidden state and the context, from the left image.
+        encoded = self.context_encoder(left)
+        state = torch.tanh(encoded[:, :HIDDEN_CHANNELS])
+        context = F.relu(encoded[:, HIDDEN_CHANNELS:])
+
+        # The iterations. Gradients pass between them through the hidden state, not through the flow.
+        positions = _positions(left_features)
+        flow = torch.zeros_like(positions)
+        flows = []
+        for _ in range(self.options.iterations):
+            flow = flow.detach()
+            with full_precision(left):
+                costs = correlations.index_pyramid(positions + flow)
+            state, change = self.update_block(state, context, costs, flow)
+            flow = flow + change
+            flows.append(flow)
+
+        *earlier, last = flows
+        supervised = [last] if finest_only else [last, *earlier]
+        size = left.shape[-2:]
+        return [F.interpolate(-STRIDE * flow[:, :1], size, mode="bilinear", align_corners=True) for flow in supervised]
+
+    def loss(self, output: StereoOutput, target: Tensor) -> Tensor:
+        """The sum of 0.8^(T - t) times the mean absolute error of iteration t; targets <= 0 count as no error.
+
+        The authors' loss also has the vertical flow, which a disparity lacks.
+        """
+        losses = []
+        for age, disparity in enumerate(reversed([*output.auxiliary, output.disparity])):
+            error = torch.where(target > 0, disparity - target, 0)
+            losses.append(LOSS_DECAY**age * error.abs().mean())
+        return torch.stack(losses).sum()
+
+
+def _positions(features: Tensor) -> Tensor:
+    """The column and the row of every cell of N×C×h×w features: N×2×h×w."""
+    batch, _, height, width = features.shape
+    columns = torch.arange(width, device=features.device).expand(height, width)
+    rows = torch.arange(height, device=features.device).view(-1, 1).expand(height, width)
+    return torch.stack((columns, rows)).to(features).expand(batch, -1, -1, -1)
