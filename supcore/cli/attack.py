@@ -1,5 +1,6 @@
 """``supcore attack``: optimize a SUP on your own pairs."""
 
+from collections.abc import Sequence
 from dataclasses import asdict, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, get_args
@@ -15,9 +16,10 @@ from supcore.cli.options import (
     continuable,
     examples,
     image_size_option,
-    network_options,
+    networks_with_weights,
     output_option,
     pair_options,
+    several_networks_options,
     unfinished_work,
 )
 from supcore.cli.streams import counted, log_line, say_written
@@ -39,12 +41,14 @@ GRADIENT_OPTIONS = ("steps", "step_rule", "alpha", "batch", "shift", "scale")
         "supcore attack --network psmnet --weights demo --left LEFT --right RIGHT -o sup.safetensors",
         "supcore attack --network psmnet --weights kitti15 --image-size 256x640 \\",
         "    --left LEFT --right RIGHT -o sup.safetensors --device cuda",
+        "supcore attack --network anynet --network rtstereonet --weights kitti15 --crop-size 128x256 \\",
+        "    --left LEFT --right RIGHT -o ensemble.safetensors",
         "supcore attack --network psmnet --weights demo --left LEFT --right RIGHT -o nearer.safetensors --shift 5",
         "supcore attack --network supcore.networks.external:ExternalNetwork --option 'command=[\"./matcher\"]' \\",
         "    --left LEFT --right RIGHT -o sup.safetensors",
     )
 )
-@network_options
+@several_networks_options
 @pair_options
 @output_option("File to write: .safetensors or .pth.", ".safetensors", ".pth", required=True)
 @click.option(
@@ -55,6 +59,7 @@ GRADIENT_OPTIONS = ("steps", "step_rule", "alpha", "batch", "shift", "scale")
     help="Largest change of a value, such as 0.02 or 8/255; images are in [0, 1].",
 )
 @click.option("--tile", type=Size(square=True), default="64", show_default=True, help="Tile size: side, HxW or full.")
+@click.option("--crop-size", type=Size(), help="Make the SUP on random crops, which is faster. [whole pairs]")
 @click.option("--steps", type=click.IntRange(1), default=20, show_default=True, help="Optimization steps.")
 @click.option(
     "--step-rule",
@@ -75,7 +80,7 @@ GRADIENT_OPTIONS = ("steps", "step_rule", "alpha", "batch", "shift", "scale")
 @click.option("--batch", type=click.IntRange(1), default=1, show_default=True, help="Pairs per step.")
 @click.option("--shift", type=float, help="Target: disparities shifted by this many pixels (positive is nearer).")
 @click.option("--scale", type=float, help="Target: disparities multiplied by this factor.")
-@click.option("--seed", default=0, show_default=True, help="Seed for the order of pairs and the noise.")
+@click.option("--seed", default=0, show_default=True, help="Seed for the order of pairs, the crops and the noise.")
 @image_size_option
 def attack(
     left: Path,
@@ -83,6 +88,7 @@ def attack(
     output: Path,
     epsilon: float,
     tile: Any,
+    crop_size: tuple[int, int] | None,
     steps: int,
     alpha: float | None,
     step_rule: StepRule | None,
@@ -97,10 +103,13 @@ def attack(
     """Optimize a SUP on stereo pairs, without ground truth.
 
     The SUP drives predictions away from those for the clean pairs or, with --shift or --scale, towards a changed
-    version of them. Without --image-size, pairs are cropped at the right and bottom edges to whole tiles and to the
-    size of the smallest pair. An interrupted run resumes where it stopped.
+    version of them. Without --image-size, pairs are cropped at the right and bottom edges to the size of the smallest
+    pair, and to whole tiles unless a network asks for sizes of its own. An interrupted run resumes where it stopped.
 
-    A matcher without gradients, such as a program, is attacked by stripes, which need nothing but its predictions.
+    With several --network, one SUP is made on all of them, an ensemble.
+
+    A matcher without gradients, such as a program, is attacked by stripes, which need nothing but its predictions. So
+    is an ensemble with such a matcher.
     """
     from supcore.data.dataset import StereoDataset, cropped, find_pairs, whole_tiles
     from supcore.perturbation import StereoPerturbation
@@ -118,29 +127,32 @@ def attack(
     if step_rule == "spectral" and alpha is not None:
         raise click.UsageError("--alpha: the step rule spectral has no step size; leave it out")
 
-    # The pairs, resized or cropped to whole tiles.
+    # The files of the pairs, and the attacked networks.
     samples = find_pairs(left, right)
+    attacked = networks_with_weights(network_arguments.pop("network"), network_arguments.pop("weights"))
+    models = [chosen_network(network, weights, **network_arguments) for network, weights in attacked]
+
+    # The pairs, resized or cropped.
     if image_size is None:
-        smallest = (1, 1) if tile == "full" else tile
-        image_size = whole_tiles(samples, smallest)
+        cuts_tiles_off = tile == "full" or any(map(has_sizes_of_its_own, models))
+        image_size = whole_tiles(samples, (1, 1) if cuts_tiles_off else tile)
         samples = cropped(samples)
     pairs = StereoDataset(samples, image_size)
 
-    # The attacked network, and the SUP, which is zero at first.
-    model = chosen_network(**network_arguments)
+    # The SUP, which is zero at first, and what its file says about it.
     sup = StereoPerturbation(tile, image_size, epsilon)
-    header: dict[str, Any] = {"network": network_arguments["network"]}
-    if network_arguments["weights"]:
-        header["weights"] = network_arguments["weights"]
+    header = networks_header(attacked, models)
     if target:
         header["target"] = target
+    if crop_size:
+        header["crop_size"] = crop_size
 
     # A matcher without gradients is attacked by stripes.
-    if stripes is None and model.target_only:
+    if stripes is None and any(model.target_only for model in models):
         stripes = STRIPE_PREDICTIONS
     if stripes is not None:
         refuse_options_of_gradients()
-        attack_by_stripes(model, sup, pairs, stripes, seed, output, header)
+        attack_by_stripes(models, sup, pairs, stripes, seed, output, header, crop_size)
         return
 
     # All other networks are attacked by gradients. These options are for `sign` and the other rules with a step size;
@@ -153,12 +165,33 @@ def attack(
         seed=seed,
         checkpoint_every=max(1, min(steps, 10)),
         target=goal,
+        crop_size=crop_size,
     )
     if step_rule is None and alpha is None:
         options = default_step_rule(options, sup, output)
     elif step_rule == "spectral":
         options = replace(options, alpha=None)
-    attack_by_gradients(model, sup, pairs, options, output, header)
+    attack_by_gradients(models, sup, pairs, options, output, header)
+
+
+def has_sizes_of_its_own(model: "StereoNetwork") -> bool:
+    """Whether a network takes one size only, or sides such as 8n + 1, which whole tiles would not have."""
+    return model.fixed_image_size is not None or model.padding_remainder != 0
+
+
+def networks_header(attacked: Sequence[tuple[str, str | None]], models: Sequence["StereoNetwork"]) -> dict[str, Any]:
+    """The entries of a SUP's file that name the attacked network, its weights and options, or those of an ensemble."""
+    members = []
+    for (network, weights), model in zip(attacked, models, strict=True):
+        member: dict[str, Any] = {"network": network, "options": asdict(model.options)}
+        if weights:
+            member["weights"] = weights
+        members.append(member)
+    if len(members) == 1:
+        return members[0]
+    networks = " + ".join(network for network, _ in attacked)
+    all_weights = " + ".join(weights or "none" for _, weights in attacked)
+    return {"network": networks, "weights": all_weights, "ensemble": members}
 
 
 # ---- by gradients ----------------------------------------------------------------------------------------------------
@@ -172,7 +205,7 @@ def default_step_rule(options: SupOptions, sup: "StereoPerturbation", output: Pa
 
 
 def attack_by_gradients(
-    model: "StereoNetwork",
+    model: "StereoNetwork | Sequence[StereoNetwork]",
     sup: "StereoPerturbation",
     pairs: "StereoDataset",
     options: SupOptions,
@@ -203,7 +236,7 @@ def attack_by_gradients(
     with continuable(checkpoint):
         optimize_sup(model, sup, pairs, validation, options, checkpoint=checkpoint, progress=report)
 
-    header |= {"options": asdict(model.options), "pairs": len(pairs)}
+    header |= {"pairs": len(pairs)}
     header |= seen_pairs(pairs.samples, options)
     header |= {"seed": options.seed, "step_rule": options.step_rule}
     if options.alpha is not None:
@@ -224,13 +257,14 @@ def refuse_options_of_gradients() -> None:
 
 
 def attack_by_stripes(
-    model: "StereoNetwork",
+    model: "StereoNetwork | Sequence[StereoNetwork]",
     sup: "StereoPerturbation",
     pairs: "StereoDataset",
     predictions: int,
     seed: int,
     output: Path,
     header: dict[str, Any],
+    crop_size: tuple[int, int] | None = None,
 ) -> None:
     """Search the strongest stripes, and write them as a SUP."""
     from supcore.attack.seen_pairs import searched_pairs_header
@@ -241,9 +275,12 @@ def attack_by_stripes(
     log_line(f"{predictions} predictions of {counted(len(searched), 'pair')} under stripes")
     progress = StepProgress(predictions, "stripes", log_line, interval=len(searched), seconds=10)
     checkpoint = unfinished_work(output)
+    models = model if isinstance(model, Sequence) else [model]
     with continuable(checkpoint):
-        search = search_stripes([model], sup, pairs, predictions, seed, checkpoint=checkpoint, progress=progress)
-    header |= {"options": asdict(model.options), "pairs": len(pairs), "seed": seed}
+        search = search_stripes(
+            models, sup, pairs, predictions, seed, checkpoint=checkpoint, progress=progress, crop_size=crop_size
+        )
+    header |= {"pairs": len(pairs), "seed": seed}
     header |= stripes_header(search) | searched_pairs_header(searched)
     sup.cpu().save(output, header)
     checkpoint.unlink(missing_ok=True)

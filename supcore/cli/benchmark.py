@@ -10,6 +10,7 @@ from supcore.cli.options import (
     chosen_network,
     examples,
     image_size_option,
+    networks_with_weights,
     optional_pair_options,
     output_option,
     several_networks_options,
@@ -66,9 +67,11 @@ def benchmark(
 
     # A verdict on each network.
     verdicts = []
-    names = network_arguments.pop("network")
-    for name in names:
-        model = chosen_network(name, **network_arguments)
+    tested = networks_with_weights(network_arguments.pop("network"), network_arguments.pop("weights"))
+    names = [network for network, _ in tested]
+    for network, weights in tested:
+        model = chosen_network(network, weights, **network_arguments)
+        name = network if names.count(network) == 1 else f"{network} ({weights})"
         progress = partial(_say, name)
         verdicts.append(verdict_on(model, pairs, name=name, progress=progress))
 

@@ -88,17 +88,21 @@ def network_options(command: Command, *, required: bool = True, several: bool = 
     Args:
         command: the function to decorate.
         required: whether the command needs a network.
-        several: whether ``--network`` may be repeated. All networks then share the other options.
+        several: whether ``--network`` and ``--weights`` may be repeated, see :func:`networks_with_weights`. All
+            networks share the other options.
     """
     network = "A name from `supcore networks`, or module:ClassName"
     network += "; may be repeated." if several else "."
+    weights = (
+        "demo, a name from `supcore networks`, a file, or hf://owner/name/file on the Hugging Face Hub; "
+        "not needed if the network has no parameters."
+    )
+    if several:
+        weights += " Once for all networks, or once for each, in their order; '' for none."
+    callback = None if several else _only_value
     options = [
-        click.option("--network", required=required, multiple=several, help=network),
-        click.option(
-            "--weights",
-            help="demo, a name from `supcore networks`, a file, or hf://owner/name/file on the Hugging Face Hub; "
-            "not needed if the network has no parameters.",
-        ),
+        click.option("--network", required=required, multiple=True, callback=callback, help=network),
+        click.option("--weights", multiple=True, callback=callback, help=weights),
         click.option(
             "--option",
             "options",
@@ -125,6 +129,35 @@ def network_options(command: Command, *, required: bool = True, several: bool = 
     for option in reversed(options):  # the last decorator is applied first
         command = option(command)
     return command
+
+
+def _only_value(context: click.Context, option: click.Parameter, values: tuple[str, ...]) -> str | None:
+    """The value of an option that takes one. Click would silently take the last of several."""
+    if len(set(values)) > 1:
+        raise click.UsageError(
+            f"--{option.name}: is given {len(values)} times, but this command takes one; run it for each"
+        )
+    return values[0] if values else None
+
+
+def networks_with_weights(networks: tuple[str, ...], weights: tuple[str, ...]) -> list[tuple[str, str | None]]:
+    """Each ``--network`` with its ``--weights``. A value that is given once is for all values of the other option.
+
+    Examples:
+        >>> networks_with_weights(("psmnet", "aanet"), ("demo",))
+        [('psmnet', 'demo'), ('aanet', 'demo')]
+        >>> networks_with_weights(("psmnet", "my:Matcher"), ("demo", ""))
+        [('psmnet', 'demo'), ('my:Matcher', None)]
+    """
+    if len(weights) <= 1:
+        weights = (weights or ("",)) * len(networks)
+    if len(networks) == 1:
+        networks = networks * len(weights)
+    if len(networks) != len(weights):
+        raise click.UsageError(
+            f"--weights: is given {len(weights)} times for {len(networks)} networks; give it once, or once for each"
+        )
+    return [(network, file or None) for network, file in zip(networks, weights, strict=True)]
 
 
 def optional_network_options(command: Command) -> Command:

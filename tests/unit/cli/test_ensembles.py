@@ -1,0 +1,77 @@
+"""``--network`` and ``--weights`` given several times, crops, and images that whole tiles do not cover."""
+
+import pytest
+import torch
+
+from supcore.attack.optimization import SupOptions, optimize_sup
+from supcore.cli.options import chosen_network
+from supcore.data import find_pairs
+from supcore.data.dataset import StereoDataset
+from supcore.files.tensors import read_tensors
+from supcore.networks import save_weights
+from supcore.perturbation import StereoPerturbation
+from tests.unit.cli.command import DEMO, PAIR, run, supcore
+from tests.unit.networks.small import untrained
+
+pytestmark = pytest.mark.thorough
+
+MATCHER = "examples.semi_global_matching:SemiGlobalMatching"
+
+
+@pytest.fixture
+def output(tmp_path):
+    return tmp_path / "sup.safetensors"
+
+
+@pytest.fixture
+def nvtiny(tmp_path):
+    save_weights(untrained("nvtiny"), tmp_path / "nvtiny.safetensors")
+    return str(tmp_path / "nvtiny.safetensors")
+
+
+def test_several_networks_are_attacked_together_each_with_its_weights(nvtiny, output, tmp_path):
+    sizes = ("--image-size", "70x130", "--tile", 32, "--crop-size", "64x80")
+    supcore("attack", *DEMO, "--network", "nvtiny", "--weights", nvtiny, *PAIR, *sizes, "--steps", 2, "-o", output)
+
+    networks = []
+    for name, weights in (("psmnet", "demo"), ("nvtiny", nvtiny)):
+        networks.append(chosen_network(name, weights, (), None, None, "cpu"))
+    pairs = StereoDataset(find_pairs(PAIR[1], PAIR[3]), (70, 130))
+    expected = StereoPerturbation((32, 32), (70, 130), 0.02)
+    options = SupOptions(batch=1, steps=2, crop_size=(64, 80))
+    optimize_sup(networks, expected, pairs, pairs, options, checkpoint=tmp_path / "work")
+
+    tiles, header = read_tensors(output)
+    assert torch.equal(tiles["left"], expected.left)
+    assert header["network"] == "psmnet + nvtiny"
+    assert [member["weights"] for member in header["ensemble"]] == ["demo", nvtiny]
+    assert header["crop_size"] == [64, 80]
+
+
+def test_an_ensemble_with_a_matcher_without_gradients_is_attacked_by_stripes(output):
+    networks = ("--network", MATCHER, "--weights", "", *DEMO, "--option", "max_disparity=32")
+    assert "stripes need none" in run("attack", *networks, *PAIR, "--steps", 1, "-o", output).stderr
+    supcore("attack", *networks, *PAIR, "--stripes", 1, "--crop-size", "64x128", "-o", output)
+    assert read_tensors(output)[1]["predictions"] == 2  # the first pattern, on both
+
+
+def test_pairs_stay_whole_for_a_network_with_sizes_of_its_own(nvtiny, output):
+    network = ("--network", "nvtiny", "--weights", nvtiny)
+    supcore("attack", *network, *PAIR, "--tile", 48, "--crop-size", "49x65", "--steps", 1, "-o", output)
+    assert StereoPerturbation.load(output).image_size == (128, 256)
+
+
+@pytest.mark.parametrize(
+    ("command", "more", "message"),
+    [
+        ("attack", ("--network", "aanet", "--weights", "a", "--weights", "b"), "is given 3 times for 2 networks"),
+        ("benchmark", ("--network", "aanet", "--weights", "a", "--weights", "b"), "is given 3 times for 2 networks"),
+        ("evaluate", ("--network", "aanet"), "--network: is given 2 times, but this command takes one"),
+        ("show", ("--weights", "other.pth"), "--weights: is given 2 times, but this command takes one"),
+        ("defend", ("--network", "aanet"), "--network: is given 2 times, but this command takes one"),
+    ],
+)
+def test_no_network_and_no_weights_are_silently_left_out(command, more, message, output):
+    done = run(command, *DEMO, *more, *PAIR, *(("-o", output) if command == "attack" else ()))
+    assert done.exit_code == 2
+    assert message in done.stderr
