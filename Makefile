@@ -4,12 +4,12 @@ PYTHON ?= python3
 VENV ?= .venv
 BIN := $(VENV)/bin
 RUN := $(BIN)/supcore run
-# Folder with real stereo frames (kitti2015, kitti2012, flyingthings3d) for `make real` and `make paper`.
+# Folder with real stereo frames (kitti2015, kitti2012, flyingthings3d) for `make real`, `make released` and `make paper`.
 REAL_FRAMES ?= ../shared/realdata
 LINK_FRAMES = if [ -d "$(REAL_FRAMES)" ] && [ ! -e data/real_frames ]; then \
 	mkdir -p data && ln -s "$(abspath $(REAL_FRAMES))" data/real_frames; fi
 
-.PHONY: demo real paper studies smoke rehearsal quick test test-all test-cpus bench check docs keys names result-tables audit lock clean
+.PHONY: demo real released paper studies smoke rehearsal quick test test-all test-cpus bench check docs keys names result-tables audit lock clean
 
 demo: $(VENV)/ready
 	$(RUN)
@@ -17,6 +17,16 @@ demo: $(VENV)/ready
 real: $(VENV)/ready
 	@$(LINK_FRAMES)
 	$(RUN) --configfile config/real.yaml $$(test -e data/real_frames && echo config/overlays/real/frames.yaml)
+
+# The transfer table of eight released matchers, on each data set that data/real_frames has. WEIGHTS is a folder with
+# copies of the weights, under any names. OVERLAYS=config/overlays/released/short.yaml makes a first table in less time.
+released: $(VENV)/ready
+	@$(LINK_FRAMES)
+	@if [ -n "$(WEIGHTS)" ]; then \
+		test -d "$(WEIGHTS)" || { echo "WEIGHTS: $(WEIGHTS) is no folder; check the path" >&2; exit 1; }; \
+		mkdir -p downloads && ln -sfn "$$(cd "$(WEIGHTS)" && pwd)" downloads/own_weights; fi
+	$(RUN) --configfile config/released.yaml $$(for name in kitti2015 kitti2012 flyingthings3d; do \
+		test -d data/real_frames/$$name && echo config/overlays/released/$$name.yaml; done) $(OVERLAYS)
 
 # The paper's results for PSMNet, measured on real frames in about two hours.
 paper: $(VENV)/ready

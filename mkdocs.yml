@@ -33,6 +33,7 @@ nav:
       - Results:
           - Reading the tables: explanation/metrics.md
           - The studies: tutorial/studies.md
+          - Transfer between released networks: tutorial/released.md
           - Released networks on real images: tutorial/real.md
           - The paper, measured: explanation/paper-measured.md
       - Data and networks:
@@ -46,6 +47,9 @@ nav:
               - RAFT-Stereo: reference/networks/raft_stereo.md
               - IGEV-Stereo: reference/networks/igev_stereo.md
               - MC-CNN: reference/networks/mccnn.md
+              - AnyNet and RTStereoNet: reference/networks/cascades.md
+              - NVTiny and ResNet-18 2D: reference/networks/redtail.md
+              - RAFT small: reference/networks/raft_small.md
           - Your own network: how-to/own-network.md
           - Make a network robust: how-to/make-robust.md
           - Train and fine-tune: how-to/train.md

@@ -6,6 +6,7 @@ A mark in a page says what the table below it shows:
   file whose values become rows and columns of the table, and conditions for its other columns. A cell is the mean over
   seeds ± their standard deviation. If the mark ends with ``intervals``, it is the mean with its interval over images.
 - ``<!-- ranking: FOLDER DATASET EPSILON -->`` names a stored leaderboard.
+- ``<!-- crops: FRAMES -->`` shows the rows of ``released/crops.csv`` for these frames.
 - For ``<!-- published: … -->``, see ``paper_tables.py``.
 """
 
@@ -31,7 +32,7 @@ RUNS = [
     REPOSITORY / "config/overlays/real/frames.yaml",
 ]
 # A mark, the table below it, and the line that ends the table.
-TABLE = re.compile(r"(<!-- (results|published|ranking): (.+?) -->\n).*?(<!-- end of results -->\n)", re.DOTALL)
+TABLE = re.compile(r"(<!-- (results|published|ranking|crops): (.+?) -->\n).*?(<!-- end of results -->\n)", re.DOTALL)
 
 
 def written(page: str) -> str:
@@ -55,7 +56,7 @@ def _name_sources() -> None:
 def _with_current_table(old: re.Match[str]) -> str:
     """A mark with its table, made anew."""
     mark, kind, description, end = old.groups()
-    make_table = {"results": table, "published": paper_tables.table, "ranking": ranking}[kind]
+    make_table = {"results": table, "published": paper_tables.table, "ranking": ranking, "crops": crops}[kind]
     return f"{mark}\n{make_table(description)}\n\n{end}"
 
 
@@ -106,6 +107,19 @@ def _sorted(column: str, values: "pd.Index[str]") -> list[str]:
     if column in SORT_KEYS:
         return sorted(values, key=SORT_KEYS[column])
     return list(values)
+
+
+# ---- crops against steps ---------------------------------------------------------------------------------------------
+def crops(frames: str) -> str:
+    """The table for a mark ``crops``: a row for each network and crop size, with means over seeds."""
+    runs = pd.read_csv(REPOSITORY / "reference_results/released/crops.csv").rename(columns={"d1": "d1_mean"})
+    printed = []
+    for (network, crop, steps), seeds in runs[runs["frames"] == frames].groupby(["network", "crop", "steps"]):
+        cells = {"network": label(str(network)), "crop": str(crop).replace("x", " × "), "steps": steps}
+        cells["CPU seconds"] = f"{seeds['cpu_seconds'].mean():.0f}"
+        cells["D1"] = _over_seeds(seeds)
+        printed.append(cells)
+    return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))
 
 
 # ---- leaderboards ----------------------------------------------------------------------------------------------------

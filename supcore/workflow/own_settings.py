@@ -26,7 +26,7 @@ STEPS_WITH_A_SIZE: dict[str, dict[str, Any]] = {
 }
 # The step size of `clip` on top of these configurations, as a share of epsilon. Its default is for thousands of steps.
 FEW_STEPS_SHARE = 0.2
-_OTHER_BUNDLED = ("config/benchmark.yaml", "config/paper.yaml", "config/robust_design.yaml")
+_OTHER_BUNDLED = ("config/benchmark.yaml", "config/paper.yaml", "config/released.yaml", "config/robust_design.yaml")
 _OVERLAYS = "config/overlays/"
 
 
