@@ -17,17 +17,19 @@ concurrency:
 
 jobs:
   make:
-    name: make ${{ matrix.target }}, Python ${{ matrix.python }}
-    runs-on: ubuntu-latest
+    name: make ${{ matrix.target }}, Python ${{ matrix.python }}, ${{ matrix.system }}
+    runs-on: ${{ matrix.system }}
     timeout-minutes: 30
     strategy:
       fail-fast: false
       matrix:
         target: [test]
         python: ["3.11", "3.12", "3.13"]
+        system: [ubuntu-latest]
         include:
-          - {target: check, python: "3.11"}
-          - {target: docs, python: "3.11"}
+          - {target: quick, python: "3.11", system: macos-latest}
+          - {target: check, python: "3.11", system: ubuntu-latest}
+          - {target: docs, python: "3.11", system: ubuntu-latest}
     env:
       CI: ""  # with "true", tests that this machine does not allow fail; full.yml runs those
       TARGET: ${{ matrix.target }}

@@ -116,3 +116,18 @@ def test_only_what_was_audited_is_sound(packages, line):
     assert done.returncode == bool(line)
     assert done.stderr.startswith(line)
     assert done.stderr.count("\n") == bool(line)
+
+
+def test_the_lock_asks_for_packages_of_nvidia_on_linux_only():
+    lines = (REPOSITORY / "envs/requirements.lock").read_text().splitlines()
+    pins = [Requirement(line.rstrip(" \\")) for line in lines if line[:1].isalpha()]
+
+    def installed(**system):
+        return {pin.name for pin in pins if pin.marker is None or pin.marker.evaluate(system)}
+
+    on_linux = installed(sys_platform="linux", platform_system="Linux", platform_machine="x86_64")
+    on_a_mac = installed(sys_platform="darwin", platform_system="Darwin", platform_machine="arm64")
+    for_gpus = {name for name in on_linux if re.match("nvidia-|cuda-|triton$", name)}
+    assert for_gpus
+    assert "torch" in on_a_mac
+    assert not on_a_mac & for_gpus
