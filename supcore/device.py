@@ -1,7 +1,8 @@
-"""Reproducible sums, and the precision of computations on a processor or GPU."""
+"""The processor or GPU: whether it can be used, reproducible sums, and the precision of computations."""
 
 import os
-from contextlib import nullcontext
+import warnings
+from contextlib import AbstractContextManager, nullcontext
 from typing import Any, Literal
 
 import torch
@@ -27,6 +28,24 @@ def fix_arithmetic(threads: int, *, deterministic: bool = False) -> None:
     torch.utils.deterministic.fill_uninitialized_memory = False  # type: ignore[attr-defined]
     if deterministic:
         os.environ.setdefault("CUBLAS_WORKSPACE_CONFIG", ":4096:8")
+
+
+def driver_problem() -> str | None:
+    """Why CUDA cannot start although this machine has a GPU, with the remedy; None if it can, or there is no GPU."""
+    with warnings.catch_warnings():
+        warnings.simplefilter("ignore")  # PyTorch's own warning, which has several lines
+        # PyTorch counts GPUs without starting CUDA, so the number may be 1 where none can be used.
+        if torch.cuda.device_count() == 0 or torch.cuda.is_available():
+            return None
+    return (
+        f"the NVIDIA driver cannot start CUDA {torch.version.cuda}, which PyTorch {torch.__version__} is built for; "
+        "update the driver, or install a PyTorch for the CUDA version that nvidia-smi shows (pytorch.org/get-started)"
+    )
+
+
+def forked_random_state(device: torch.device) -> AbstractContextManager[None]:
+    """Context after which PyTorch's random numbers are as before, on the CPU and on this device; it starts no other."""
+    return torch.random.fork_rng(devices=[device] if device.type == "cuda" else [])
 
 
 def fast_precision(device: torch.device) -> Literal["float32", "bfloat16"]:

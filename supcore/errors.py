@@ -26,6 +26,10 @@ class SupError(Exception):
     """
 
 
+class OldPyTorchError(SupError):
+    """This version of PyTorch cannot read a file safely. Nothing is wrong with the file."""
+
+
 @contextmanager
 def file_errors(problem: str, remedy: str) -> Iterator[None]:
     """Turn an OSError into a SupError: ``problem (the system's reason); remedy``."""

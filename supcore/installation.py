@@ -20,7 +20,7 @@ import torch
 
 from supcore.data.dataset import to_unit_range
 from supcore.data.synthetic import render_scene
-from supcore.device import fix_arithmetic
+from supcore.device import driver_problem, fix_arithmetic
 from supcore.errors import SupError
 from supcore.files import read_json, write_json
 from supcore.files.package_files import shipped_file
@@ -72,8 +72,9 @@ def findings(
         cache: folder of downloads, see :func:`~supcore.networks.load_pretrained`.
     """
     yield from _versions()
-    gpus = [torch.cuda.get_device_name(number) for number in range(torch.cuda.device_count())]
-    yield Finding("GPU (optional)", ", ".join(gpus) or "none found by PyTorch")
+    problem = driver_problem()
+    gpus = [] if problem else [torch.cuda.get_device_name(number) for number in range(torch.cuda.device_count())]
+    yield Finding("GPU (optional)", problem or ", ".join(gpus) or "none found by PyTorch")
 
     # A quick check does not wait for a compiler.
     is_quick = weights is None and networks is not None and len(networks) == 0

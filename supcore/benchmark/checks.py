@@ -15,6 +15,7 @@ from torch import Tensor
 from supcore.attack.attacked_networks import frozen
 from supcore.attack.stripe_patterns import fixed_stripes
 from supcore.attack.stripes import draw_stripes
+from supcore.device import forked_random_state
 from supcore.metrics import d1_error
 from supcore.networks import StereoNetwork
 
@@ -42,7 +43,7 @@ def predict(network: StereoNetwork, left: Tensor, right: Tensor, draw: int = 0) 
         right: the same shape.
         draw: seed of everything random in the network.
     """
-    with torch.random.fork_rng():
+    with forked_random_state(left.device):
         torch.manual_seed(draw)
         generator = torch.Generator().manual_seed(draw)
         return network.predict(left, right, **network.random_options(generator))
@@ -102,7 +103,7 @@ def gradient(network: StereoNetwork, left: Tensor, right: Tensor) -> Tensor:
     """
     no_gradient = torch.zeros(len(left), 2, *left.shape[1:], device=left.device)
     gradients = []
-    with frozen(network, pixels=left[0, 0].numel()), torch.random.fork_rng():
+    with frozen(network, pixels=left[0, 0].numel()), forked_random_state(left.device):
         for one_left, one_right in zip(left.split(1), right.split(1), strict=True):
             torch.manual_seed(0)
             views = torch.stack((one_left, one_right), dim=1).requires_grad_()

@@ -22,6 +22,7 @@ from supcore.benchmark.errors import (
 )
 from supcore.benchmark.pairs import STREETS, BenchmarkPairs, divided, street_scenes
 from supcore.data.dataset import StereoDataset, StereoPair, stack_pairs
+from supcore.device import forked_random_state
 from supcore.evaluation.columns import CLEAN, NOISE
 from supcore.networks import StereoNetwork
 from supcore.sup_names import epsilon_text
@@ -68,7 +69,7 @@ def benchmark(
         - ``checks``: the numbers behind the warnings, see :func:`supcore.benchmark.checks.warnings`.
     """
     chosen = street_scenes() if pairs is None else divided(pairs)
-    with frozen(network), torch.random.fork_rng():
+    with frozen(network), forked_random_state(network.device):
         torch.manual_seed(0)  # for networks that take their random numbers from PyTorch itself
         progress("checks")
         numbers = _check(network, chosen)

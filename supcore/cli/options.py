@@ -373,10 +373,15 @@ def check_device(device: str) -> None:
     """Check that PyTorch has a device."""
     import torch
 
+    from supcore.device import driver_problem
+
     if not re.fullmatch(r"cpu|cuda(:\d+)?", device):
         raise SupError(f"--device {device}: unknown; use cpu, cuda or cuda:1")
     if device == "cpu":
         return
+    problem = driver_problem()
+    if problem:
+        raise SupError(f"--device {device}: {problem}")
     count = torch.cuda.device_count()
     _, _, number = device.partition(":")
     if count == 0:

@@ -17,7 +17,7 @@ from filelock import FileLock
 
 from supcore.download.archives import extract_member
 from supcore.download.registry import Checkpoint, DriveSource, HubSource, PypiSource, RemoteFile, Source
-from supcore.errors import SupError, file_errors, sanitized, without_password
+from supcore.errors import OldPyTorchError, SupError, file_errors, sanitized, without_password
 from supcore.files import atomic_path, is_sha256, read_json, require_regular, sha256, write_json
 from supcore.files.package_files import resolve_path
 
@@ -241,7 +241,8 @@ def obtain_checkpoint(
                 read(temporary)
         except SupError as error:
             reason = str(error).replace(str(temporary), str(file))
-            raise SupError(f"{reason}; replace or delete it") from None
+            remedy = "" if isinstance(error, OldPyTorchError) else "; replace or delete it"
+            raise SupError(f"{reason}{remedy}") from None
     return destination
 
 

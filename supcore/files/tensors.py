@@ -16,7 +16,7 @@ from safetensors import SafetensorError, safe_open
 from safetensors.torch import save
 from torch import Tensor
 
-from supcore.errors import SupError, file_errors, sanitized
+from supcore.errors import OldPyTorchError, SupError, file_errors, sanitized
 from supcore.files import atomic_path
 
 
@@ -107,7 +107,7 @@ def read_torch(path: str | Path) -> Any:
     """
     path = existing(path)
     if torch.__version__ < SAFE_PYTORCH:
-        raise SupError(
+        raise OldPyTorchError(
             f"{path}: PyTorch {torch.__version__} reads safetensors only; {SAFE_PYTORCH} or newer converts it by "
             "save_weights(load_pretrained(NETWORK, WEIGHTS), FILE), or a SUP by StereoPerturbation.load(SUP).save(FILE)"
         )

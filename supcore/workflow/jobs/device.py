@@ -5,7 +5,7 @@ from typing import Any
 
 import torch
 
-from supcore.device import fast_precision, fix_arithmetic
+from supcore.device import driver_problem, fast_precision, fix_arithmetic
 from supcore.errors import SupError
 from supcore.ops import backend
 from supcore.workflow.gpu_slots import VISIBLE, claim_gpus
@@ -47,6 +47,9 @@ def claim_device(name: str, gpus: int = 1) -> torch.device:
     # no effect any more.
     if name == "cuda" and (VISIBLE in os.environ or torch.cuda.device_count()):
         claim_gpus(gpus)
+    problem = driver_problem() if name == "cuda" else None
+    if problem:
+        raise SupError(f"config key device: is 'cuda', but {problem}")
     if name == "cuda" and not torch.cuda.is_available():
         raise SupError("config key device: is 'cuda', but PyTorch finds no GPU; use 'cpu'")
     return torch.device(name)
