@@ -35,4 +35,5 @@ set-resources:
   evaluate_perturbed: *network
   evaluate_study: *network
   save_outputs: *network
+  save_clean_outputs: *network
   draw_scenes: *network

@@ -19,10 +19,13 @@ TRAINED, FINETUNED = (f"results/weights/student/{name}.safetensors" for name in 
 
 @pytest.fixture(scope="module")
 def rules():
-    """The text of each rule."""
+    """The text of each rule. One that is made from another by ``use rule`` has the text of that one."""
     text = "".join(path.read_text() for path in (REPOSITORY / "rules").glob("*.smk"))
     parts = re.split(r"^rule (\w+):\n", text, flags=re.MULTILINE)[1:]
-    return dict(zip(parts[::2], parts[1::2], strict=True))
+    texts = dict(zip(parts[::2], parts[1::2], strict=True))
+    for original, name in re.findall(r"^use rule (\w+) as (\w+)", text, flags=re.MULTILINE):
+        texts[name] = texts[original]
+    return texts
 
 
 @pytest.mark.parametrize("name", PROFILES)
