@@ -60,7 +60,8 @@ test-all: $(VENV)/ready
 
 # Time and memory of the published networks, and how they grow. Run nothing else meanwhile.
 bench: $(VENV)/ready
-	$(BIN)/python tests/benchmarks/networks.py --threads $$(nproc) --precision auto --networks psmnet psmnet_deform25 deeppruner aanet $(BENCH)
+	$(BIN)/python tests/benchmarks/networks.py --threads $$(getconf _NPROCESSORS_ONLN) --precision auto \
+		--networks psmnet psmnet_deform25 deeppruner aanet anynet rtstereonet nvtiny nvresnet2d raft_small $(BENCH)
 	$(BIN)/python tests/benchmarks/fast_code.py
 	$(BIN)/python tests/benchmarks/growth.py
 
@@ -130,9 +131,10 @@ $(VENV)-docs/ready $(VENV)-tools/ready: $(VENV)-%/ready: envs/build.lock envs/%.
 	$(call locked,$(VENV)-$*,$*)
 	touch $@
 
-# Pin the version ranges of pyproject.toml for the oldest supported Python. Versions stay while their range allows them;
-# `make lock LOCK=--upgrade` takes the newest of all packages, LOCK="--upgrade-package torch" of one.
-PIN = $(VENV)-tools/bin/uv pip compile --quiet --python-version 3.11 --generate-hashes --no-annotate --custom-compile-command "make lock" $(LOCK)
+# Pin the version ranges of pyproject.toml for every system, from the oldest supported Python on. Versions stay while
+# their range allows them; `make lock LOCK=--upgrade` takes the newest of all packages,
+# LOCK="--upgrade-package torch" of one.
+PIN = $(VENV)-tools/bin/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-annotate --custom-compile-command "make lock" $(LOCK)
 
 lock: $(VENV)-tools/ready
 	$(PIN) --extra workflow --extra cluster --extra dev pyproject.toml --output-file envs/requirements.lock
@@ -142,4 +144,4 @@ lock: $(VENV)-tools/ready
 	$(PIN) --no-deps --group zoo --output-file envs/zoo.lock
 
 clean:
-	rm -rf results logs benchmarks .snakemake
+	rm -rf $(filter-out results/README.md,$(wildcard results/*)) results/.[!.]* logs benchmarks .snakemake

@@ -2,11 +2,19 @@
 
 import warnings
 
+from snakemake.exceptions import WorkflowError
 from snakemake.utils import min_version
 
-from supcore.files.package_files import SHIPPED, resolve_path
-
 min_version("9.22")
+
+try:
+    import supcore.workflow.configuration
+    from supcore.files.package_files import SHIPPED, resolve_path
+except ModuleNotFoundError as error:
+    raise WorkflowError(
+        f"the workflow needs supcore with its dependencies, but {error.name} is missing; in the repository, "
+        "run `pip install '.[workflow]'`, or `make demo`, which installs into .venv"
+    ) from None
 
 # Snakemake 9.27 never awaits the sizes of inputs when it writes a report after a run; Python would warn about it.
 warnings.filterwarnings(
