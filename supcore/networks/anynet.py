@@ -136,12 +136,14 @@ class SpatialPropagation(nn.ModuleList):
 
     def forward(self, image: Tensor, disparity: Tensor) -> Tensor:
         """From N×3×h×w images and their N×1×h×w disparities to new disparities, in the same unit."""
-        guidance, encoder, decoder = self
+        layers: list[Any] = list(self)
+        guidance, encoder, decoder = layers
         gates = at_least_float32(guidance(image)).unflatten(1, (3, -1))
+        gates = gates / (gates.abs().sum(dim=1, keepdim=True) + 1e-8)
         # What is propagated are disparities, which bfloat16 would round to whole pixels.
         with full_precision(disparity):
-            gates = gates / (gates.abs().sum(dim=1, keepdim=True) + 1e-8)
-            return decoder(propagate(encoder(disparity), gates))
+            features = F.conv2d(disparity, at_least_float32(encoder.weight), padding=1)
+            return F.conv2d(propagate(features, gates), at_least_float32(decoder.weight), padding=1)
 
 
 def propagate(features: Tensor, gates: Tensor) -> Tensor:

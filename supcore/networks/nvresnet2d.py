@@ -79,6 +79,8 @@ class NVResNet2D(RedtailNetwork):
         # Decode it, with skip connections, to a number in (0, 1) for each pixel.
         quarter = F.elu(self.deconv2D_1(eighth) + quarter, inplace=True)
         half = F.elu(self.deconv2D_2(quarter) + half, inplace=True)
+        # The last layer has the full precision: a step of bfloat16 in its result would change a disparity by up to 3 %.
         with full_precision(left):
-            share = torch.sigmoid(self.deconv2D_3(half.to(left.dtype)))
-        return [self.options.disparity_factor * share]
+            weight, bias = map(at_least_float32, self.deconv2D_3.parameters())
+            logit = F.conv_transpose2d(at_least_float32(half), weight, bias, stride=2, padding=1)
+        return [self.options.disparity_factor * torch.sigmoid(logit)]

@@ -55,7 +55,7 @@ class CascadeNetwork(StereoNetwork):
             stride = COARSEST_STRIDE // 2**stage
             previous = resized(maps[-1], lefts[stage].shape[-2:]) / stride
             candidates = candidates_around(rights[stage], previous, self.options.align_corners)
-            volume = l1_distance(lefts[stage], candidates)
+            volume = l1_distance(lefts[stage], candidates).to(lefts[stage].dtype)
             correction = expected_disparity(self.logits(stage, volume)) - RADIUS
             maps.append(maps[-1] + resized(stride * correction, size))
         return maps

@@ -107,13 +107,18 @@ def test_the_loss_weights_the_stages_as_published(name, weights):
 
 
 @pytest.mark.parametrize("name", ["anynet", "rtstereonet", "nvtiny", "nvresnet2d", "raft_small"])
-def test_disparities_keep_their_precision_in_bfloat16(name):
-    network = untrained(name)
+@pytest.mark.parametrize("weights", [torch.float32, torch.bfloat16, torch.float16], ids=str)
+def test_disparities_keep_their_precision_in_sixteen_bits(name, weights):
+    network = untrained(name).to(weights)
     network.precision = "bfloat16"
     left, right = random_pair(*sides(name, 17, 33))
-    disparity = network(left.requires_grad_(), right).disparity
-    assert (disparity != disparity.bfloat16()).float().mean() > 0.9
-    assert torch.autograd.grad(disparity.sum(), left)[0].isfinite().all()
+    has_gradient = weights == torch.float32
+    with torch.set_grad_enabled(has_gradient):
+        disparity = network(left.requires_grad_(), right).disparity
+    assert disparity.isfinite().all()
+    assert (disparity != disparity.half()).float().mean() > 0.9
+    if has_gradient:
+        assert torch.autograd.grad(disparity.sum(), left)[0].isfinite().all()
 
 
 # Layers in the authors' files that their networks do not use.
