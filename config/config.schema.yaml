@@ -264,7 +264,7 @@ properties:
         description: >-
           store the clean predictions for the training pairs once for all SUPs of a network, instead of predicting in
           every step. Saves up to a third of the work if the SUPs together see more pairs than there are; takes 4 bytes
-          per pixel and pair on disk
+          per pixel and pair on disk. Has no effect with `crop_size`
         type: boolean
         default: false
       checkpoint_every:

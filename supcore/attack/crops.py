@@ -1,9 +1,12 @@
 """Random crops of stereo pairs. A small tile needs no whole frame, and a step on a crop costs a part of the time."""
 
+from collections.abc import Sequence
+
 import torch
 from torch import Tensor
 
 from supcore.errors import SupError
+from supcore.networks import StereoNetwork
 
 Sides = tuple[int, int]
 
@@ -43,6 +46,16 @@ class RandomCrops:
         for whole, top, left in zip(maps, self.tops, self.lefts, strict=True):
             windows.append(whole[:, top : top + self.height, left : left + self.width])
         return torch.stack(windows)
+
+
+def usable_crop_size(crop_size: Sides | None, networks: Sequence[StereoNetwork]) -> Sides | None:
+    """The size of crops for these networks: None, for whole pairs, if one of them has a fixed size.
+
+    Such a network would stretch a crop, and see tiles and disparities at another scale than in whole pairs.
+    """
+    if any(network.fixed_image_size is not None for network in networks):
+        return None
+    return crop_size
 
 
 def _places(last: int, count: int, generator: torch.Generator | None) -> list[int]:

@@ -120,18 +120,17 @@ def mean_over_tiles(images: Sequence[Tensor], tile_size: tuple[int, int]) -> Ten
     Returns:
         2×3×h×w.
     """
-    # The share of the tiles that have an element is 1 unless they are cut off.
-    share = _mean_of_padded_tiles(torch.ones_like(images[0][:1]), tile_size)
-    return torch.stack([_mean_of_padded_tiles(image, tile_size) / share for image in images])
+    return torch.stack([_mean_tile(image, tile_size) for image in images])
 
 
-def _mean_of_padded_tiles(image: Tensor, tile_size: tuple[int, int]) -> Tensor:
-    """The mean tile, C×h×w, of a C×H×W image whose last tiles are completed with zeros."""
+def _mean_tile(image: Tensor, tile_size: tuple[int, int]) -> Tensor:
+    """The mean tile, C×h×w, of a C×H×W image."""
     height, width = tile_size
-    missing_rows = -image.shape[1] % height
-    missing_columns = -image.shape[2] % width
-    if missing_rows or missing_columns:
-        image = F.pad(image, (0, missing_columns, 0, missing_rows))
+    padding = (0, -image.shape[2] % width, 0, -image.shape[1] % height)
+    if any(padding):
+        # Complete the last tiles with zeros, and divide by the share of the tiles that have each element.
+        share = _mean_tile(F.pad(torch.ones_like(image[:1]), padding), tile_size)
+        return _mean_tile(F.pad(image, padding), tile_size) / share
     tiles = image.unflatten(2, (-1, width)).unflatten(1, (-1, height))  # C × rows × h × columns × w
     return tiles.mean(dim=(1, 3))
 

@@ -9,7 +9,7 @@ from typing import Any
 from torch import Tensor
 
 from supcore.attack.attacked_networks import frozen
-from supcore.attack.crops import RandomCrops
+from supcore.attack.crops import RandomCrops, usable_crop_size
 from supcore.attack.options import SEARCHED_PAIRS
 from supcore.attack.stripe_patterns import Attempt, strongest
 from supcore.attack.stripe_search import StripeSearch
@@ -66,6 +66,7 @@ def search_stripes(
         "image_size": list(perturbation.image_size),
         "rest": dict(identity or {}),
     }
+    crop_size = usable_crop_size(crop_size, networks)
     if crop_size is not None:
         job["crop_size"] = list(crop_size)
     state = load_checkpoint(checkpoint, job)

@@ -7,7 +7,7 @@ import torch
 from torch import Tensor
 
 from supcore.attack.attacked_networks import as_networks, frozen, gradients_of, with_gradients
-from supcore.attack.crops import RandomCrops
+from supcore.attack.crops import RandomCrops, usable_crop_size
 from supcore.attack.options import Goal, StepRule, step_settings
 from supcore.attack.step_rules import STEP_RULES, divide_by_l1_norm
 from supcore.errors import SupError
@@ -61,7 +61,8 @@ class UniversalAttack:
             others. With ``clip`` an element moves by up to alpha / (1 - momentum).
         goal: the disparity to lead to; None moves away from the clean prediction.
         crop_size: (h, w) in pixels: each step takes a random crop of every pair, which costs less than the whole pair.
-            See :class:`~supcore.attack.crops.RandomCrops`. None takes whole pairs.
+            See :class:`~supcore.attack.crops.RandomCrops`. None takes whole pairs, and so does a network with a
+            fixed size.
 
     Attributes:
         velocity: 2×3×h×w, accumulated directions of the left and the right tile; zero before the first step, unless
@@ -112,7 +113,7 @@ class UniversalAttack:
         self.step_rule = step_rule
         self.momentum = momentum
         self.goal = goal
-        self.crop_size = crop_size
+        self.crop_size = usable_crop_size(crop_size, self.networks)
         self.velocity = torch.zeros(2, 3, *perturbation.size)
         self.clipped_fraction = 0.0
         self._check_pair = PairCheck()
@@ -137,7 +138,8 @@ class UniversalAttack:
             target: N×1×H×W disparity, the same for all networks. Without a goal, the step moves away from it. With a
                 goal, the step moves towards it, in place of the goal's own disparity. By default each network has a
                 target of its own, see :meth:`clean_targets`.
-            clean: N×1×H×W clean prediction of each network, if known; this saves a third of the step's work.
+            clean: N×1×H×W clean prediction of each network, if known; this saves a third of the step's work, unless the
+                step takes crops.
 
         Returns:
             The loss that the step changes, as it was before the step: a scalar, the mean over the networks.
@@ -152,7 +154,7 @@ class UniversalAttack:
             left = crop(left)
             right = crop(right)
             target = None if target is None else crop(target)
-            clean = None if clean is None else [crop(prediction) for prediction in clean]
+            clean = None  # the prediction for a crop is no crop of a prediction, least of all at its left border
 
         # The loss of each network, and its gradients with respect to both images.
         losses = []

@@ -14,6 +14,7 @@ from supcore.data.layouts import find_layout
 from supcore.files import atomic_path
 from supcore.files.tables import read_rows
 from supcore.studies import StudyPlan
+from supcore.sup_names import tile_size
 from supcore.workflow.plan import Plan
 from supcore.workflow.planned_studies import PlannedStudies
 from supcore.workflow.sources import CONTROLS, Source
@@ -230,9 +231,15 @@ class CostEstimate:
         return len(range(total)[start:stop])
 
     def _cropped_size(self, source: Source) -> list[int]:
-        """Height and width of what the SUPs of a source are made on: whole pairs, or their crops."""
+        """(h, w) of what the SUPs of a source are made on: whole pairs, or crops that hold its largest tile."""
         image_size = self.plan.config["image_size"]
-        return [min(sides) for sides in zip(source.crop_size or image_size, image_size, strict=True)]
+        crop_size = source.crop_size or image_size
+        tiles = [tile_size(size, image_size) for size in source.settings["sizes"]]
+        sides = []
+        for axis in (0, 1):
+            largest_tile = max(tile[axis] for tile in tiles)
+            sides.append(min(max(crop_size[axis], largest_tile), image_size[axis]))
+        return sides
 
     def _predictions(self, stage: str, network: str, jobs: int, pairs: int, size: Sequence[int] | None = None) -> Cost:
         """The cost of one pass forward for each pair; see :meth:`_cost`."""

@@ -22,11 +22,12 @@ COMMAND_LINE = "--config"
 STEPS_WITH_A_SIZE: dict[str, dict[str, Any]] = {
     "config/config.yaml": {"step_rule": "sign", "steps": 40, "store_clean": True, "checkpoint_every": 20},
     "config/real.yaml": {"step_rule": "clipped_sign"},
+    "config/released.yaml": {"step_rule": "clipped_sign"},
     "config/paper_psmnet.yaml": {"step_rule": "clipped_sign", "steps": 32, "checkpoint_every": 8},
 }
 # The step size of `clip` on top of these configurations, as a share of epsilon. Its default is for thousands of steps.
 FEW_STEPS_SHARE = 0.2
-_OTHER_BUNDLED = ("config/benchmark.yaml", "config/paper.yaml", "config/released.yaml", "config/robust_design.yaml")
+_OTHER_BUNDLED = ("config/benchmark.yaml", "config/paper.yaml", "config/robust_design.yaml")
 _OVERLAYS = "config/overlays/"
 
 

@@ -33,13 +33,16 @@ def test_sizes_that_are_no_height_and_width_are_refused(crop_size):
 
 
 @pytest.mark.parametrize("given", ["nothing", "target", "clean"])
-def test_a_step_with_crops_is_a_step_on_the_same_window_of_both_views_and_their_maps(small_network, given):
+def test_a_step_with_crops_is_a_step_on_the_same_window_of_both_views_and_the_target(small_network, given):
+    """A stored prediction of the whole pair changes nothing."""
     left, right = torch.rand(2, 2, 3, 48, 100, generator=seeded())
     disparity = small_network.predict(left, right) + 1
 
     def tiles(cut, **options):
         sup = StereoPerturbation((16, 16), (48, 100), 0.02)
-        maps = {"nothing": {}, "target": {"target": cut(disparity)}, "clean": {"clean": [cut(disparity)]}}[given]
+        maps = {"target": cut(disparity)} if given == "target" else {}
+        if given == "clean" and options:
+            maps["clean"] = [disparity]
         UniversalAttack(small_network, sup, generator=seeded(1), **options).step(cut(left), cut(right), **maps)
         return torch.stack((sup.left, sup.right))
 
@@ -100,3 +103,16 @@ def test_stripes_are_searched_on_crops_and_resume_only_with_their_size(make_pair
         sup = StereoPerturbation((16, 16), (32, 64), 0.02)
         search = search_stripes([network], sup, pairs, 4, checkpoint=tmp_path / "work", crop_size=crop_size)
         assert network.shapes == [crop_size] * (len(pairs) + search.predictions)
+
+
+def test_a_network_with_a_fixed_size_gets_whole_pairs(make_pairs, images, tmp_path):
+    """It would stretch a crop, and the tiles with it."""
+    network = Recording()
+    network.fixed_image_size = (32, 64)
+    tiles = []
+    for options in ({}, {"crop_size": (16, 32)}):
+        by_gradients, stripes = (StereoPerturbation((16, 16), (32, 64), 0.02) for _ in range(2))
+        UniversalAttack(network, by_gradients, **options).step(*images)
+        search = search_stripes([network], stripes, make_pairs(1), 2, checkpoint=tmp_path / str(len(tiles)), **options)
+        tiles.append((by_gradients.left.tolist(), search.attempts))
+    assert tiles[0] == tiles[1]
