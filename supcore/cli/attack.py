@@ -12,7 +12,7 @@ from supcore.attack.options import Goal, StepRule, SupOptions
 from supcore.cli.options import (
     Epsilon,
     Size,
-    chosen_network,
+    chosen_networks,
     continuable,
     examples,
     image_size_option,
@@ -130,7 +130,7 @@ def attack(
     # The files of the pairs, and the attacked networks.
     samples = find_pairs(left, right)
     attacked = networks_with_weights(network_arguments.pop("network"), network_arguments.pop("weights"))
-    models = [chosen_network(network, weights, **network_arguments) for network, weights in attacked]
+    models = chosen_networks(attacked, **network_arguments)
 
     # The pairs, resized or cropped.
     if image_size is None:

@@ -7,7 +7,7 @@ from typing import Any
 import click
 
 from supcore.cli.options import (
-    chosen_network,
+    chosen_networks,
     examples,
     image_size_option,
     networks_with_weights,
@@ -16,6 +16,7 @@ from supcore.cli.options import (
     several_networks_options,
 )
 from supcore.cli.streams import log_line, say_written
+from supcore.errors import SupError
 
 
 @click.command(
@@ -47,6 +48,7 @@ def benchmark(
     against the network's own clean predictions.
     """
     from supcore.benchmark import benchmark as verdict_on
+    from supcore.benchmark.pairs import IMAGE_SIZE
     from supcore.benchmark.table import printed, stored_rows
     from supcore.data.dataset import StereoDataset, cropped, find_pairs, whole_tiles
     from supcore.files import write_json
@@ -65,12 +67,21 @@ def benchmark(
             samples = cropped(samples)
         pairs = StereoDataset(samples, image_size)
 
-    # A verdict on each network.
-    verdicts = []
+    # The networks. All are loaded and checked before the first one is tested.
     tested = networks_with_weights(network_arguments.pop("network"), network_arguments.pop("weights"))
     names = [network for network, _ in tested]
-    for network, weights in tested:
-        model = chosen_network(network, weights, **network_arguments)
+    models = chosen_networks(tested, **network_arguments)
+    height, width = image_size or IMAGE_SIZE
+    for network, model in zip(names, models, strict=True):
+        if min(height, width) < model.smallest_image_side:
+            raise SupError(
+                f"network {network}: needs sides of at least {model.smallest_image_side} px, but the pairs have "
+                f"{height}x{width}; give larger ones by --left and --right"
+            )
+
+    # A verdict on each network.
+    verdicts = []
+    for (network, weights), model in zip(tested, models, strict=True):
         name = network if names.count(network) == 1 else f"{network} ({weights})"
         progress = partial(_say, name)
         verdicts.append(verdict_on(model, pairs, name=name, progress=progress))

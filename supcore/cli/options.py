@@ -4,7 +4,7 @@ import json
 import os
 import re
 import signal
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import wraps
 from pathlib import Path
@@ -88,8 +88,8 @@ def network_options(command: Command, *, required: bool = True, several: bool = 
     Args:
         command: the function to decorate.
         required: whether the command needs a network.
-        several: whether ``--network`` and ``--weights`` may be repeated, see :func:`networks_with_weights`. All
-            networks share the other options.
+        several: whether ``--network`` and ``--weights`` may be repeated, see :func:`networks_with_weights`.
+            All networks share the other options.
     """
     network = "A name from `supcore networks`, or module:ClassName"
     network += "; may be repeated." if several else "."
@@ -367,6 +367,30 @@ def chosen_network(
     if trains:
         return loaded
     return accelerate(loaded)
+
+
+def chosen_networks(
+    networks: Sequence[tuple[str, str | None]], options: tuple[str, ...], **shared: Any
+) -> list["StereoNetwork"]:
+    """Load several networks. Each gets the options that it has; one that none of them has is an error.
+
+    Args:
+        networks: see :func:`networks_with_weights`.
+        options: ``NAME=VALUE`` each.
+        **shared: the other arguments of :func:`chosen_network`.
+    """
+    from supcore.networks.registry import option_names
+
+    if any(":" in network for network, _ in networks):
+        make_own_code_importable()
+    known = {network: set(option_names(network)) for network, _ in networks}
+    known_to_any = set().union(*known.values())
+    loaded = []
+    for network, weights in networks:
+        for_others = known_to_any - known[network]
+        own_options = tuple(option for option in options if option.partition("=")[0] not in for_others)
+        loaded.append(chosen_network(network, weights, own_options, **shared))
+    return loaded
 
 
 def check_device(device: str) -> None:

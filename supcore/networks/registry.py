@@ -137,6 +137,12 @@ def network_class(name: str) -> Any:
     return class_of_network
 
 
+def option_names(name: str) -> list[str]:
+    """The names of the options of a network, by a name as for :func:`build_network`."""
+    _, class_of_options = _classes(name, find_network(name))
+    return [option.name for option in fields(class_of_options)]
+
+
 def check_network_options(name: str, options: Mapping[str, Any]) -> None:
     """Check the options of a network of the library, without importing PyTorch.
 

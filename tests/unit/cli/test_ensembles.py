@@ -10,7 +10,7 @@ from supcore.data.dataset import StereoDataset
 from supcore.files.tensors import read_tensors
 from supcore.networks import save_weights
 from supcore.perturbation import StereoPerturbation
-from tests.unit.cli.command import DEMO, PAIR, run, supcore
+from tests.unit.cli.command import DEMO, PAIR, refused, run, supcore
 from tests.unit.networks.small import untrained
 
 pytestmark = pytest.mark.thorough
@@ -49,10 +49,19 @@ def test_several_networks_are_attacked_together_each_with_its_weights(nvtiny, ou
 
 
 def test_an_ensemble_with_a_matcher_without_gradients_is_attacked_by_stripes(output):
-    networks = ("--network", MATCHER, "--weights", "", *DEMO, "--option", "max_disparity=32")
+    networks = ("--network", MATCHER, "--weights", "", *DEMO, "--option", "block_size=5")
+    assert "blocks" in refused("attack", *networks, "--option", "blocks=5", *PAIR, "-o", output)
     assert "stripes need none" in run("attack", *networks, *PAIR, "--steps", 1, "-o", output).stderr
     supcore("attack", *networks, *PAIR, "--stripes", 1, "--crop-size", "64x128", "-o", output)
-    assert read_tensors(output)[1]["predictions"] == 2  # the first pattern, on both
+    _, header = read_tensors(output)
+    assert header["predictions"] == 2  # the first pattern, on both
+    assert header["ensemble"][0]["options"]["block_size"] == 5
+
+
+def test_the_benchmark_says_at_once_that_its_scenes_are_too_small_for_a_network(tmp_path):
+    save_weights(untrained("raft_small"), tmp_path / "raft.safetensors")
+    line = refused("benchmark", *DEMO, "--network", "raft_small", "--weights", tmp_path / "raft.safetensors")
+    assert line.endswith("128 px, but the pairs have 96x192; give larger ones by --left and --right")
 
 
 def test_pairs_stay_whole_for_a_network_with_sizes_of_its_own(nvtiny, output):
