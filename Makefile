@@ -19,7 +19,8 @@ real: $(VENV)/ready
 	$(RUN) --configfile config/real.yaml $$(test -e data/real_frames && echo config/overlays/real/frames.yaml)
 
 # The transfer table of eight released matchers, on each data set that data/real_frames has. WEIGHTS is a folder with
-# copies of the weights, under any names. OVERLAYS=config/overlays/released/short.yaml makes a first table in less time.
+# copies of weights, which are found by their hashes.
+# OVERLAYS=config/overlays/released/short.yaml makes a first table in less time.
 released: $(VENV)/ready
 	@$(LINK_FRAMES)
 	@if [ -n "$(WEIGHTS)" ]; then \
@@ -144,4 +145,5 @@ lock: $(VENV)-tools/ready
 	$(PIN) --no-deps --group zoo --output-file envs/zoo.lock
 
 clean:
-	rm -rf $(filter-out results/README.md,$(wildcard results/*)) results/.[!.]* logs benchmarks .snakemake
+	[ ! -d results ] || find results -mindepth 1 -maxdepth 1 ! -name README.md -exec rm -rf {} +
+	rm -rf logs benchmarks .snakemake

@@ -73,7 +73,7 @@ def golden() -> Path:
 
 def build_small(name="psmnet", seed=0, **options):
     """A network for 32×64 images whose activations and batch-norm statistics are not trivial."""
-    with torch.random.fork_rng():
+    with torch.random.fork_rng(devices=[]):
         torch.manual_seed(seed)
         network = build_network(name, **{**SMALL, **options})
         for key, value in network.state_dict().items():

@@ -83,7 +83,7 @@ def fetch(source: Source | str, target: Path, *, expected: Expected = UNKNOWN, r
         retry: how often to try.
     """
     # The libraries for downloads leave unfinished files beside the one they write, so it gets a folder of its own.
-    with atomic_path(target) as temporary, tempfile.TemporaryDirectory(dir=target.parent) as folder:
+    with atomic_path(target) as temporary, tempfile.TemporaryDirectory(prefix=".", dir=target.parent) as folder:
         unchecked = Path(folder, "part")
         problem = _download(source, unchecked, retry) or find_problem(unchecked, expected)
         if problem:
@@ -257,7 +257,7 @@ def _file_with_checkpoint(entry: Checkpoint, downloads: Path) -> Iterator[tuple[
         yield resolve_path(entry.path), None
         return
 
-    copy = _find_copy(entry, downloads)
+    copy = find_copy(entry, downloads)
     if copy is not None:
         yield copy, None
         return
@@ -280,7 +280,7 @@ def _file_with_checkpoint(entry: Checkpoint, downloads: Path) -> Iterator[tuple[
     raise SupError(f"{entry.label}: {'; '.join(problems)}")
 
 
-def _find_copy(entry: Checkpoint, downloads: Path) -> Path | None:
+def find_copy(entry: Checkpoint, downloads: Path) -> Path | None:
     """A file with the checkpoint's size and hash, in ``downloads`` or in a folder there; None if there is none."""
     if entry.sha256 is None or entry.size is None:
         return None

@@ -127,7 +127,7 @@ WEIGHTS = [
 
 @cache
 def initial_state(name):
-    with torch.random.fork_rng():
+    with torch.random.fork_rng(devices=[]):
         torch.manual_seed(0)
         return build_network(name).state_dict()
 

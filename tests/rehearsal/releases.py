@@ -59,7 +59,7 @@ def write_releases(folder: Path) -> None:
 
 def checkpoint(network: str, options: Mapping[str, Any], seed: int) -> bytes:
     """A narrow network with random weights, as the authors' ``.tar`` and ``.pth`` files hold the published one."""
-    with torch.random.fork_rng():
+    with torch.random.fork_rng(devices=[]):
         torch.manual_seed(seed)
         weights = build_network(network, **OPTIONS[network] | dict(options)).state_dict()
     if network == "aanet":

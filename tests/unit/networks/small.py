@@ -49,7 +49,7 @@ NORMS = (nn.BatchNorm2d, nn.BatchNorm3d)
 
 def untrained(name, **options):
     """The network with reproducible random weights."""
-    with torch.random.fork_rng():
+    with torch.random.fork_rng(devices=[]):
         torch.manual_seed(0)
         return build_network(name, **{**SMALL[name], **options})
 

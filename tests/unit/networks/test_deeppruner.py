@@ -16,7 +16,7 @@ def test_prediction_depends_on_nothing_but_the_pair():
     before = torch.get_rng_state()
     first = network.predict(left, right)
     assert torch.equal(torch.get_rng_state(), before)
-    with torch.random.fork_rng():
+    with torch.random.fork_rng(devices=[]):
         torch.manual_seed(17)
         assert torch.equal(network.predict(left, right), first)
     twins = network.predict(left.expand(2, -1, -1, -1), right.expand(2, -1, -1, -1))
