@@ -4,7 +4,8 @@ A mark in a page says what the table below it shows:
 
 - ``<!-- results: FILE ROWS COLUMNS KEY=VALUE|VALUE … -->`` names a file in ``reference_results/``, the columns of this
   file whose values become rows and columns of the table, and conditions for its other columns. A cell is the mean over
-  seeds ± their standard deviation. If the mark ends with ``intervals``, it is the mean with its interval over images.
+  seeds ± their standard deviation. If the mark ends with ``intervals``, it is the mean with its interval over images;
+  with several seeds, the ends are means over them.
 - ``<!-- ranking: FOLDER DATASET EPSILON -->`` names a stored leaderboard.
 - ``<!-- crops: FRAMES -->`` shows the rows of ``released/crops.csv`` for these frames.
 - For ``<!-- published: … -->``, see ``paper_tables.py``.
@@ -96,7 +97,7 @@ def _over_seeds(rows: pd.DataFrame) -> str:
 def _with_interval(rows: pd.DataFrame) -> str:
     """The text of a cell: the mean over images, and its interval unless the images are few."""
     numbers = rows[["n_images", "d1_mean", "d1_ci_low", "d1_ci_high"]].replace("", "nan").astype(float)
-    ((images, mean, low, high),) = numbers.to_numpy()  # a single row
+    images, mean, low, high = numbers.mean()  # over seeds, if there are several
     if images < FEWEST_IMAGES:
         return f"{mean:.1f}"
     return f"{mean:.1f} ({low:.0f} to {high:.0f})"

@@ -11,6 +11,7 @@ from tests.workflow.conftest import REPOSITORY
 pytestmark = [pytest.mark.workflow, pytest.mark.real]
 
 CONFIGS = [REPOSITORY / "config" / name for name in ("released.yaml", "overlays/released/kitti2015.yaml")]
+SGM = "semi_global_matching"
 # Two frames at NVTiny's own size, which no tile divides, under the SUP of RTStereoNet and under stripes.
 SMALL = {
     "image_size": [161, 513],
@@ -21,7 +22,7 @@ SMALL = {
         "sources": {
             **dict.fromkeys(["each_network", "nvtiny", "mccnn", "psmnet", "ensemble", "rtstereonet_stripes"]),
             "rtstereonet": {},
-            "semi_global_matching": {"stripes": 60},
+            SGM: {"stripes": 60},
         },
         "epsilons": [0.02],
         "seeds": [0],
@@ -44,13 +45,13 @@ def test_the_sup_of_rtstereonet_harms_the_other_networks_far_more_than_noise(wor
     for row in csv.DictReader(workspace.read(transfer).decode().splitlines()):
         if row["reference"] == "ground_truth":
             d1[row["target"], row["source"]] = float(row["d1_mean"])
-    print(d1)
     for target in FILES:
         clean = d1[target, "none"]
         assert clean < 10
         assert d1[target, "rtstereonet"] - clean > 3 * max(d1[target, "noise"] - clean, 1)
     assert d1["rtstereonet", "rtstereonet"] > 45
-    assert d1["semi_global_matching", "semi_global_matching"] > 2 * d1["semi_global_matching", "noise"]
+    clean, noise, stripes = (d1[SGM, source] for source in ("none", "noise", SGM))
+    assert stripes - clean > 2 * (noise - clean) > 0
 
     seen = [name for name in FILES if f"({name}/released)" in workspace.read(overlap).decode()]
     assert seen == ["anynet", "rtstereonet"]
