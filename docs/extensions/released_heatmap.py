@@ -7,9 +7,9 @@ from pathlib import Path
 
 from supcore.evaluation.labels import print_names, print_run
 from supcore.files.yaml_files import read_yaml
-from supcore.reporting import read_csv
 from supcore.reporting.bars import transfer_heatmap
 from supcore.reporting.style import save_figure
+from supcore.reporting.summary import read_table
 from supcore.workflow.sources import EACH_NETWORK, source_networks
 
 REPOSITORY = Path(__file__).parents[2]
@@ -23,6 +23,7 @@ if __name__ == "__main__":
     print_run(attacked)
     print_names(config["names"])
 
-    table = read_csv(REPOSITORY / "reference_results/released/transfer.csv")
+    table = read_table(REPOSITORY / "reference_results/released/transfer.csv")
+    table = table.drop(columns="published_d1")  # which is for PSMNet with another up-sampling
     figure = transfer_heatmap(table[table["dataset"] == "kitti2015"])
     save_figure(figure, [REPOSITORY / "docs/images/released_transfer.png"])
