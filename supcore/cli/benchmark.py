@@ -82,7 +82,8 @@ def benchmark(
     # A verdict on each network.
     verdicts = []
     for (network, weights), model in zip(tested, models, strict=True):
-        name = network if names.count(network) == 1 else f"{network} ({weights})"
+        has_other_weights = any(other == network and file != weights for other, file in tested)
+        name = f"{network} ({weights or 'no weights'})" if has_other_weights else network
         progress = partial(_say, name)
         verdicts.append(verdict_on(model, pairs, name=name, progress=progress))
 

@@ -135,6 +135,7 @@ OTHER_OPTIONS = {
     "snapshot_steps": (1,),
     "selection": "best",
     "target": Goal(shift=2.0),
+    "crop_size": (32, 48),
 }
 # The last SUP is kept here, and is the same whatever was stored on the way.
 DECIDES_NOTHING = {"checkpoint_every"}
