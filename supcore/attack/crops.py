@@ -49,7 +49,7 @@ class RandomCrops:
 
 
 def usable_crop_size(crop_size: Sides | None, networks: Sequence[StereoNetwork]) -> Sides | None:
-    """The size of crops for these networks: None, for whole pairs, if one of them has a fixed size.
+    """The crop size, or None (whole pairs) if one of the networks has a fixed size.
 
     Such a network would stretch a crop, and see tiles and disparities at another scale than in whole pairs.
     """

@@ -188,7 +188,7 @@ class StereoNetwork(nn.Module, ABC):
         return [stretch * _resized(disparity, (height, width)) for disparity in maps]
 
     def _check_size(self, height: int, width: int) -> None:
-        """Raise an error for images that are too small for the network."""
+        """Refuse images with a side below :attr:`smallest_image_side`."""
         side = self.smallest_image_side
         if min(height, width) < side:
             raise SupError(
