@@ -1,0 +1,95 @@
+"""What users do on a GPU, done on the simulated device. test_simulated.py runs this file in a process of its own."""
+
+from dataclasses import replace
+
+import pytest
+import torch
+
+from supcore.attack import PER_IMAGE_ATTACKS, PerImageAttack
+from supcore.attack.optimization import optimize_sup
+from supcore.attack.options import SupOptions
+from supcore.attack.stripe_run import search_stripes
+from supcore.corruptions import corrupt
+from supcore.data import AugmentationOptions
+from supcore.evaluation.conditions import Condition, universal
+from supcore.evaluation.predictions import Target
+from supcore.evaluation.records import evaluate
+from supcore.perturbation import StereoPerturbation
+from supcore.training import StripeFinetuning, TrainingOptions, train_stereo
+from tests.gpu.simulated import DEVICE
+from tests.unit.networks.small import RICHEST, random_pair, sides, untrained
+
+
+@pytest.fixture
+def network(small_network):
+    return small_network.eval().to(DEVICE)
+
+
+@pytest.fixture(scope="module")
+def pairs(make_pairs):
+    return make_pairs(2)
+
+
+def zero_sup():
+    return StereoPerturbation((16, 16), (32, 64), 0.02)
+
+
+def test_the_device_refuses_what_cuda_refuses():
+    tensor = torch.ones(2).to(DEVICE)
+    assert (tensor + torch.tensor(1.0)).cpu().tolist() == [2, 2]
+    with pytest.raises(RuntimeError, match="two devices"):
+        tensor + torch.ones(2)
+    with pytest.raises(RuntimeError, match="generator"):
+        tensor.uniform_(generator=torch.Generator())
+    with pytest.raises(TypeError, match="cpu"):
+        tensor.numpy()
+
+
+@pytest.mark.parametrize("name", [*RICHEST, "raft_small"])
+def test_a_network_predicts_what_it_does_on_the_cpu(name):
+    network = untrained(name).eval()
+    left, right = random_pair(*sides(name))
+    expected = network.predict(left, right)
+    found = network.to(DEVICE).predict(left.to(DEVICE), right.to(DEVICE))
+    assert found.device == DEVICE
+    assert (found.cpu() - expected).abs().median() < 1e-3
+
+
+@pytest.mark.parametrize("settings", [{}, {"alpha": 0.001}, {"step_rule": "two_stage"}], ids=str)
+def test_a_sup_is_optimized(network, pairs, settings, tmp_path):
+    sup = zero_sup()
+    options = SupOptions(steps=4, batch=1, crop_size=(32, 32), **settings)
+    optimize_sup(network, sup, pairs, pairs, options, checkpoint=tmp_path / "unfinished")
+    assert sup.cpu().left.any()
+
+
+def test_stripes_are_searched_and_evaluated(network, pairs, tmp_path):
+    sup = zero_sup()
+    search_stripes([network], sup, pairs, 4, checkpoint=tmp_path / "unfinished")
+    records = evaluate(Target(network, pairs, clean_predictions=True), [Condition("sup", perturb=universal(sup))])
+    assert len(records) == 4
+    assert records["epe"].gt(0).all()
+
+
+@pytest.mark.parametrize("name", PER_IMAGE_ATTACKS)
+def test_single_pairs_are_attacked(network, images, name):
+    left, right = (view.to(DEVICE) for view in images)
+    attack = PerImageAttack(network, 0.02, replace(PER_IMAGE_ATTACKS[name], steps=2, restarts=1))
+    attacked, _ = attack(left, right, images=[0, 1])
+    assert 0 < float((attacked - left).abs().max()) < 0.0201
+
+
+@pytest.mark.parametrize("name", ["shot_noise", "jpeg", "motion_blur"])
+def test_a_corrupted_image_stays_on_the_device(images, name):
+    image = images[0][0]
+    expected = corrupt(image, name, generator=torch.Generator().manual_seed(0))
+    found = corrupt(image.to(DEVICE), name, generator=torch.Generator().manual_seed(0))
+    assert found.device == DEVICE
+    assert torch.allclose(found.cpu(), expected, atol=1e-5)
+
+
+def test_a_network_is_fine_tuned(network, pairs, tmp_path):
+    before = next(network.parameters()).detach().cpu().clone()
+    options = TrainingOptions(steps=2, batch=2, learning_rate=1e-3, augmentation=AugmentationOptions((32, 64)))
+    train_stereo(network, pairs, options, checkpoint=tmp_path / "unfinished", extension=StripeFinetuning())
+    assert not torch.equal(next(network.parameters()).detach().cpu(), before)
