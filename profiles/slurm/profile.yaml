@@ -11,6 +11,7 @@ default-resources:  # for the many small jobs
 
 jobs: 100  # submitted at the same time
 retries: 2  # not in the rules, which would retry inside the same allocation
+slurm-requeue: true  # the plugin waits for a preempted job to start again, forever if SLURM has ended it
 slurm-status-attempts: 900  # one per second: if SLURM is unreachable for longer, its jobs are lost track of
 max-status-checks-per-second: 1
 keep-going: true
@@ -37,3 +38,4 @@ set-resources:
   save_outputs: *network
   save_clean_outputs: *network
   draw_scenes: *network
+  benchmark_network: *network

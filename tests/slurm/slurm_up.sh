@@ -48,10 +48,14 @@ MinJobAge=300
 KillWait=5
 SchedulerParameters=defer,batch_sched_delay=1,sched_interval=2
 GresTypes=gpu
+PreemptType=preempt/partition_prio
+PreemptMode=REQUEUE
+JobRequeue=0
 NodeName=$host NodeAddr=127.0.0.1 CPUs=8 RealMemory=100000 Gres=gpu:2
 PartitionName=cpu Nodes=$host Default=YES
 PartitionName=gpu Nodes=$host
 PartitionName=gpu_long Nodes=$host
+PartitionName=urgent Nodes=$host PriorityTier=2
 CONFIGURATION
 
 head -c 128 /dev/urandom > "$folder/run/munge.key"

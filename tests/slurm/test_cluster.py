@@ -179,6 +179,22 @@ def test_a_sup_killed_by_wall_time_goes_on_and_ends_with_the_same_bytes(workspac
 
 
 @pytest.mark.slow
+def test_a_preempted_sup_is_requeued_on_a_cluster_that_would_end_it(workspace, smoke):
+    workspace.take_inputs(smoke)
+    process = workspace.start(SUP)
+    wait_until(lambda: any(SUP_JOB in comment for comment in running()))
+    (job,) = squeue("--format", "%i")
+    urgent = ["sbatch", "--wait", "--partition", "urgent", "--exclusive", "--output", "/dev/null", "--wrap", "true"]
+    subprocess.run(urgent, check=True, timeout=120)
+    state = subprocess.run(["scontrol", "show", "job", job], capture_output=True, text=True, check=True).stdout
+    assert "Restarts=1" in state
+    subprocess.run(["scontrol", "update", f"JobId={job}", "StartTime=now"], check=True)  # instead of in two minutes
+    code, output = workspace.finish(process)
+    assert code == 0, output[-4000:]
+    assert workspace.read(SUP) == smoke.read(SUP)
+
+
+@pytest.mark.slow
 def test_snakemake_can_be_killed_and_started_again_beside_its_running_jobs(workspace, smoke):
     workspace.take_inputs(smoke)
     process = workspace.start(SUP)
