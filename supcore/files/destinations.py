@@ -51,7 +51,10 @@ def write_stream(content: Path, path: Path) -> None:
 
 def _process_of(path: Path) -> int | None:
     """The id of the process to which an open file belongs, 12 for ``/proc/12/fd/1``; None for other paths."""
-    match = _OPEN_FILES.fullmatch(os.path.realpath(path.parent))
+    folder = os.path.realpath(path.parent)
+    if folder == "/dev/fd":  # on macOS, where it is no link
+        return os.getpid()
+    match = _OPEN_FILES.fullmatch(folder)
     return int(match[1]) if match else None
 
 

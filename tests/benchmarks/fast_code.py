@@ -9,6 +9,7 @@ import argparse
 import copy
 import ctypes
 import re
+import sys
 from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
@@ -45,6 +46,9 @@ def main() -> None:
     parser.add_argument("rows", nargs="*", help=f"of {', '.join(ROWS)}; by default all")
     parser.add_argument("--repeats", type=int, default=2, help="the fastest counts")
     options = parser.parse_args()
+    if sys.platform != "linux":
+        print("The memory of single operations can be measured on Linux only.")
+        return
     torch.set_num_threads(1)
     ctypes.CDLL(None).mallopt(MMAP_THRESHOLD, 1_000_000)  # large tensors leave the process when they are freed
     print("| fast code | time saved | memory saved |\n|---|---|---|", flush=True)

@@ -3,6 +3,7 @@
 import argparse
 import multiprocessing
 import resource
+import sys
 import time
 from collections.abc import Callable, Sequence
 from concurrent.futures import ProcessPoolExecutor
@@ -47,4 +48,5 @@ def _measured(clock: str, prepare: Callable[..., Callable[[], object]], argument
 
 def peak_memory() -> float:
     """Most megabytes that this process ever had."""
-    return 1024 * resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1e6  # kilobytes on Linux
+    unit = 1 if sys.platform == "darwin" else 1024  # bytes
+    return unit * resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1e6

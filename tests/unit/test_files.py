@@ -3,6 +3,7 @@
 import json
 import os
 import stat
+import sys
 from pathlib import Path
 
 import pytest
@@ -100,7 +101,7 @@ def test_devices_pipes_and_open_files_are_written_to_and_not_replaced(tmp_path):
         log.write(" after")
     assert (tmp_path / "log").read_text() == "before text after"
 
-    if os.getuid() == 0:  # who alone may make devices, and could replace one
+    if os.getuid() == 0 and sys.platform == "linux":  # who alone may make devices, and could replace one
         os.mknod(tmp_path / "null", 0o666 | stat.S_IFCHR, os.makedev(1, 3))
         write_text(tmp_path / "null", "text")
         assert (tmp_path / "null").is_char_device()
