@@ -9,6 +9,7 @@ if TYPE_CHECKING:
     from supcore.attack.optimization import SupResult, optimize_sup
     from supcore.attack.per_image import PerImageAttack
     from supcore.attack.stripe_search import StripeSearch
+    from supcore.attack.two_stages import TwoStageAttack
     from supcore.attack.universal import UniversalAttack
 
 __all__ = [
@@ -19,6 +20,7 @@ __all__ = [
     "StripeSearch",
     "SupOptions",
     "SupResult",
+    "TwoStageAttack",
     "UniversalAttack",
     "optimize_sup",
 ]

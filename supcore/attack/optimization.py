@@ -12,6 +12,7 @@ import torch
 from supcore.attack.attacked_networks import as_networks, describe
 from supcore.attack.optimization_state import OptimizationState, Row
 from supcore.attack.options import SupOptions
+from supcore.attack.two_stages import TwoStageAttack
 from supcore.attack.universal import UniversalAttack
 from supcore.attack.validation import SupValidator
 from supcore.data.dataset import StereoDataset, load_batches
@@ -86,15 +87,7 @@ def optimize_sup(
         raise SupError(f"the target ({options.target}) is not positive at any pixel; choose a nearer one")
 
     # The attack, and its state if an earlier run was interrupted.
-    attack = UniversalAttack(
-        networks,
-        perturbation,
-        options.alpha,
-        step_rule=options.step_rule,
-        momentum=options.momentum,
-        goal=options.target,
-        crop_size=options.crop_size,
-    )
+    attack = _attack(networks, perturbation, options, step_count)
     job = {
         "networks": [network_identity(source) for source in networks],
         "training": training.identity(),
@@ -105,6 +98,8 @@ def optimize_sup(
     snapshot_steps = {min(step, step_count) for step in options.snapshot_steps}
     state = OptimizationState(attack, options, job, snapshot_steps)
     finished_steps = state.resume(checkpoint)
+    if isinstance(attack, TwoStageAttack):
+        attack.finished_steps = finished_steps
     device = networks[0].device
     perturbation.to(device)  # the tiles of a checkpoint are on the CPU
 
@@ -143,6 +138,16 @@ def optimize_sup(
         snapshot.train_step = step
         snapshots[step] = snapshot
     return SupResult(state.history, snapshots)
+
+
+def _attack(
+    networks: Sequence[StereoNetwork], perturbation: StereoPerturbation, options: SupOptions, steps: int
+) -> UniversalAttack:
+    """The attack that the options ask for."""
+    shared: dict[str, Any] = {"momentum": options.momentum, "goal": options.target, "crop_size": options.crop_size}
+    if options.step_rule == "two_stage":
+        return TwoStageAttack(networks, perturbation, steps, **shared)
+    return UniversalAttack(networks, perturbation, options.alpha, step_rule=options.step_rule, **shared)
 
 
 def ordered_batches(count: int, options: SupOptions) -> list[list[int]]:

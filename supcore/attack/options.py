@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING, Literal, get_args
 if TYPE_CHECKING:
     from torch import Tensor
 
-StepRule = Literal["spectral", "clip", "sign", "clipped_sign", "normalized"]
+StepRule = Literal["spectral", "clip", "sign", "clipped_sign", "normalized", "two_stage"]
+RULES_WITHOUT_ALPHA = ("spectral", "two_stage")  # their steps have no size to choose
 Selection = Literal["last", "best"]
 Norm = Literal["linf", "l2"]
 
@@ -69,7 +70,7 @@ def step_settings(alpha: float | None, step_rule: StepRule | None, momentum: flo
     if not step_rule:
         step_rule = "spectral" if alpha is None else "clip"
     if momentum is None:
-        momentum = 0.95 if step_rule == "spectral" else 0
+        momentum = 0.95 if step_rule in RULES_WITHOUT_ALPHA else 0
     return step_rule, momentum
 
 
@@ -78,10 +79,10 @@ class SupOptions:
     """Options for optimizing a SUP.
 
     Attributes:
-        alpha: bound or length of a step, in intensity units; ``spectral`` needs none.
-        step_rule: the name of a step rule of :class:`~supcore.attack.UniversalAttack`. None is ``clip`` if there is an
-            alpha, and otherwise ``spectral``.
-        momentum: decay of the accumulated directions; None is 0.95 for ``spectral`` and 0 for the others.
+        alpha: bound or length of a step, in intensity units; ``spectral`` and ``two_stage`` need none.
+        step_rule: the name of a step rule of :class:`~supcore.attack.UniversalAttack`, or ``two_stage`` for
+            :class:`~supcore.attack.TwoStageAttack`. None is ``clip`` if there is an alpha, and otherwise ``spectral``.
+        momentum: decay of the accumulated directions; None is 0.95 for the rules without alpha and 0 for the others.
         batch: stereo pairs per step.
         steps: number of steps; None is one pass over the training pairs, as published.
         seed: the seed of the order of the pairs, their crops and the target noise.

@@ -9,7 +9,7 @@ from torch import Tensor
 from supcore.attack.attacked_networks import as_networks, frozen, gradients_of, with_gradients
 from supcore.attack.crops import RandomCrops, usable_crop_size
 from supcore.attack.options import Goal, StepRule, step_settings
-from supcore.attack.step_rules import STEP_RULES, divide_by_l1_norm
+from supcore.attack.step_rules import STEP_RULES, Rule, divide_by_l1_norm
 from supcore.errors import SupError
 from supcore.inputs import PairCheck, check_maps
 from supcore.metrics import valid_pixels
@@ -47,6 +47,7 @@ class UniversalAttack:
       proportion to the gradient, like an L2-bounded attack.
 
     With a goal, every rule descends the networks' losses towards the goal instead.
+    :class:`~supcore.attack.TwoStageAttack` goes on from ``spectral``, with a taller tile.
 
     Args:
         network: the network to attack, or a sequence of networks to attack together. Their weights and batch-norm
@@ -97,6 +98,8 @@ class UniversalAttack:
         crop_size: tuple[int, int] | None = None,
     ) -> None:
         step_rule, momentum = step_settings(alpha, step_rule, momentum)
+        if step_rule == "two_stage":
+            raise ValueError("step_rule 'two_stage' needs the number of steps; use supcore.attack.TwoStageAttack")
         if step_rule not in STEP_RULES:
             raise ValueError(f"step_rule must be one of {', '.join(STEP_RULES)}, got {step_rule!r}")
         if alpha is None and step_rule != "spectral":
@@ -146,7 +149,7 @@ class UniversalAttack:
         """
         self._check_inputs(left, right, target, clean)
         sup = self.perturbation
-        rule = STEP_RULES[self.step_rule](self.alpha, sup.epsilon, sup.size)
+        rule = self._rule()
 
         # A crop takes the place of its pair: tiles begin at its corner, as they will at that of every image.
         if self.crop_size is not None:
@@ -181,6 +184,10 @@ class UniversalAttack:
         sup.left, sup.right = tiles.to(sup.left.device)
         sup.project()
         return torch.stack(losses).mean()
+
+    def _rule(self) -> Rule:
+        """The rule of the next step."""
+        return STEP_RULES[self.step_rule](self.alpha, self.perturbation.epsilon, self.perturbation.size)
 
     def _check_inputs(self, left: Tensor, right: Tensor, target: Tensor | None, clean: Sequence[Tensor] | None) -> None:
         self._check_pair(left, right)

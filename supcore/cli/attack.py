@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, get_args
 import click
 from click.core import ParameterSource
 
-from supcore.attack.options import Goal, StepRule, SupOptions
+from supcore.attack.options import RULES_WITHOUT_ALPHA, Goal, StepRule, SupOptions
 from supcore.cli.options import (
     Epsilon,
     Size,
@@ -32,6 +32,7 @@ if TYPE_CHECKING:  # PyTorch, which --help can do without
 
 # The number of predictions in a search among stripes, if the user does not give one.
 STRIPE_PREDICTIONS = 400
+TWO_STAGE_STEPS = 40
 # Options that say how to follow gradients, by the names of their arguments.
 GRADIENT_OPTIONS = ("steps", "step_rule", "alpha", "batch", "shift", "scale")
 
@@ -58,18 +59,23 @@ GRADIENT_OPTIONS = ("steps", "step_rule", "alpha", "batch", "shift", "scale")
     show_default=True,
     help="Largest change of a value, such as 0.02 or 8/255; images are in [0, 1].",
 )
-@click.option("--tile", type=Size(square=True), default="64", show_default=True, help="Tile size: side, HxW or full.")
+@click.option(
+    "--tile",
+    type=Size(square=True),
+    default="64",
+    help="Tile size: side, HxW or full. [64; for two_stage, 64 wide and as tall as the images]",
+)
 @click.option("--crop-size", type=Size(), help="Make the SUP on random crops, which is faster. [whole pairs]")
-@click.option("--steps", type=click.IntRange(1), default=20, show_default=True, help="Optimization steps.")
+@click.option("--steps", type=click.IntRange(1), default=20, help="Optimization steps. [20; for two_stage, 40]")
 @click.option(
     "--step-rule",
     type=click.Choice(get_args(StepRule)),
-    help="How to follow the gradient. [spectral, or sign if --alpha is given]",
+    help="How to follow the gradient; two_stage is the strongest. [spectral, or sign if --alpha is given]",
 )
 @click.option(
     "--alpha",
     type=click.FloatRange(0, min_open=True),
-    help="Step size of all rules but spectral. [epsilon / 5]",
+    help="Step size of all rules but spectral and two_stage. [epsilon / 5]",
 )
 @click.option(
     "--stripes",
@@ -124,8 +130,8 @@ def attack(
         goal = Goal.of(target or None)
     except ValueError as error:
         raise click.UsageError(f"--shift, --scale: {error}") from error
-    if step_rule == "spectral" and alpha is not None:
-        raise click.UsageError("--alpha: the step rule spectral has no step size; leave it out")
+    if step_rule in RULES_WITHOUT_ALPHA and alpha is not None:
+        raise click.UsageError(f"--alpha: the step rule {step_rule} has no step size; leave it out")
 
     # The files of the pairs, and the attacked networks.
     samples = find_pairs(left, right)
@@ -138,6 +144,12 @@ def attack(
         image_size = whole_tiles(samples, (1, 1) if cuts_tiles_off else tile)
         samples = cropped(samples)
     pairs = StereoDataset(samples, image_size)
+
+    # The second stage has its own steps, and gains the most with a tall tile.
+    if step_rule == "two_stage" and not is_given("steps"):
+        steps = TWO_STAGE_STEPS
+    if step_rule == "two_stage" and not is_given("tile"):
+        tile = (image_size[0], tile[1])
 
     # The SUP, which is zero at first, and what its file says about it.
     sup = StereoPerturbation(tile, image_size, epsilon)
@@ -169,9 +181,14 @@ def attack(
     )
     if step_rule is None and alpha is None:
         options = default_step_rule(options, sup, output)
-    elif step_rule == "spectral":
+    elif step_rule in RULES_WITHOUT_ALPHA:
         options = replace(options, alpha=None)
     attack_by_gradients(models, sup, pairs, options, output, header)
+
+
+def is_given(name: str) -> bool:
+    """Whether the command line has an option, by the name of its argument."""
+    return click.get_current_context().get_parameter_source(name) == ParameterSource.COMMANDLINE
 
 
 def has_sizes_of_its_own(model: "StereoNetwork") -> bool:
@@ -249,9 +266,8 @@ def attack_by_gradients(
 # ---- by stripes ------------------------------------------------------------------------------------------------------
 def refuse_options_of_gradients() -> None:
     """Stop if an option was given that a search among stripes would ignore."""
-    context = click.get_current_context()
     for name in GRADIENT_OPTIONS:
-        if context.get_parameter_source(name) == ParameterSource.COMMANDLINE:
+        if is_given(name):
             flag = name.replace("_", "-")
             raise click.UsageError(f"--{flag}: says how to follow gradients, and stripes need none; leave it out")
 

@@ -1,0 +1,81 @@
+"""The rule ``two_stage``: a repeated square first, then rows of their own; stronger, and it resumes exactly."""
+
+import pytest
+import torch
+
+from supcore import StereoPerturbation, UniversalAttack, load_pretrained
+from supcore.attack import Goal, SupOptions, TwoStageAttack, optimize_sup
+from supcore.metrics import d1_error, target_success
+from tests.unit.attack.streets import streets
+from tests.unit.cli.command import DEMO, PAIRS, supcore
+
+SIZE = (96, 192)
+
+
+@pytest.fixture(scope="module")
+def network():
+    return load_pretrained("psmnet", "demo")
+
+
+@pytest.fixture(scope="module")
+def pairs():
+    return [view[..., -96:, :192] for view in streets(4)]
+
+
+def run(attack, pairs, steps):
+    left, right = pairs
+    for step in range(steps):
+        attack.step(left[step % 3, None], right[step % 3, None])
+    return attack.perturbation
+
+
+def test_the_first_stage_is_spectral_on_a_square_and_the_second_frees_the_rows(network, pairs):
+    square = run(UniversalAttack(network, StereoPerturbation((40, 40), SIZE, 0.02)), pairs, 2)
+    attack = TwoStageAttack(network, StereoPerturbation((96, 40), SIZE, 0.02), steps=8)
+    tall = run(attack, pairs, 2)
+    assert (tall.left == square.left.repeat(1, 3, 1)[:, :96]).float().mean() > 0.99
+    run(attack, pairs, 1)
+    assert not tall.left[:, :40].equal(tall.left[:, 40:80])
+    assert tall.left.abs().max() <= 0.02
+
+
+def test_it_beats_as_many_spectral_steps(network, pairs):
+    square = run(UniversalAttack(network, StereoPerturbation((48, 48), SIZE, 0.02)), pairs, 16)
+    tall = run(TwoStageAttack(network, StereoPerturbation((96, 48), SIZE, 0.02), steps=16), pairs, 16)
+    clean = network.predict(*pairs)
+    weaker, stronger = (float(d1_error(network.predict(*sup(*pairs)), clean).mean()) for sup in (square, tall))
+    assert stronger > weaker + 2
+
+
+def test_its_second_stage_leads_to_a_goal(network, pairs):
+    goal = Goal(shift=6.0)
+    attack = TwoStageAttack(network, StereoPerturbation((96, 48), SIZE, 0.02), steps=16, goal=goal)
+    target = goal.disparity(network.predict(*pairs))
+    first, second = (target_success(network.predict(*run(attack, pairs, n)(*pairs)), target).mean() for n in (4, 12))
+    assert second > first
+
+
+@pytest.mark.parametrize("last_step", [1, 2, 5])
+def test_an_interrupted_run_ends_with_the_same_tiles(small_network, make_pairs, tmp_path, last_step):
+    data = make_pairs(2)
+    options = SupOptions(step_rule="two_stage", steps=8, batch=1, checkpoint_every=1)
+
+    def optimized(name, progress=None):
+        sup = StereoPerturbation((32, 16), (32, 64), 0.02)
+        optimize_sup(small_network, sup, data, data, options, checkpoint=tmp_path / name, progress=progress)
+        return torch.stack((sup.left, sup.right))
+
+    def interrupt(step, _):
+        if step == last_step:
+            raise KeyboardInterrupt
+
+    with pytest.raises(KeyboardInterrupt):
+        optimized("interrupted", interrupt)
+    assert optimized("interrupted").equal(optimized("undisturbed"))
+
+
+def test_the_command_takes_a_tile_as_tall_as_the_images_unless_one_is_given(tmp_path):
+    file = tmp_path / "sup.safetensors"
+    for options, size in (((), (128, 64)), (("--tile", "32"), (32, 32))):
+        supcore("attack", *DEMO, *PAIRS, "--step-rule", "two_stage", "--steps", 2, *options, "-o", file)
+        assert StereoPerturbation.load(file).size == size
