@@ -3,12 +3,12 @@
 usage:
   mandatory-flags:
     desc: >-
-      No flag is mandatory. The rules import the package `supcore`, which also holds the demo's weights and the published
-      numbers. Install it into the environment of Snakemake, from the same address and tag:
+      No flag is mandatory. In a clone, `--sdm conda` installs all that the workflow needs. As a module, its rules import
+      the package `supcore`: install it into the environment of Snakemake, from the same address and tag:
       `pip install 'supcore[workflow] @ git+ADDRESS@TAG'`.
     flags: ""
   software-stack-deployment:
-    conda: false
+    conda: true
     apptainer: false
     apptainer+conda: false
   report: true

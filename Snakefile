@@ -7,13 +7,18 @@ from snakemake.utils import min_version
 
 min_version("9.22")
 
+
+# With --sdm conda, this is what the workflow imports to plan its jobs. The jobs have envs/jobs.yaml.
+conda: "envs/planning.yaml"
+
+
 try:
     import supcore.workflow.configuration
     from supcore.files.package_files import SHIPPED, resolve_path
 except ModuleNotFoundError as error:
     raise WorkflowError(
         f"the workflow needs supcore with its dependencies, but {error.name} is missing; in the repository, "
-        "run `pip install '.[workflow]'`, or `make demo`, which installs into .venv"
+        "add `--sdm conda`, or run `pip install '.[workflow]'`, or `make demo`, which installs into .venv"
     ) from None
 
 # Snakemake 9.27 never awaits the sizes of inputs when it writes a report after a run; Python would warn about it.
@@ -86,4 +91,5 @@ onstart:
     refuse_missing_files(jobs)
     tell_of_idle_gpus()
     if not workflow.touch:
+        fetch_released_files(jobs)
         forget_kept_errors(forced_evaluations(jobs))

@@ -19,6 +19,8 @@ from setuptools.command.build_py import build_py
 SHIPPED = (
     "Snakefile",
     "config",
+    "envs/jobs.yaml",
+    "envs/planning.yaml",
     "examples",
     "profiles",
     "reference_results",

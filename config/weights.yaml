@@ -4,6 +4,7 @@
 #           Source: drive (Google Drive ID), pypi (source distribution on pip's index), url, or hub (repository on the
 #           Hugging Face Hub, with file and revision, a branch, tag or commit). If no sha256 is published, the first valid
 #           copy is trusted and its hash recorded in downloads/pinned.json.
+#           without: an overlay that does without the file; a run that cannot get the file names it.
 # weights:  network -> name -> checkpoint: a file, a member of an archive, or `path: my/checkpoint.tar` for your own copy,
 #           which needs no network access. The format, PyTorch's or safetensors, is detected.
 #           parameters: expected number of network parameters; checked.
@@ -12,25 +13,31 @@
 #           options: arguments of build_network, as in the authors' evaluation; the defaults are, too.
 #           corrected: changes to these options. Not used with `mode: as_published`, --as-published or
 #           load_pretrained(…, as_published=True).
+#           unlike_paper: why the paper's numbers do not apply to these weights; tables say so.
 #           sha256: hash of the checkpoint, or at least its first eight digits, as in the names of AANet's files. With
 #           `size`, too, a copy in downloads/ or in a folder or link there is found under any name, and not downloaded.
 #           mirrors: copies, tried next; they may not be byte-identical. They are from the networks' original authors
 #           unless their entry says otherwise.
 
 files:
-  # The SUP authors' archives.
+  # The SUP authors' archives. Issue 2 of their repository reports, in October 2024 and March 2025, that the drive
+  # answers 404.
   pretrained_psmnet.zip:
     drive: 108z1Pp8_AARgFB2MJ3I0gGLUEBA9m_vg
     license: &sup UCLA Academic Software License, no commercial use
+    without: &upstream config/overlays/paper/upstream.yaml
   pretrained_psmnet_deform6.zip:
     drive: 1eWcusdX3KPZzDiptvI8l9HG51W1Pv_hM
     license: *sup
+    without: *upstream
   pretrained_psmnet_deform25.zip:
     drive: 1PooPzrBCcSNMXXOqemy33wzE0ucOJ0v9
     license: *sup
+    without: *upstream
   pretrained_psmnet_deform25_patchmatch.zip:
     drive: 13EhbBLZGWpbdntP2nIjXGRn94zf48eyg
     license: UCLA Academic Software License and Uber Non-Commercial License, no commercial use
+    without: *upstream
   pretrained_deeppruner.zip:
     drive: 1VHsPqmfrZBs2d7IjwzKX4D-2uvhlMLxp
     license: &deeppruner CC BY-NC-SA 3.0 (DeepPruner weights), no commercial use
@@ -43,6 +50,7 @@ files:
   kitti_segmentation.zip:  # class maps of KITTI 2015 for the class-wise error, see the rule download_class_maps
     drive: 1sMP18O0u3C96-GjQgzeKG91RDl0Ykuck
     license: *sup
+    without: *upstream
 
   # The networks' original authors.
   psmnet_upstream_KITTI2015.tar:
@@ -301,6 +309,7 @@ weights:
       options: {align_corners: false}
     sceneflow_upstream:
       file: psmnet_upstream_sceneflow.tar
+      unlike_paper: the paper's PSMNet was retrained on Scene Flow
       parameters: 5224768
       options: {align_corners: false}
       corrected: {align_corners: true}

@@ -13,6 +13,8 @@ rule render_scenes:
         "<benchmarks>/render_scenes/{dataset}/{split}.tsv"
     wildcard_constraints:
         dataset=one_of(PLAN.datasets("synthetic")),
+    conda:
+        "../envs/jobs.yaml"
     resources:
         runtime=lambda wc, attempt: 60 * attempt,
     params:
@@ -38,6 +40,8 @@ rule export_motorcycle:
         "<benchmarks>/export_motorcycle/{dataset}/{split}.tsv"
     wildcard_constraints:
         dataset=one_of(PLAN.datasets("motorcycle")),
+    conda:
+        "../envs/jobs.yaml"
     params:
         versions=versions("images"),
         # Not a checkpoint, but the place of a lock: only one run at a time makes these images.
@@ -64,6 +68,8 @@ rule export_oak_d:
     wildcard_constraints:
         dataset=one_of(PLAN.datasets("oak_d")),
     retries: 2
+    conda:
+        "../envs/jobs.yaml"
     params:
         versions=versions("images"),
         frames=lambda wc: config["datasets"][wc.dataset]["splits"][wc.split],
@@ -87,6 +93,8 @@ rule index_dataset:
         "<benchmarks>/index_dataset/{dataset}/{split}.tsv"
     wildcard_constraints:
         dataset=one_of(PLAN.datasets_on_disk),
+    conda:
+        "../envs/jobs.yaml"
     resources:
         runtime=lambda wc, attempt: 60 * attempt,
     params:
@@ -110,6 +118,8 @@ rule download_class_maps:
     benchmark:
         "<benchmarks>/download/class_maps.tsv"
     retries: 2
+    conda:
+        "../envs/jobs.yaml"
     params:
         registry=config["weights_registry"],
     script:

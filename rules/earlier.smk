@@ -34,6 +34,8 @@ rule select_source:
         "<results>/evaluations/{dataset}/{network}/{weights}/from-{source}.json",
     log:
         "<logs>/select_source/{dataset}/{network}/{weights}/{source}.log",
+    conda:
+        "../envs/jobs.yaml"
     script:
         "../workflow_scripts/make_earlier_files.py"
 
@@ -47,6 +49,8 @@ rule copy_study_records:
         "<logs>/copy_study_records/{dataset}/{network}/{weights}/{earlier}.log",
     wildcard_constraints:
         earlier=one_of(RENAMED_RECORDS),
+    conda:
+        "../envs/jobs.yaml"
     script:
         "../workflow_scripts/make_earlier_files.py"
 

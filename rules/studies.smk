@@ -7,6 +7,12 @@
 # on.
 USED_PAIRS = used_pairs(PLAN)
 REPORTED_PAIRS = reported_pairs(PLAN)
+TRANSFER_PAIRS = reported_pairs(PLAN, PLAN.transfer_datasets)
+
+# The transfer table does not wait for data sets that serve studies only, such as one with class maps to download.
+TRANSFER_OVERLAP = "<results>/tables/overlap.csv"
+if TRANSFER_PAIRS != REPORTED_PAIRS:
+    TRANSFER_OVERLAP = "<results>/tables/transfer_overlap.csv"
 
 
 # Are there frames among the reported ones that SUPs or networks have seen before?
@@ -25,6 +31,8 @@ rule find_overlap:
         "<logs>/tables/overlap.log",
     benchmark:
         "<benchmarks>/tables/overlap.tsv"
+    conda:
+        "../envs/jobs.yaml"
     resources:
         runtime=lambda wc, attempt: 60 * attempt,
     params:
@@ -39,6 +47,26 @@ rule find_overlap:
         "../workflow_scripts/find_overlap.py"
 
 
+use rule find_overlap as find_transfer_overlap with:
+    input:
+        roles=[manifest(split) for split in splits(USED_PAIRS.values())],
+        reported=[manifest(split) for split in splits(TRANSFER_PAIRS)],
+    output:
+        table="<results>/tables/transfer_overlap.csv",
+    log:
+        "<logs>/tables/transfer_overlap.log",
+    benchmark:
+        "<benchmarks>/tables/transfer_overlap.tsv"
+    params:
+        versions=versions("tables"),
+        roles=list(USED_PAIRS),
+        reported=TRANSFER_PAIRS,
+        stated=stated_overlaps(PLAN, PLAN.transfer_datasets),
+        images=lambda wc: changed_images(
+            *splits([*USED_PAIRS.values(), *TRANSFER_PAIRS])
+        ),
+
+
 # The table of each study. The first is transfer.csv: every network under every SUP.
 rule study_table:
     input:
@@ -46,9 +74,7 @@ rule study_table:
         reads=lambda wc: expand(
             "<results>/tables/{name}.csv", name=STUDIES.by_name[wc.study].reads
         ),
-        overlap=lambda wc: (
-            ["<results>/tables/overlap.csv"] if wc.study == "transfer" else []
-        ),
+        overlap=lambda wc: [TRANSFER_OVERLAP] if wc.study == "transfer" else [],
     output:
         table="<results>/tables/{study}.csv",
         markdown=report(
@@ -68,6 +94,8 @@ rule study_table:
         "<benchmarks>/tables/{study}.tsv"
     wildcard_constraints:
         study=one_of(STUDIES.by_name),
+    conda:
+        "../envs/jobs.yaml"
     resources:
         mem_mb=lambda wc, attempt: 4000 * attempt,
         runtime=lambda wc, attempt: 60 * attempt,
@@ -77,6 +105,8 @@ rule study_table:
         # Names are for print only. Snakemake does not record params that are functions of the output, so that a changed
         # name does not run this job again.
         names=lambda wc, output: PLAN.names,
+        # A function of the output, which Snakemake does not record: other weights change the inputs anyway.
+        other_weights=lambda wc, output: other_weights(PLAN),
         seed=config["seed"],
         study=lambda wc: dict(STUDIES.by_name[wc.study].settings),
         study_reads=lambda wc: settings_of(*STUDIES.by_name[wc.study].reads),
@@ -117,6 +147,8 @@ for study, figures in STUDIES.figures.items():
             f"<logs>/figures/{study}.log",
         benchmark:
             f"<benchmarks>/figures/{study}.tsv"
+        conda:
+            "../envs/jobs.yaml"
         params:
             versions=versions("figures"),
             names=PLAN.names,
@@ -153,6 +185,8 @@ rule paper_comparison:
         "<logs>/tables/paper_comparison.log",
     benchmark:
         "<benchmarks>/tables/paper_comparison.tsv"
+    conda:
+        "../envs/jobs.yaml"
     params:
         versions=versions("tables"),
         own_code=STUDIES.own_code(*STUDIES.by_name),
@@ -161,6 +195,8 @@ rule paper_comparison:
         claims=claimed_names(PLAN),
         non_occluded=non_occluded(PLAN),
         against_stripes=finetuned_against_stripes(STUDIES),
+        # A function of the output, which Snakemake does not record: other weights change the inputs anyway.
+        other_weights=lambda wc, output: other_weights(PLAN),
         evaluated=PLAN.evaluated,
         released=PLAN.sources_made_by("release"),
         mode=config["mode"],
@@ -198,6 +234,8 @@ rule paper_figures:
         "<logs>/figures/paper.log",
     benchmark:
         "<benchmarks>/figures/paper.tsv"
+    conda:
+        "../envs/jobs.yaml"
     params:
         versions=versions("figures"),
         plots=PLOTS,
@@ -214,6 +252,8 @@ rule published_figures:
         "<logs>/figures/published.log",
     benchmark:
         "<benchmarks>/figures/published.tsv"
+    conda:
+        "../envs/jobs.yaml"
     params:
         versions=versions("figures"),
         published=PUBLISHED,
@@ -240,6 +280,8 @@ rule training_curves:
         "<benchmarks>/figures/{curves}.tsv"
     wildcard_constraints:
         curves=one_of(CURVES),
+    conda:
+        "../envs/jobs.yaml"
     params:
         versions=versions("figures"),
         names=PLAN.names,

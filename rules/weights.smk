@@ -13,6 +13,8 @@ rule bundled_weights:
         "<benchmarks>/weights/{network}/{weights}.tsv"
     wildcard_constraints:
         weights=one_of(PLAN.weight_names("bundled")),
+    conda:
+        "../envs/jobs.yaml"
     params:
         versions=versions("networks"),
         network=lambda wc: PLAN.built(wc.network, wc.weights),
@@ -41,6 +43,8 @@ rule download_weights:
     wildcard_constraints:
         weights=one_of(PLAN.weight_names("registry", "hub")),
     retries: 2
+    conda:
+        "../envs/jobs.yaml"
     params:
         # If the entry in the registry changes, or a user's file that it names, Snakemake downloads again.
         content=lambda wc: released_weights_entry(wc).plain(),
@@ -68,6 +72,8 @@ rule released_weights:
         "<benchmarks>/weights/{network}/{weights}.tsv"
     wildcard_constraints:
         weights=one_of(PLAN.weight_names("registry", "hub")),
+    conda:
+        "../envs/jobs.yaml"
     params:
         versions=versions("networks"),
         network=lambda wc: PLAN.built(wc.network, wc.weights),
@@ -93,6 +99,8 @@ rule train_stereo:
         "<benchmarks>/train_stereo/{network}/{weights}.tsv"
     wildcard_constraints:
         weights=one_of(PLAN.weight_names("train")),
+    conda:
+        "../envs/jobs.yaml"
     threads: lambda wc: recipe(wc)["processes"] * (config["threads"] + config["workers"])
     resources:
         gpu=lambda wc: GPUS * recipe(wc)["processes"],
@@ -131,6 +139,8 @@ rule finetune_stereo:
         "<benchmarks>/finetune_stereo/{network}/{weights}.tsv"
     wildcard_constraints:
         weights=one_of(PLAN.weight_names("finetune")),
+    conda:
+        "../envs/jobs.yaml"
     threads: lambda wc: recipe(wc)["processes"] * (config["threads"] + config["workers"])
     resources:
         gpu=lambda wc: GPUS * recipe(wc)["processes"],
@@ -160,6 +170,8 @@ rule retrain_demo_weights:
         ),
     log:
         "<logs>/retrain_demo_weights.log",
+    conda:
+        "../envs/jobs.yaml"
     params:
         folder="resources/demo_weights",
     script:
@@ -177,6 +189,8 @@ rule untrained_weights:
         "<benchmarks>/weights/{network}/{weights}.tsv"
     wildcard_constraints:
         weights=one_of(PLAN.weight_names("untrained")),
+    conda:
+        "../envs/jobs.yaml"
     params:
         versions=versions("networks"),
         seed=config["seed"],

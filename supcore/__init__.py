@@ -2,7 +2,6 @@
 
 import os
 import sys
-from importlib.metadata import PackageNotFoundError, version
 from typing import TYPE_CHECKING
 
 from supcore.earlier.modules import EarlierModules
@@ -20,10 +19,7 @@ __all__ = ["StereoPerturbation", "UniversalAttack", "load_pretrained", "read_pai
 # core busy: with two processes of two threads on two cores, a prediction takes fifty times longer.
 os.environ.setdefault("OMP_WAIT_POLICY", "PASSIVE")
 
-try:
-    __version__ = version("supcore")
-except PackageNotFoundError:  # a checkout that is not installed
-    __version__ = "unknown"
+__version__ = "0.2.0"  # as in pyproject.toml; with `--sdm conda` the package is not installed, and has no metadata
 
 __getattr__ = lazy_names(__name__)
 

@@ -12,6 +12,7 @@ from importlib.metadata import PackageNotFoundError, version
 from pathlib import Path
 from typing import Any
 
+from supcore import __version__
 from supcore.files import read_json, sha256, write_json
 from supcore.files.package_files import SHIPPED, portable_path
 
@@ -76,7 +77,7 @@ def _origin(artifacts: Mapping[str, str], inputs: Mapping[str, str]) -> dict[str
         "artifacts": _hashes(artifacts),
         "inputs": _hashes(inputs),
         "machine": platform.machine(),
-        "versions": {"python": platform.python_version(), **versions(PACKAGES)},
+        "versions": {"python": platform.python_version(), **versions(PACKAGES), "supcore": __version__},
     }
 
 
@@ -129,7 +130,7 @@ def sup_precisions(sups: Iterable[str | Path]) -> list[str]:
 def code_version() -> dict[str, str]:
     """The commit of this code or, where that is unknown, the version of the package, to show on a page."""
     commit = git_commit()
-    return {"commit": commit} if commit else {"version": version("supcore")}
+    return {"commit": commit} if commit else {"version": __version__}
 
 
 def git_commit() -> str | None:

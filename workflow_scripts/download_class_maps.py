@@ -6,8 +6,9 @@ from pathlib import Path
 from supcore.download import load_registry, obtained_file, unpack
 from supcore.files import publish
 from supcore.workflow.jobs.job import job
+from supcore.workflow.needed_files import ARCHIVES
 
-ARCHIVE = "kitti_segmentation.zip"
+_, ARCHIVE = ARCHIVES["download_class_maps"]
 # As the authors' code names them: the path of the left image below the archive's folder, with pred_ before the frame.
 MAPS = "*training/image_2/pred_*_10.npy"
 

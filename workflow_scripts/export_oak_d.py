@@ -7,8 +7,9 @@ from supcore.data.conversion import FILES, write_oak_d
 from supcore.download import load_registry, obtained_file, unpack
 from supcore.workflow.jobs.job import job
 from supcore.workflow.jobs.pairs import write_images
+from supcore.workflow.needed_files import ARCHIVES
 
-ARCHIVE = "stereodemo-0.7.tar.gz"
+_, ARCHIVE = ARCHIVES["export_oak_d"]
 
 with job(snakemake) as running:
     frames = snakemake.params.frames

@@ -38,6 +38,7 @@ with job(snakemake) as running:
         same_frames=same_frames,
         released=params.released,
         against_stripes=params.against_stripes,
+        other_weights=params.other_weights,
     )
     with atomic_path(snakemake.output.table) as temporary:
         table.to_csv(temporary, index=False, float_format="%.4f", lineterminator="\n")

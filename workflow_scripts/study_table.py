@@ -8,7 +8,14 @@ from supcore.reporting.printed_tables import document, to_latex, to_markdown
 from supcore.reporting.summary import write_csv
 from supcore.studies import make_study
 from supcore.workflow.jobs.job import job
-from supcore.workflow.jobs.tables import note_backends, note_overlap, published_numbers, read_tables, warn_of_precisions
+from supcore.workflow.jobs.tables import (
+    mark_other_weights,
+    note_backends,
+    note_overlap,
+    published_numbers,
+    read_tables,
+    warn_of_precisions,
+)
 
 with job(snakemake) as running:
     files = snakemake.input
@@ -21,6 +28,7 @@ with job(snakemake) as running:
     published = published_numbers(snakemake)
     other_tables = read_tables(snakemake)
     table = study.table(files.records, other_tables, published, params.seed)
+    mark_other_weights(running, table, params.other_weights)
     write_csv(table, outputs.table)
 
     # Warnings of the jobs that made the records, to print below the table.

@@ -33,14 +33,25 @@ def extract_member(archive: Path, member: str, target: Path, *, limit: int = 4 <
         limit: the most bytes to which the whole archive may unpack.
     """
     with _opened(archive, limit) as files:
-        found = [name for name in files if name == member]
-        if not found:
-            found = [name for name in files if name.endswith(f"/{member}")]
+        found = _named(files, member)
         if len(found) != 1:
             listed = sanitized(", ".join(files), 300)
             count = f"{len(found)} files" if found else "no"
             raise SupError(f"{archive}: contains {count} {member}, but {listed}; correct 'member'")
         _copy(files[found[0]], target)
+
+
+def has_member(archive: Path, member: str, *, limit: int = 4 << 30) -> bool:
+    """Whether an archive has a file; the arguments are those of :func:`extract_member`."""
+    with _opened(archive, limit) as files:
+        return bool(_named(files, member))
+
+
+def _named(files: Openers, member: str) -> list[str]:
+    """The file with exactly this name, or else all that have it below some folders."""
+    if member in files:
+        return [member]
+    return [name for name in files if name.endswith(f"/{member}")]
 
 
 def unpack(archive: Path, folder: Path, pattern: str = "*", *, limit: int = 8 << 30) -> list[Path]:

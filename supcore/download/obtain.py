@@ -46,6 +46,14 @@ class Retry:
     backoff: float = 1.0
 
 
+class DownloadError(SupError):
+    """A file cannot be downloaded; ``reason`` says why."""
+
+    def __init__(self, target: Path, reason: str) -> None:
+        super().__init__(f"{target.name}: {reason}; try again later, or save the file as {target} yourself")
+        self.reason = reason
+
+
 UNKNOWN = Expected()
 DEFAULT_RETRY = Retry()
 
@@ -88,7 +96,7 @@ def fetch(source: Source | str, target: Path, *, expected: Expected = UNKNOWN, r
         problem = _download(source, unchecked, retry) or find_problem(unchecked, expected)
         if problem:
             reason = sanitized(without_password(problem), 300)
-            raise SupError(f"{target.name}: {reason}; try again later, or save the file as {target} yourself")
+            raise DownloadError(target, reason)
         unchecked.replace(temporary)
 
 
@@ -168,6 +176,18 @@ def _from_hub(source: HubSource, target: Path) -> None:
 
 
 # ---- the folder of downloads -----------------------------------------------------------------------------------------
+def downloaded_file(file: RemoteFile, downloads: Path) -> Path:
+    """The path of a file in the folder ``downloads``. It is downloaded unless it is there."""
+    path = downloads / file.name
+    with file_errors(f"{downloads}: cannot be used", "choose another downloads folder"):
+        downloads.mkdir(parents=True, exist_ok=True)
+        with FileLock(downloads / f".{file.name}.lock"):  # two processes may want the same archive
+            if not path.exists():
+                logger.info("%s: downloading; license: %s", file.name, file.license)
+                fetch(file.source, path, expected=Expected(file.sha256, file.size))
+    return path
+
+
 @contextmanager
 def obtained_file(file: RemoteFile, downloads: Path) -> Iterator[Path]:
     """Yield the path of a file in the folder ``downloads``, after a check. The file is downloaded unless it is there.
@@ -175,15 +195,8 @@ def obtained_file(file: RemoteFile, downloads: Path) -> Iterator[Path]:
     If no SHA-256 is known, that of this copy is recorded once the caller's block has ended without an error. Later
     copies must have the same.
     """
-    path = downloads / file.name
+    path = downloaded_file(file, downloads)
     pins = downloads / PINS
-    with file_errors(f"{downloads}: cannot be used", "choose another downloads folder"):
-        downloads.mkdir(parents=True, exist_ok=True)
-        with FileLock(downloads / f".{file.name}.lock"):  # two processes may want the same archive
-            if not path.exists():
-                logger.info("%s: downloading; license: %s", file.name, file.license)
-                fetch(file.source, path, expected=Expected(file.sha256, file.size))
-
     pinned = None if file.sha256 else _read_pins(pins).get(file.name)
     known_hash = file.sha256 or pinned
     problem = find_problem(path, Expected(known_hash, file.size))

@@ -86,13 +86,19 @@ Source = DriveSource | PypiSource | UrlSource | HubSource
 
 @dataclass(frozen=True, config=_STRICT)
 class RemoteFile:
-    """A file to download; ``name`` is its name in the downloads folder."""
+    """A file to download.
+
+    Attributes:
+        name: its name in the downloads folder.
+        without: a configuration that goes on top of one that needs this file, and then does without it.
+    """
 
     name: Annotated[str, Field(pattern="^[A-Za-z0-9][A-Za-z0-9._+-]*$")]
     source: Source
     license: Text
     sha256: Sha256 | None = None
     size: Count | None = None
+    without: Text | None = None
 
 
 @dataclass(frozen=True, config=_STRICT)
@@ -135,6 +141,7 @@ class WeightsEntry(Checkpoint):
     options: Options = field(default_factory=dict)  # for the published numbers
     corrected: Options = field(default_factory=dict)  # where the release is believed to be wrong
     trained_on: Frames = field(default_factory=dict)
+    unlike_paper: Text | None = None  # how these weights differ from those behind the paper's numbers
 
     def network_options(self, *, as_published: bool = True) -> Options:
         """The options of ``build_network``, as published or corrected."""

@@ -1,6 +1,6 @@
 """Find pairs that SUPs or networks have already seen, before results are reported on them."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 
 from supcore.workflow.plan import Plan
 from supcore.workflow.recipes import lineage
@@ -45,19 +45,26 @@ def used_recipes(plan: Plan, section: str) -> list[str]:
     return list(dict.fromkeys(names))  # each of them once
 
 
-def reported_pairs(plan: Plan) -> list[str]:
-    """The pairs that results are reported on, as ``{dataset}/{split}``."""
-    return [f"{name}/{entry['split']}" for name, entry in plan.config["evaluation"]["datasets"].items()]
+def reported_pairs(plan: Plan, datasets: Sequence[str] | None = None) -> list[str]:
+    """The pairs that results are reported on, as ``{dataset}/{split}``: of these evaluated data sets, or of all."""
+    entries = plan.config["evaluation"]["datasets"]
+    return [f"{dataset}/{entries[dataset]['split']}" for dataset in datasets or plan.evaluated]
 
 
-def stated_overlaps(plan: Plan) -> list[tuple[str, str, str]]:
-    """Reported frames that released weights and SUPs were made from: role, data set and split, frames."""
+def stated_overlaps(plan: Plan, datasets: Sequence[str] | None = None) -> list[tuple[str, str, str]]:
+    """Reported frames that released weights and SUPs were made from: role, data set and split, frames.
+
+    Args:
+        plan: the plan of the configuration.
+        datasets: some of the evaluated data sets; by default all.
+    """
     overlaps = []
-    for dataset, entry in plan.config["evaluation"]["datasets"].items():
+    for dataset in datasets or plan.evaluated:
+        (pairs,) = reported_pairs(plan, [dataset])
         layout = plan.config["datasets"][dataset]["layout"]
         for role, frames_by_layout in _released_files(plan, dataset):
             if layout in frames_by_layout:
-                overlaps.append((role, f"{dataset}/{entry['split']}", frames_by_layout[layout]))
+                overlaps.append((role, pairs, frames_by_layout[layout]))
     return overlaps
 
 

@@ -50,6 +50,20 @@ def non_occluded(plan: Plan) -> list[str]:
     return names
 
 
+def other_weights(plan: Plan) -> list[list[str]]:
+    """Where the registry says that evaluated weights are not the paper's: data set, network, and how they differ."""
+    places = []
+    for dataset in plan.evaluated:
+        for network in plan.targets(dataset):
+            weights = plan.evaluation_weights(dataset, network)
+            if "registry" not in plan.config["networks"][network]["weights"][weights]:
+                continue
+            difference = plan.released_weights(network, weights).unlike_paper
+            if difference:
+                places.append([dataset, network, f"other weights than the paper's ({difference})"])
+    return places
+
+
 def finetuned_against_stripes(studies: PlannedStudies) -> list[str]:
     """Networks of the study ``finetuning`` whose fine-tuned version has a recipe with ``stripes``."""
     if "finetuning" not in studies.by_name:

@@ -41,7 +41,7 @@ def snakemake_commands():
     for page in PAGES:
         lines += re.findall(r"`(snakemake [^`]+)`", page.read_text(encoding="utf-8"))
     found = {tuple(shlex.split(line, comments=True)[1:]) for line in lines if line.startswith("snakemake ")}
-    return sorted(c for c in found if not re.search(r"…|<|\bFILE\b|--report|apptainer", " ".join(c)))
+    return sorted(c for c in found if not re.search(r"…|<|\bFILE\b|--report|--sdm", " ".join(c)))
 
 
 @pytest.fixture(scope="module")

@@ -41,7 +41,7 @@ def miniature(config: Mapping[str, Any], *, device: str = "cpu") -> dict[str, An
         config: merged from the paper's files.
         device: ``cpu`` or ``cuda``.
     """
-    networks = {n: OPTIONS[network.get("architecture", n)] for n, network in config["networks"].items()}
+    networks = {n: OPTIONS[network.get("architecture", n)] for n, network in config["networks"].items() if network}
     sups: dict[str, Any] = {"checkpoint_every": STEPS // 2, "batch": BATCH}
     sources = {name: source or {} for name, source in config["sups"]["sources"].items()}
     sups["sources"] = {n: {"snapshots": list(SNAPSHOTS)} for n, source in sources.items() if source.get("snapshots")}

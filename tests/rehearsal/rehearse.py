@@ -24,6 +24,13 @@ OVERLAYS = REPOSITORY / "config/overlays/paper"
 # The paper itself and its overlays, from quick to slow.
 CONFIGURATIONS = ("paper", *sorted(path.stem for path in OVERLAYS.glob("*.yaml")))
 
+# A user who has never had a file of the SUP authors, and gets none.
+WITHOUT_DRIVE = {
+    "weights_registry": "weights_without_drive.yaml",
+    "downloads": "downloads/without_drive",
+    "pathvars": {folder: f"{folder}/without_drive" for folder in ("results", "logs", "benchmarks")},
+}
+
 
 @contextmanager
 def prepared(
@@ -48,11 +55,15 @@ def prepared(
     with _served(folder / "releases", port) as address:
         os.environ["NO_PROXY"] = "127.0.0.1"
         write_registry(folder / REGISTRY, folder / "releases", address)
+        write_registry(folder / WITHOUT_DRIVE["weights_registry"], folder / "releases", address, dead_drive=True)
         runs = {}
         for name in CONFIGURATIONS:
             files = [PAPER] if name == "paper" else [PAPER, OVERLAYS / f"{name}.yaml"]
             overlay = folder / f"miniature_{name}.yaml"
-            overlay.write_text(json.dumps(miniature(merged(files), device=device), indent=1))
+            changes = miniature(merged(files), device=device)
+            if name == "upstream":
+                changes |= WITHOUT_DRIVE
+            overlay.write_text(json.dumps(changes, indent=1))
             runs[name] = [*files, overlay]
             if in_part:
                 whole, runs[name] = merged(runs[name]), [folder / f"part_{name}.yaml"]

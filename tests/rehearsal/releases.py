@@ -35,16 +35,20 @@ CLASS_MAPS = "kitti_segmentation/data/kitti_scene_flow/training/image_2"
 
 
 def write_releases(folder: Path) -> None:
-    """Write every archive of the SUP authors below ``folder``."""
+    """Write every archive of the SUP authors, and the checkpoints of the networks' own authors, below ``folder``."""
     folder.mkdir(parents=True, exist_ok=True)
     registry = load_registry(REPOSITORY / "config/weights.yaml")
     members: dict[str, dict[str, bytes]] = {}
     for network, entries in registry.weights.items():
         for name, entry in entries.items():
-            if network in OPTIONS and entry.origins[0].file.name.startswith("pretrained_"):
-                origin = entry.origins[0]
-                content = checkpoint(network, entry.options, derived_seed(0, origin.member or name))
-                members.setdefault(origin.file.name, {})[str(origin.member)] = content
+            if network not in OPTIONS:
+                continue
+            content = checkpoint(network, entry.options, derived_seed(0, entry.origins[0].member or name))
+            for origin in entry.origins:
+                if origin.member is None:
+                    (folder / origin.file.name).write_bytes(content)
+                elif origin.file.name.startswith("pretrained_"):
+                    members.setdefault(origin.file.name, {})[origin.member] = content
     collection = registry.collection("authors")
     for network, epsilons in SUPS.items():
         for epsilon in epsilons:
@@ -82,13 +86,17 @@ def released_sup(network: str, epsilon: float) -> bytes:
     return _saved({"train_step": 9000, **tiles})
 
 
-def write_registry(path: Path, releases: Path, address: str) -> None:
-    """Write ``config/weights.yaml`` with the addresses, hashes and numbers of parameters of the miniatures."""
+def write_registry(path: Path, releases: Path, address: str, *, dead_drive: bool = False) -> None:
+    """Write ``config/weights.yaml`` with the addresses, hashes and numbers of parameters of the miniatures.
+
+    With ``dead_drive``, the addresses of the SUP authors' archives answer 404.
+    """
     registry: dict[str, Any] = read_yaml(REPOSITORY / "config/weights.yaml")
     for name, file in registry["files"].items():
         for source in ("drive", "pypi", "hub", "file", "revision", "sha256", "size"):
             file.pop(source, None)
-        file["url"] = f"{address}/{name}"
+        is_dead = dead_drive and name.startswith(("pretrained_", "kitti_segmentation"))
+        file["url"] = f"{address}/gone/{name}" if is_dead else f"{address}/{name}"
     for network, entries in registry["weights"].items():
         for entry in entries.values():
             if network in OPTIONS:

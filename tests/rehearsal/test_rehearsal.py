@@ -1,13 +1,15 @@
 """Every configuration of the paper runs from start to end: part of its grid on miniatures of its data and releases."""
 
+import json
 import re
 
 import pandas as pd
 import pytest
 
 from supcore.data.manifest import read_manifest
-from tests.rehearsal.overlay import FAMILIES
-from tests.rehearsal.rehearse import CONFIGURATIONS, prepared, rehearse
+from tests.configurations import merged
+from tests.rehearsal.overlay import FAMILIES, miniature, part
+from tests.rehearsal.rehearse import CONFIGURATIONS, OVERLAYS, PAPER, WITHOUT_DRIVE, prepared, rehearse
 from tests.rehearsal.trees import DRIVES, FRAMES_2012, FRAMES_2015
 from tests.workflow.conftest import REPOSITORY, Workspace
 
@@ -60,6 +62,14 @@ def test_what_goes_on_top_of_it_does_so_too(workspace, name):
         assert optimized == set(FAMILIES) - {"aanet"}
         assert frames(workspace, "results/manifests/kitti2015/train.csv") == [f for f in FRAMES_2015 if f < 160]
         assert frames(workspace, "results/manifests/kitti2012/all.csv") == list(FRAMES_2012)
+    if name == "fast":
+        made = json.loads(
+            (workspace.folder / "results/fast/sups/psmnet/kitti15/tile64_eps0.02/seed0/sup.json").read_text()
+        )
+        assert made["settings"]["params"]["attack"]["step_rule"] == "spectral"
+    if name == "upstream":
+        table = pd.read_csv(workspace.folder / "results/without_drive/tables/transfer.csv")
+        assert set(table["target"]) == {"psmnet", "aanet"}
     if name == "leakage_free":
         folder = "results/leakage_free/manifests"
         selection = [f for f in FRAMES_2015 if 120 <= f < 160]
@@ -70,3 +80,45 @@ def test_what_goes_on_top_of_it_does_so_too(workspace, name):
         rows = pd.read_csv(workspace.folder / "results/released_sups/tables/paper_comparison.csv")
         assert (rows["ours"].notna() & (rows["source"] == "aanet") & (rows["epsilon"] == 0.02)).any()
         assert not optimized
+
+
+def test_without_the_drive_a_run_names_every_missing_file_before_its_first_job(workspace):
+    whole_paper = workspace.folder / "whole_paper.yaml"
+    class_maps = {"segmentation": f"./{WITHOUT_DRIVE['downloads']}/kitti_segmentation/pred_{{frame}}.npy"}
+    datasets = {"datasets": {"kitti2015_classes": {"layout_options": class_maps}}}
+    whole_paper.write_text(json.dumps(miniature(merged([PAPER])) | WITHOUT_DRIVE | datasets))
+    refused = workspace.snakemake(config=[PAPER, whole_paper])
+    assert refused.returncode != 0
+    lines = re.findall(r"^  (.+), for (.+): (\S+) \(.*404", refused.stdout, re.MULTILINE)
+    assert [(name, file) for name, _, file in lines] == [
+        ("psmnet/sceneflow", "pretrained_psmnet.zip"),  # the other weights of this archive have mirrors
+        ("psmnet_deform25/kitti15", "pretrained_psmnet_deform25.zip"),
+        ("psmnet_deform25_patchmatch/kitti15", "pretrained_psmnet_deform25_patchmatch.zip"),
+        ("psmnet_deform6/kitti15", "pretrained_psmnet_deform6.zip"),
+        ("the class maps of KITTI 2015", "kitti_segmentation.zip"),
+    ], refused.stdout[-3000:]
+    assert [results.startswith("transfer.csv") for _, results, _ in lines] == [True, True, True, True, False]
+    assert "add config/overlays/paper/upstream.yaml to --configfile" in refused.stdout
+    assert not list(workspace.folder.glob("results/without_drive/*/*"))
+
+
+@pytest.mark.promise
+def test_the_quick_route_without_the_drive_gives_the_transfer_table_and_marks_other_weights(workspace):
+    files = [PAPER, OVERLAYS / "upstream.yaml", OVERLAYS / "fast.yaml"]
+    small = workspace.folder / "quick_route.yaml"
+    small.write_text(json.dumps(miniature(merged(files)) | WITHOUT_DRIVE))
+    config = part(merged([*files, small]))
+    config["sups"]["sources"] = {"psmnet": {}}
+    config["evaluation"]["datasets"]["kitti2015"]["networks"] = ["psmnet"]
+    config["studies"] = {}
+    small.write_text(json.dumps(config))
+    tables = workspace.folder / "results/without_drive/tables"
+    workspace.make("results/without_drive/tables/paper_comparison.csv", config=small)
+
+    has_published = pd.read_csv(tables / "transfer.csv").groupby("dataset")["published_d1"].count() > 0
+    assert has_published.to_dict() == {"flyingthings3d": False, "kitti2015": True}
+    assert "psmnet on flyingthings3d has other weights than the paper's" in (tables / "transfer.md").read_text()
+    compared = pd.read_csv(tables / "paper_comparison.csv").dropna(subset="ours")
+    is_marked = compared["reason"].str.contains("retrained")
+    assert is_marked.equals(compared["dataset"] == "flyingthings3d")
+    assert is_marked.any()

@@ -1,5 +1,6 @@
 """Read the tables that jobs make other tables and figures from, and note what is behind the records of a table."""
 
+import math
 from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -55,6 +56,24 @@ def warn_of_precisions(running: Job, records: Sequence[str]) -> None:
             precisions.update(provenance["settings"]["sup_precisions"])
     if len(precisions) > 1:
         running.warn(f"some SUPs were optimized in {' and some in '.join(sorted(precisions))}")
+
+
+def mark_other_weights(running: Job, table: pd.DataFrame, other_weights: Sequence[Sequence[str]]) -> None:
+    """Warn of the rows whose weights are not the paper's, and take the paper's numbers out of them, in place.
+
+    Args:
+        running: the job.
+        table: the table of a study.
+        other_weights: from :func:`supcore.workflow.paper.other_weights`.
+    """
+    if "dataset" not in table or "target" not in table:
+        return
+    published = [column for column in table if str(column).startswith("published_")]
+    for dataset, network, reason in other_weights:
+        rows = (table["dataset"] == dataset) & (table["target"] == network)
+        if rows.any():
+            table.loc[rows, published] = math.nan
+            running.warn(f"{network} on {dataset} has {reason}, so no published number stands beside its errors")
 
 
 def note_overlap(running: Job, tables: Sequence[str]) -> None:

@@ -1,0 +1,18 @@
+# What the Snakefile itself imports. With `--sdm conda`, Snakemake installs it and adds it to its own Python.
+# The ranges are those of pyproject.toml.
+channels: [conda-forge]
+dependencies:
+  - pip
+  - pip:
+      - numpy>=2.0
+      - opencv-python-headless>=4.10.0.84
+      - pillow>=11.1
+      - scipy>=1.11
+      - filelock>=3.30
+      - pydantic>=2.10
+      - matplotlib>=3.8
+      - seaborn>=0.13.2
+      # Released files are fetched before the first job.
+      - gdown>=6.5
+      - pypi-simple>=1.6
+      - huggingface-hub>=1.0
