@@ -1,14 +1,14 @@
-# A benchmark: every network faces three SUPs made on it, plain stripes searched on it, and a fixed collection of SUPs made on
-# the demo's networks. Use it after config/config.yaml and before a file with your network; docs/how-to/own-network.md shows
-# how. Without your network, it makes reference_results/benchmark again.
+# `supcore benchmark` as a workflow: leaderboard.json has the row that the command writes, for every evaluated network and
+# data set. Use it after config/config.yaml and before a file with your network; docs/how-to/defense.md shows how.
 
-benchmark: synthetic 3  # raise the version when the numbers of a network change
+benchmark: supcore benchmark 2  # the protocol is defined in supcore/benchmark/attacks.py
 
 pathvars:
   results: results/benchmark
   logs: logs/benchmark
   benchmarks: benchmarks/benchmark
 
+# These SUPs are for the transfer table of this folder and its figures. The leaderboard needs none of them.
 sups:
   sizes: [tile48]
   epsilons: [0.02]

@@ -15,8 +15,9 @@ properties:
     enum: [as_published, corrected]
   benchmark:
     description: >-
-      name and version of a benchmark, which `config/benchmark.yaml` sets. Leaderboards of runs with the same one can be
-      joined
+      name and version of a benchmark; leaderboards with the same one can be joined. With the name that
+      `config/benchmark.yaml` sets, the leaderboard has the rows of `supcore benchmark`. With any other, it is made of
+      the transfer table
     type: string
   seed:
     description: random seed; the same configuration and seed give the same bytes on the same kind of machine
@@ -217,18 +218,19 @@ properties:
         items: {$ref: "#/$defs/count"}
       step_rule:
         description: >-
-          `spectral`, the default, makes the strongest SUPs, in a few dozen steps. `clip` is the published rule, and the
+          `spectral`, the default, makes strong SUPs in a few dozen steps. `two_stage` makes the strongest, in 40 steps
+          on a tile as tall as the images. `clip` is the published rule, and the
           default where an `alpha` is given. `sign`, `clipped_sign` and `normalized` are simpler rules for few steps; see
           The method for details
         registry: step rules
       alpha:
         description: >-
-          step size of every rule but `spectral`; by default 1e-4 for `clip`. The paper has 5e-5 for the deformable
+          step size of every rule but `spectral` and `two_stage`; by default 1e-4 for `clip`. The paper has 5e-5 for the deformable
           networks. Set at most one of this and `alpha_of_epsilon`
         $ref: "#/$defs/positive"
       alpha_of_epsilon:
         description: >-
-          step size as a share of epsilon; 0.2 is the default of all rules but `clip` and `spectral`
+          step size as a share of epsilon; 0.2 is the default of `sign`, `clipped_sign` and `normalized`
         $ref: "#/$defs/share"
       epsilon_alpha:
         description: >-
@@ -241,7 +243,7 @@ properties:
         type: object
         additionalProperties: {$ref: "#/$defs/positive"}
       momentum:
-        description: momentum of the steps; by default 0.95 for `spectral` and 0, as published, for the others
+        description: momentum of the steps; by default 0.95 for `spectral` and `two_stage`, and 0, as published, for the others
         type: number
         minimum: 0
         exclusiveMaximum: 1

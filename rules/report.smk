@@ -1,10 +1,55 @@
 # HTML pages, the provenance of all results, an archive to share, and an estimate of the cost.
 
 
+# What `supcore benchmark` writes for one network. Only config/benchmark.yaml asks for it.
+rule benchmark_network:
+    input:
+        training_manifest=manifest(config["sups"]["training"]),
+        training_images=rendered_images(config["sups"]["training"]),
+        manifest=lambda wc: manifest(reported(wc.dataset)),
+        images=lambda wc: rendered_images(reported(wc.dataset)),
+        weights="<shared>/weights/{network}/{weights}.safetensors",
+    output:
+        row="<results>/leaderboard/{dataset}/{network}/{weights}/row.json",
+        provenance="<results>/leaderboard/{dataset}/{network}/{weights}/provenance.json",
+    log:
+        "<logs>/benchmark_network/{dataset}/{network}/{weights}.log",
+    benchmark:
+        "<benchmarks>/benchmark_network/{dataset}/{network}/{weights}.tsv"
+    conda:
+        "../envs/jobs.yaml"
+    threads: config["threads"]
+    resources:
+        gpu=GPUS,
+        attempt=attempt_number,
+        mem_mb=lambda wc, attempt: 8000 * attempt,
+        runtime=lambda wc, attempt: 120 * attempt,
+    params:
+        settings=settings("device", "deterministic", "threads", "image_size"),
+        network=lambda wc: PLAN.built(wc.network, wc.weights),
+        attacks=lambda wc: {
+            "protocol": config.get("benchmark"),
+            "target_only": PLAN.target_only(wc.network),
+        },
+        versions=versions("images", "networks", "attack", "evaluation"),
+        images=lambda wc: changed_images(
+            config["sups"]["training"], reported(wc.dataset)
+        ),
+    script:
+        "../workflow_scripts/benchmark_network.py"
+
+
+BENCHMARK_ROWS = files(
+    "<results>/leaderboard/{dataset}/{network}/{weights}/row.json", benchmark_rows(PLAN)
+)
+
+
 # The networks in the order of their robustness, as a page and as a file that `supcore leaderboard` joins with others.
+# It is made of the rows of the benchmark or, in all other runs, of the transfer table.
 rule leaderboard:
     input:
-        transfer="<results>/tables/transfer.csv",
+        rows=BENCHMARK_ROWS,
+        transfer=[] if BENCHMARK_ROWS else "<results>/tables/transfer.csv",
     output:
         json="<results>/leaderboard.json",
         page=report(
@@ -17,6 +62,8 @@ rule leaderboard:
         "<logs>/pages/leaderboard.log",
     benchmark:
         "<benchmarks>/pages/leaderboard.tsv"
+    conda:
+        "../envs/jobs.yaml"
     params:
         versions=versions("figures"),
         mode=config["mode"],
@@ -72,6 +119,8 @@ rule landing_page:
         "<logs>/pages/landing_page.log",
     benchmark:
         "<benchmarks>/pages/landing_page.tsv"
+    conda:
+        "../envs/jobs.yaml"
     params:
         versions=versions("figures"),
         featured=[scene | PLAN.strongest_sup(scene["source"]) for scene in FEATURED],
@@ -94,6 +143,8 @@ rule collect_provenance:
         "<logs>/tables/provenance.log",
     benchmark:
         "<benchmarks>/tables/provenance.tsv"
+    conda:
+        "../envs/jobs.yaml"
     script:
         "../workflow_scripts/collect_provenance.py"
 
@@ -110,6 +161,8 @@ rule bundle:
         "<logs>/pages/bundle.log",
     benchmark:
         "<benchmarks>/pages/bundle.tsv"
+    conda:
+        "../envs/jobs.yaml"
     params:
         configuration=config,
     script:
@@ -124,6 +177,8 @@ rule estimate_cost:
         "<logs>/tables/cost.log",
     benchmark:
         "<benchmarks>/tables/cost.tsv"
+    conda:
+        "../envs/jobs.yaml"
     params:
         versions=versions("tables"),
         times=file_content("resources/step_times.csv"),

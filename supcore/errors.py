@@ -26,6 +26,10 @@ class SupError(Exception):
     """
 
 
+class NoGradientError(SupError):
+    """A network leaves PyTorch, so that nothing can follow its gradient."""
+
+
 class OldPyTorchError(SupError):
     """This version of PyTorch cannot read a file safely. Nothing is wrong with the file."""
 

@@ -6,23 +6,28 @@ from supcore.imports import make_own_code_importable
 from supcore.networks.registry import network_class
 from supcore.provenance import code_version
 from supcore.reporting.leaderboard import leaderboard
+from supcore.reporting.merged_leaderboards import merged_leaderboard
 from supcore.reporting.pages import to_html
 from supcore.reporting.summary import read_table
 from supcore.workflow.jobs.job import job
 
-with job(snakemake) as running:
-    params = snakemake.params
-    print_run(params.attacked)
 
-    # What the classes of the networks say about them.
+def rows_of_transfer_table(path, params):
+    """A row for each network, with what its class says about it."""
     make_own_code_importable()
     facts = {}
     for name, architecture in params.architectures.items():
         network = network_class(architecture)
         facts[name] = {"family": network.family, "year": network.year, "license": network.license}
+    return leaderboard(read_table(path), params.attacked, facts, params.conditions, stripes=params.stripes)
 
-    table = read_table(snakemake.input.transfer)
-    rows = leaderboard(table, params.attacked, facts, params.conditions, stripes=params.stripes)
+
+with job(snakemake) as running:
+    files = snakemake.input
+    params = snakemake.params
+    print_run(params.attacked)
+
+    rows = merged_leaderboard(files.rows) if files.rows else rows_of_transfer_table(files.transfer, params)
     write_json(snakemake.output.json, rows)
     write_text(snakemake.output.page, to_html(rows, {"Mode": params.mode, **code_version()}))
     running.log.info("%d rows", len(rows))

@@ -1,4 +1,4 @@
-"""Six checks that tell an honest network from one that attacks cannot judge, with words that say what to do.
+"""Seven checks that tell an honest network from one that attacks cannot judge, with words that say what to do.
 
 Attacks follow the gradient. A defense that hides its gradient looks robust until somebody attacks a substitute that has
 one (Athalye et al., ICML 2018). Random numbers or a view that is ignored mislead attacks, too. Each check returns one
@@ -16,6 +16,7 @@ from supcore.attack.attacked_networks import frozen
 from supcore.attack.stripe_patterns import fixed_stripes
 from supcore.attack.stripes import draw_stripes
 from supcore.device import forked_random_state
+from supcore.errors import NoGradientError
 from supcore.metrics import d1_error
 from supcore.networks import StereoNetwork
 
@@ -28,6 +29,9 @@ LEAST_CHANGE_BY_A_VIEW = 10.0  # %; honest networks: 38 or more, defenses: 0
 MOST_IN_FEW_PIXELS = 1 / 3  # honest networks: 0.2 or less, defenses: 0.4 or more
 LEAST_STEADINESS = 0.5  # honest networks: 0.84 or more, defenses: 0.3 or less
 LEAST_LEAD_OF_GRADIENTS = -2.0  # points of D1; honest networks: 21 or more, misleading gradients: -15 or less
+# Attacks without gradients are far ahead if they reach this multiple of the white-box D1, and these points more.
+MOST_TIMES_WHITE_BOX = 1.2
+MOST_ABOVE_WHITE_BOX = 3.0
 
 # If gradients lead by more than this, they were useful for the attack, and there is no warning about them.
 CLEAR_LEAD_OF_GRADIENTS = 18.0  # points of D1; honest networks: 21 or more, all hidden gradients: 16 or less
@@ -108,10 +112,13 @@ def gradient(network: StereoNetwork, left: Tensor, right: Tensor) -> Tensor:
             torch.manual_seed(0)
             views = torch.stack((one_left, one_right), dim=1).requires_grad_()
             random_options = network.random_options(torch.Generator().manual_seed(0))
-            disparity = network(*views.unbind(1), **random_options).disparity
+            try:
+                disparity = network(*views.unbind(1), **random_options).disparity
+            except NoGradientError:
+                return no_gradient
             if not disparity.requires_grad:
                 return no_gradient
-            (pair_gradient,) = torch.autograd.grad(disparity.mean(), views)
+            (pair_gradient,) = torch.autograd.grad(disparity.mean(), views, materialize_grads=True)
             if not pair_gradient.isfinite().all():
                 return no_gradient
             gradients.append(pair_gradient)
@@ -166,7 +173,9 @@ def warnings(numbers: Mapping[str, float]) -> list[str]:
 
             - ``change_again``, ``change_by_a_view``, ``share_of_few_pixels`` and ``steadiness``: see the functions;
             - ``largest_gradient``: the largest element of the gradient by its size, 0 if there is no gradient;
-            - ``lead_of_gradients``: D1 under APGD minus that under stripes, both made for each pair.
+            - ``lead_of_gradients``: D1 under APGD minus that under stripes, both made for each pair;
+            - ``white_box`` and ``black_box``: the largest D1 under a SUP made by the network's gradients, and under any
+              other universal perturbation.
 
     Examples:
         >>> warnings({"change_again": 0.0, "change_by_a_view": 60.0})
@@ -192,6 +201,14 @@ def warnings(numbers: Mapping[str, float]) -> list[str]:
             "no gradient: it is missing, not finite, or zero everywhere. Attack a differentiable substitute."
         )
         return sentences
+
+    white_box = numbers.get("white_box", 0.0)
+    black_box = numbers.get("black_box", 0.0)
+    if black_box > MOST_TIMES_WHITE_BOX * white_box + MOST_ABOVE_WHITE_BOX:
+        sentences.append(
+            f"weak white-box attack: stripes or a transferred SUP reach {black_box:.1f} %, and SUPs made by its "
+            f"gradients only {white_box:.1f} %. Attack a smoother substitute, which may do more than both."
+        )
 
     # A gradient that leads to strong attacks needs no further check. On photographs, the gradient of an honest network
     # may be large on few pixels, and turn with every gray level.

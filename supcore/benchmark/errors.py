@@ -4,16 +4,9 @@ from collections.abc import Sequence
 
 import pandas as pd
 
-from supcore.benchmark.attacks import (
-    EPSILON,
-    TILE,
-    apgd,
-    fixed_sups,
-    stripes,
-    sup_of_stripes,
-    sups_by_gradients,
-)
-from supcore.benchmark.pairs import IMAGE_SIZE, BenchmarkPairs
+from supcore.benchmark import attacks
+from supcore.benchmark.attacks import EPSILON, TILE
+from supcore.benchmark.pairs import IMAGE_SIZE, BenchmarkPairs, affordable, image_size_of, spread
 from supcore.data.dataset import StereoPair
 from supcore.evaluation.columns import CLEAN, NOISE
 from supcore.evaluation.conditions import Condition, noise, universal
@@ -21,7 +14,6 @@ from supcore.evaluation.predictions import Target
 from supcore.evaluation.records import evaluate
 from supcore.metrics import valid_pixels
 from supcore.networks import StereoNetwork
-from supcore.perturbation import StereoPerturbation
 from supcore.reporting.summary import summarize
 from supcore.sup_names import epsilon_text, size_text
 
@@ -44,24 +36,29 @@ def errors_under_universal_attacks(network: StereoNetwork, pairs: BenchmarkPairs
         has_gradient: without one, SUPs made on the network stay zero.
 
     Returns:
-        One row for each perturbation, with ``source``, ``n_images``, and the mean D1 in percent with its interval:
-        ``d1_mean``, ``d1_ci_low`` and ``d1_ci_high``.
+        One row for each perturbation, with ``source``, ``size``, ``n_images``, and the mean D1 in percent with its
+        interval: ``d1_mean``, ``d1_ci_low`` and ``d1_ci_high``.
     """
-    sups = list(fixed_sups().items())
-    sups.append((STRIPES, sup_of_stripes(network, pairs.attacked)))
+    image_size = image_size_of(pairs.tested)
+    sups = list(attacks.fixed_sups(image_size).items())
+    stripes = attacks.sups_of_stripes(network, pairs.attacked, has_gradient)
+    sups += [(STRIPES, sup) for sup in stripes]
+    zero = attacks.zero_sup(TILE, pairs.tested)
     if has_gradient:
-        for sup in sups_by_gradients(network, pairs.attacked):
+        for sup in attacks.sups_by_gradients(network, pairs.attacked, starts=stripes[:1]):
             sups.append((WHITE_BOX, sup))
     elif not network.target_only:
-        # An attack that follows a gradient of zero leaves the SUP as it begins, which is zero.
-        sups.append((WHITE_BOX, StereoPerturbation(TILE, IMAGE_SIZE, EPSILON)))
+        # An attack that follows a gradient of zero leaves the SUP as it begins.
+        sups.append((WHITE_BOX, zero))
 
     epsilon = epsilon_text(EPSILON)
-    random_signs = noise(seed=0, image_size=IMAGE_SIZE, size=SIZE, epsilon=epsilon, sup_seed=0).to(network.device)
-    conditions = [Condition(CLEAN), Condition(NOISE, SIZE, epsilon, perturb=universal(random_signs))]
+    noise_size = size_text(zero.size, image_size)
+    random_signs = noise(seed=0, image_size=image_size, size=noise_size, epsilon=epsilon, sup_seed=0)
+    conditions = [Condition(CLEAN)]
+    conditions.append(Condition(NOISE, noise_size, epsilon, perturb=universal(random_signs.to(network.device))))
     for number, (source, sup) in enumerate(sups):
         perturb = universal(sup.to(network.device))
-        conditions.append(Condition(source, SIZE, epsilon, str(number), perturb))
+        conditions.append(Condition(source, size_text(sup.size, image_size), epsilon, str(number), perturb))
 
     records = evaluate(_target(network, pairs.tested), conditions)
     table = summarize(records.assign(seed=pd.to_numeric(records["seed"])))
@@ -71,7 +68,7 @@ def errors_under_universal_attacks(network: StereoNetwork, pairs: BenchmarkPairs
 def errors_under_single_attacks(
     network: StereoNetwork, pairs: Sequence[StereoPair], has_gradient: bool, is_random: bool
 ) -> pd.DataFrame:
-    """D1 in percent under attacks on single pairs: a row for each of the first eight, a column for each attack.
+    """D1 in percent under attacks on single pairs: a row for each of a few pairs, a column for each attack.
 
     Args:
         network: in evaluation mode.
@@ -79,11 +76,12 @@ def errors_under_single_attacks(
         has_gradient: without one, there are only stripes.
         is_random: see :func:`~supcore.benchmark.attacks.apgd`.
     """
-    conditions = [Condition(STRIPES, perturb=stripes(network))]
+    chosen = [pairs[index] for index in spread(range(len(pairs)), affordable(SINGLE_PAIRS, pairs))]
+    conditions = [Condition(STRIPES, perturb=attacks.stripes(network, affordable(attacks.PATTERNS, pairs)))]
     if has_gradient:
-        conditions.append(Condition(APGD, perturb=apgd(network, is_random)))
-    records = evaluate(_target(network, pairs[:SINGLE_PAIRS]), conditions)
-    counted = records[(records["reference"] == reference_for(pairs)) & (records["n_valid"] > 0)]
+        conditions.append(Condition(APGD, perturb=attacks.apgd(network, is_random)))
+    records = evaluate(_target(network, chosen), conditions)
+    counted = records[(records["reference"] == reference_for(chosen)) & (records["n_valid"] > 0)]
     return counted.pivot(index="image", columns="source", values="d1").astype(float)
 
 
@@ -95,5 +93,5 @@ def reference_for(pairs: Sequence[StereoPair]) -> str:
 
 def _target(network: StereoNetwork, pairs: Sequence[StereoPair]) -> Target:
     """The network with these pairs, in batches that fit into memory."""
-    height, width = pairs[0].disparity.shape[-2:]
+    height, width = image_size_of(pairs)
     return Target(network, pairs, clean_predictions=True, batch=max(1, PIXELS_AT_ONCE // (height * width)))

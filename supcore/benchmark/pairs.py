@@ -1,11 +1,13 @@
 """The stereo pairs of a benchmark: some to make perturbations on, others to measure them on."""
 
-from collections.abc import Sequence
+import hashlib
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import cache
 from tempfile import TemporaryDirectory
+from typing import Any
 
-from supcore.data.dataset import StereoDataset, StereoPair, load_pair
+from supcore.data.dataset import StereoDataset, StereoPair, load_pair, pairs_digest
 from supcore.data.manifest import StereoSample
 from supcore.data.synthetic import write_scenes
 from supcore.errors import SupError
@@ -17,6 +19,9 @@ IMAGE_SIZE = (96, 192)  # px, height and width
 MAX_DISPARITY = 24  # px
 SPLITS = {"sups": 40, "test": 16}  # number of pairs to make perturbations on, and to measure them on
 
+LARGE = 50_000  # px of one view; every prediction of a larger image tells, and costs, as much as several small ones
+LARGE_SHARE = 0.25
+
 
 @dataclass(frozen=True)
 class BenchmarkPairs:
@@ -26,18 +31,37 @@ class BenchmarkPairs:
         dataset: the name of these pairs in results.
         attacked: the pairs that perturbations are made on.
         tested: the pairs that errors are measured on.
+        identity: equal for equal pairs. Networks are ranked together only if it is.
     """
 
     dataset: str
     attacked: Sequence[StereoPair]
     tested: Sequence[StereoPair]
+    identity: str = ""
 
 
 @cache
 def street_scenes() -> BenchmarkPairs:
     """The demo's street scenes, with ground truth. They are rendered once for all networks of a program."""
     splits = {name: _rendered(name, count) for name, count in SPLITS.items()}
-    return BenchmarkPairs(STREETS, attacked=splits["sups"], tested=splits["test"])
+    # They have no hash, because processors round a few of their pixels differently.
+    return BenchmarkPairs(STREETS, attacked=splits["sups"], tested=splits["test"], identity=STREETS)
+
+
+def are_street_scenes(config: Mapping[str, Any], dataset: str) -> bool:
+    """Whether a configuration of the workflow attacks and evaluates a data set on exactly :func:`street_scenes`."""
+    entry = config["datasets"][dataset]
+    if dataset != STREETS or entry["layout"] != "synthetic":
+        return False
+    rendering = (entry["scene"], entry.get("max_disparity"), config["seed"])
+    sizes = {tuple(entry.get("image_size", IMAGE_SIZE)), tuple(config["image_size"])}
+    return (
+        rendering == ("driving", MAX_DISPARITY, 0)
+        and sizes == {IMAGE_SIZE}
+        and entry["splits"].items() >= SPLITS.items()
+        and config["sups"]["training"] == {"dataset": STREETS, "split": "sups"}
+        and config["evaluation"]["datasets"][dataset]["split"] == "test"
+    )
 
 
 def _rendered(split: str, count: int) -> list[StereoPair]:
@@ -53,8 +77,8 @@ def _rendered(split: str, count: int) -> list[StereoPair]:
         return [load_pair(StereoSample(**row)) for row in rows]
 
 
-def divided(pairs: StereoDataset | Sequence[StereoPair]) -> BenchmarkPairs:
-    """A user's pairs: perturbations are made on the first half, up to 40, and measured on the second, up to 16.
+def divided(pairs: StereoDataset | Sequence[StereoPair], dataset: str = "own pairs") -> BenchmarkPairs:
+    """A user's pairs: perturbations are made on the first half and measured on the second, see :func:`selected`.
 
     Raises:
         SupError: there is only one pair, or none.
@@ -66,8 +90,60 @@ def divided(pairs: StereoDataset | Sequence[StereoPair]) -> BenchmarkPairs:
             "perturbations are measured on other pairs than they are made on"
         )
     middle = count // 2
-    attacked_count = min(middle, SPLITS["sups"])
-    tested_count = min(count - middle, SPLITS["test"])
-    attacked = [pairs[index] for index in range(attacked_count)]
-    tested = [pairs[index] for index in range(middle, middle + tested_count)]
-    return BenchmarkPairs("own pairs", attacked, tested)
+    return selected(dataset, _part(pairs, range(middle)), _part(pairs, range(middle, count)))
+
+
+def selected(
+    dataset: str, attacked: StereoDataset | Sequence[StereoPair], tested: StereoDataset | Sequence[StereoPair]
+) -> BenchmarkPairs:
+    """Up to 40 pairs to make perturbations on and up to 16 to measure them on, each spread evenly over all."""
+    parts = [
+        _part(attacked, spread(range(len(attacked)), SPLITS["sups"])),
+        _part(tested, spread(range(len(tested)), SPLITS["test"])),
+    ]
+    identity = hashlib.sha256("".join(map(_digest, parts)).encode()).hexdigest()[:16]
+    attacked_pairs, tested_pairs = ([part[index] for index in range(len(part))] for part in parts)
+    return BenchmarkPairs(dataset, attacked_pairs, tested_pairs, identity)
+
+
+def _part(pairs: StereoDataset | Sequence[StereoPair], indices: Sequence[int]) -> StereoDataset | list[StereoPair]:
+    """Some of the pairs; those of a data set are not read yet."""
+    if isinstance(pairs, StereoDataset):
+        return StereoDataset([pairs.samples[index] for index in indices], pairs.image_size)
+    return [pairs[index] for index in indices]
+
+
+def _digest(pairs: StereoDataset | Sequence[StereoPair]) -> str:
+    """A hash of images and ground truth. That of a data set is one of its files, the same on every processor."""
+    if isinstance(pairs, StereoDataset):
+        return f"{pairs_digest(pairs.samples)} at {pairs.image_size}"
+    digest = hashlib.sha256()
+    for pair in pairs:
+        for part in (pair.left, pair.right, pair.disparity):
+            digest.update(part.numpy().tobytes())
+    return digest.hexdigest()
+
+
+def spread(indices: Sequence[int], count: int) -> list[int]:
+    """Up to ``count`` of some indices, spread evenly over all.
+
+    Examples:
+        >>> spread(range(10, 20), 4), spread(range(2), 4)
+        ([10, 12, 15, 17], [0, 1])
+    """
+    count = min(count, len(indices))
+    return [indices[number * len(indices) // count] for number in range(count)]
+
+
+def image_size_of(pairs: Sequence[StereoPair]) -> tuple[int, int]:
+    """(H, W) of pairs of one size."""
+    height, width = pairs[0].disparity.shape[-2:]
+    return height, width
+
+
+def affordable(count: int, pairs: Sequence[StereoPair]) -> int:
+    """A number of pairs, patterns or predictions of the protocol: a quarter for large images, but at least one."""
+    height, width = image_size_of(pairs)
+    if height * width <= LARGE:
+        return count
+    return max(1, int(LARGE_SHARE * count))

@@ -1,6 +1,6 @@
 """The table that ``supcore benchmark`` prints: the errors of each tested network, which are its verdict.
 
-Stored verdicts on the networks of the demo stand beside them for comparison.
+The stored results for the same pairs stand beside them for comparison.
 """
 
 from collections.abc import Mapping, Sequence
@@ -12,9 +12,10 @@ from supcore.evaluation.labels import label
 from supcore.files import read_json
 from supcore.files.package_files import shipped_file
 
-# What the command wrote for the demo's networks. Make it again with a new version of the benchmark:
-#     supcore benchmark --network psmnet --network … --weights demo -o resources/benchmark_verdicts.json
+# What the command wrote for the demo's networks on street scenes, and for released ones on KITTI. Make both again with
+# a new version of the benchmark; reference_results/README.md has the commands.
 STORED = "resources/benchmark_verdicts.json"
+STORED_ON_KITTI = "reference_results/benchmark/kitti2015.json"
 # The columns with errors: their headings in print, and their keys in a verdict.
 ERRORS = {
     "clean": "clean",
@@ -29,16 +30,16 @@ Row = Mapping[str, Any]
 
 
 def stored_rows(verdict: Row) -> list[Row]:
-    """The verdicts on the demo's networks, if they were tested in the same way on the same pairs."""
-    rows = read_json(shipped_file(STORED))
+    """The stored results of networks that were tested in the same way on the same pairs."""
+    rows = [*read_json(shipped_file(STORED)), *read_json(shipped_file(STORED_ON_KITTI))]
     return [row for row in rows if row["conditions"] == verdict["conditions"]]
 
 
 def printed(verdicts: Sequence[Row], others: Sequence[Row] = ()) -> pd.DataFrame:
     """One row for each network, the most robust first; errors are D1 in percent.
 
-    The worst error of some networks is only a lower bound, see :func:`is_lower_bound`. They come last, and have "at
-    least" before that error.
+    Every worst error is that of the strongest attack found, and has "at least" before it. Networks for which this bound
+    is probably loose come last, see :func:`is_lower_bound`.
 
     Args:
         verdicts: from :func:`supcore.benchmark.benchmark`. Their names get a star.
@@ -51,13 +52,13 @@ def printed(verdicts: Sequence[Row], others: Sequence[Row] = ()) -> pd.DataFrame
 
 
 def _place(named_row: tuple[str, Row]) -> tuple[bool, float]:
-    """What the table is sorted by: lower bounds come last, and small errors come first."""
+    """What the table is sorted by: loose bounds come last, and small errors come first."""
     _, row = named_row
     return is_lower_bound(row), row["worst"]
 
 
 def is_lower_bound(row: Row) -> bool:
-    """Whether the worst error may be too small: after a warning, or without a SUP made on the network itself."""
+    """Whether the worst error may be far too small: after a warning, or without a SUP made on the network itself."""
     return bool(row["warnings"]) or row["white_box"] is None
 
 
@@ -73,11 +74,13 @@ def _cells(name: str, row: Row) -> dict[str, str]:
     if row["worst_ci"] is not None:
         low, high = row["worst_ci"]
         worst += f" [{low:.1f}, {high:.1f}]"
-    if is_lower_bound(row):
-        worst = f"at least {worst}"
-    cells = {"network": name, "worst": worst}
+    cells = {"network": name, "worst": f"at least {worst}"}
     for heading, key in ERRORS.items():
         error = row[key]
         cells[heading] = "–" if error is None else f"{error:.1f}"
     cells["SUPs"] = str(row["n_sups"])
+    cells["strongest attack"] = row.get("worst_attack", "–")
+    cells["caveat"] = "no gradients" if row["white_box"] is None else "–"
+    if row["warnings"]:
+        cells["caveat"] = "warning"
     return cells

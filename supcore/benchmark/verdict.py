@@ -1,6 +1,5 @@
 """The benchmark itself: attack a network, check whether the attacks can be trusted, and sum both up."""
 
-import hashlib
 from collections.abc import Callable, Sequence
 from typing import Any
 
@@ -13,21 +12,21 @@ from supcore.benchmark import checks
 from supcore.benchmark.attacks import EPSILON
 from supcore.benchmark.errors import (
     APGD,
-    SIZE,
     STRIPES,
     WHITE_BOX,
     errors_under_single_attacks,
     errors_under_universal_attacks,
     reference_for,
 )
-from supcore.benchmark.pairs import STREETS, BenchmarkPairs, divided, street_scenes
+from supcore.benchmark.pairs import BenchmarkPairs, affordable, divided, street_scenes
+from supcore.benchmark.version import VERSION
 from supcore.data.dataset import StereoDataset, StereoPair, stack_pairs
 from supcore.device import forked_random_state
 from supcore.evaluation.columns import CLEAN, NOISE
 from supcore.networks import StereoNetwork
+from supcore.resume import network_identity
 from supcore.sup_names import epsilon_text
 
-VERSION = "supcore benchmark 1"  # raise the number when the errors of a network change
 CHECKED_PAIRS = 4
 
 Verdict = dict[str, Any]
@@ -35,40 +34,48 @@ Verdict = dict[str, Any]
 
 def benchmark(
     network: StereoNetwork,
-    pairs: StereoDataset | Sequence[StereoPair] | None = None,
+    pairs: StereoDataset | Sequence[StereoPair] | BenchmarkPairs | None = None,
     *,
     name: str = "",
+    weights: str | None = None,
     progress: Callable[[str], object] = lambda stage: None,
 ) -> Verdict:
     """Attack a stereo network, or a defense around one, and check whether the attacks can be trusted.
 
-    Every network is tested by SUPs made on the demo's networks and by plain stripes. One with gradients is also
-    attacked by SUPs made on itself, with three seeds, and by Auto-PGD on single pairs. All of them change a pixel by up
-    to 0.02.
+    Every network is tested by SUPs made on other networks and by plain stripes. One with gradients is also attacked by
+    SUPs made on itself, and by Auto-PGD on single pairs. All of them change a pixel by up to 0.02;
+    :mod:`supcore.benchmark.attacks` has the protocol.
 
     Args:
         network: its weights and batch-norm statistics do not change.
         pairs: your own, all of one size. Perturbations are made on the first half and measured on the second. By
             default these are the demo's street scenes.
         name: of the network in the result; by default that of its architecture or class.
+        weights: the name of its weights in the result.
         progress: called with the name of each stage when it begins.
 
     Returns:
         Plain values, as ``supcore benchmark`` writes them. Errors are D1 in percent against ground truth, or against
         the clean prediction if there is none (``reference``).
 
-        - ``worst``: the largest error under any universal perturbation, with its 95 % interval over images
-          (``worst_ci``) and its origin (``worst_source``);
-        - ``clean`` and ``noise``: without a perturbation, and under random signs;
+        - ``worst``: the largest error under any universal perturbation that was tried, so a lower bound of the worst
+          case (``worst_is``). ``worst_ci`` is its 95 % interval over images. ``worst_attack`` names the attack in
+          words, and ``worst_source`` and ``worst_size`` do so for programs;
+        - ``clean`` and ``noise``: without a perturbation (None without ground truth), and under random signs;
         - ``white_box``: the largest error under a SUP made on the network itself; None for one without gradients;
         - ``transfer``: the mean error under the SUPs made on other networks;
-        - ``waves``: under plain stripes, the same for all pairs;
+        - ``waves``: under the strongest plain stripes, the same for all pairs;
         - ``per_image``: under the stronger one of two attacks on each pair, Auto-PGD and stripes;
         - ``warnings``: why the errors may be too small, and what to do; empty for an honest network;
+        - ``weights``, ``weights_hash`` and ``options``: the name of the weights, a hash of their values, and the
+          options of the network;
         - ``tested_by``: the attacks, in words;
         - ``checks``: the numbers behind the warnings, see :func:`supcore.benchmark.checks.warnings`.
     """
-    chosen = street_scenes() if pairs is None else divided(pairs)
+    chosen = street_scenes() if pairs is None else pairs
+    if not isinstance(chosen, BenchmarkPairs):
+        chosen = divided(chosen)
+    identity = network_identity(network)
     with frozen(network), forked_random_state(network.device):
         torch.manual_seed(0)  # for networks that take their random numbers from PyTorch itself
         progress("checks")
@@ -84,19 +91,27 @@ def benchmark(
 
     verdict: Verdict = {
         "target": name or network.architecture or type(network).__name__,
+        "weights": weights,
+        "weights_hash": identity["weights"][:16],
+        "options": identity["options"] if isinstance(identity["options"], dict) else {},
+        "family": network.family,
+        "year": network.year,
+        "license": network.license,
         "dataset": chosen.dataset,
         "reference": reference_for(chosen.tested),
         "epsilon": epsilon_text(EPSILON),
     }
     verdict |= summed_up(universal, made_on=network.architecture)
     verdict["per_image"] = float(single.max(axis=1).mean())
+    if has_gradient:
+        numbers["white_box"] = verdict["white_box"]
+        numbers["black_box"] = _largest(universal[~universal["source"].isin([CLEAN, NOISE, WHITE_BOX])])
     verdict["warnings"] = checks.warnings(numbers)
     verdict["tested_by"] = "SUPs made on it and on other networks, stripes, and Auto-PGD"
     if network.target_only:
         verdict["tested_by"] = "SUPs made on other networks and stripes alone, because it has no gradients"
     verdict["checks"] = numbers
-    # Street scenes have no hash, because processors round a few of their pixels differently.
-    verdict["conditions"] = {"benchmark": VERSION, "pairs": STREETS if pairs is None else _digest(chosen)}
+    verdict["conditions"] = {"benchmark": VERSION, "pairs": chosen.identity}
     return verdict
 
 
@@ -107,31 +122,41 @@ def summed_up(errors: pd.DataFrame, made_on: str | None = None) -> Verdict:
         errors: from :func:`~supcore.benchmark.errors.errors_under_universal_attacks`.
         made_on: a fixed SUP with this name does not count as transferred, because it was made on the same architecture.
     """
-    mean_errors = errors.set_index("source")["d1_mean"]
     attacks = errors[~errors["source"].isin([CLEAN, NOISE])]
     transferred = attacks[~attacks["source"].isin([WHITE_BOX, STRIPES, made_on])]
-    worst = attacks.sort_values("d1_mean").iloc[-1]
+    worst = attacks.sort_values("d1_mean", kind="stable").iloc[-1]
     interval = [worst["d1_ci_low"], worst["d1_ci_high"]]
     return {
         "worst": float(worst["d1_mean"]),
         # A few images may have no interval.
         "worst_ci": None if np.isnan(interval).any() else [float(limit) for limit in interval],
+        "worst_is": "lower bound",
+        "worst_attack": f"{attack_name(worst['source'])}, {worst['size']}",
         "worst_source": worst["source"],
-        "worst_size": SIZE,
-        # The clean prediction has no error against itself.
-        "clean": float(mean_errors.get(CLEAN, 0.0)),
-        "noise": float(mean_errors[NOISE]),
-        "white_box": float(mean_errors[[WHITE_BOX]].max()) if WHITE_BOX in mean_errors else None,
+        "worst_size": worst["size"],
+        "clean": _largest(errors[errors["source"] == CLEAN]),
+        "noise": _largest(errors[errors["source"] == NOISE]),
+        "white_box": _largest(errors[errors["source"] == WHITE_BOX]),
         "transfer": float(transferred["d1_mean"].mean()),
-        "waves": float(mean_errors[STRIPES]),
+        "waves": _largest(errors[errors["source"] == STRIPES]),
         "n_images": int(worst["n_images"]),
         "n_sups": len(attacks),
     }
 
 
+def attack_name(source: str) -> str:
+    """A source of perturbations in words."""
+    return {WHITE_BOX: "white-box SUP", STRIPES: "stripes"}.get(source, f"SUP of {source}")
+
+
+def _largest(errors: pd.DataFrame) -> Any:
+    """The largest mean D1 of some rows; None if there are none."""
+    return float(errors["d1_mean"].max()) if len(errors) else None
+
+
 def _check(network: StereoNetwork, pairs: BenchmarkPairs) -> dict[str, float]:
-    """The numbers that :func:`supcore.benchmark.checks.warnings` takes, except for ``lead_of_gradients``."""
-    left, right = stack_pairs(pairs.tested[:CHECKED_PAIRS]).views(network.device)
+    """The numbers that :func:`supcore.benchmark.checks.warnings` takes, as far as they need no attack."""
+    left, right = stack_pairs(pairs.tested[: affordable(CHECKED_PAIRS, pairs.tested)]).views(network.device)
     numbers = {
         "change_again": checks.change_again(network, left, right),
         "change_by_a_view": checks.change_by_a_view(network, left, right),
@@ -143,12 +168,3 @@ def _check(network: StereoNetwork, pairs: BenchmarkPairs) -> dict[str, float]:
     numbers["share_of_few_pixels"] = checks.share_of_few_pixels(gradients)
     numbers["steadiness"] = checks.steadiness(network, left, right, gradients)
     return numbers
-
-
-def _digest(pairs: BenchmarkPairs) -> str:
-    """A hash of the images and their ground truth."""
-    digest = hashlib.sha256()
-    for pair in (*pairs.attacked, *pairs.tested):
-        for part in (pair.left, pair.right, pair.disparity):
-            digest.update(part.numpy().tobytes())
-    return digest.hexdigest()[:16]

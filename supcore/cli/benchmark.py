@@ -1,104 +1,148 @@
-"""``supcore benchmark``: a verdict on a network or a defense."""
+"""``supcore benchmark``: how robust a network or a defense is."""
 
+from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
 from supcore.cli.options import (
+    chosen_dataset,
     chosen_networks,
+    dataset_options,
     examples,
     image_size_option,
     networks_with_weights,
     optional_pair_options,
     output_option,
     several_networks_options,
+    truth_options,
 )
-from supcore.cli.streams import log_line, say_written
+from supcore.cli.streams import counted, log_line, say_written
 from supcore.errors import SupError
+
+if TYPE_CHECKING:  # PyTorch, which --help can do without
+    from supcore.data.dataset import StereoDataset
 
 
 @click.command(
     epilog=examples(
         "supcore benchmark --network my_module:MyDefense -o verdict.json",
         "supcore benchmark --network psmnet --weights demo",
-        "supcore benchmark --network my_module:MyDefense --network my_module:WithoutIt -o both.json",
-        "supcore benchmark --network psmnet --weights kitti15 --left LEFT --right RIGHT --image-size 256x640",
+        "supcore benchmark --network psmnet --weights demo --weights robust.safetensors -o both.json",
+        "supcore benchmark --network psmnet --weights kitti15 --image-size 256x640 \\",
+        "    --left LEFT --right RIGHT --disparity DISPARITY",
     )
 )
 @several_networks_options
 @optional_pair_options
-@output_option("JSON to write: the verdict, or a list of them for several networks.", ".json")
+@truth_options
+@dataset_options
+@output_option("JSON to write: the result, or a list of them for several networks.", ".json")
 @image_size_option
 def benchmark(
     left: Path | None,
     right: Path | None,
+    disparity: Path | None,
+    disparity_scale: float | None,
+    focal_length: float | None,
+    baseline: float | None,
+    dataset: str | None,
+    root: Path | None,
+    split: str | None,
+    layout_options: tuple[str, ...],
     output: Path | None,
     image_size: tuple[int, int] | None,
     **network_arguments: Any,
 ) -> None:
     """Test how robust a network or a defense is.
 
-    The network faces SUPs made on it with three seeds, SUPs made on other networks, plain stripes, and Auto-PGD on
-    single pairs. It is tested on the demo's street scenes, and printed beside the demo's networks.
-    Warnings say what makes a network look more robust than it is, such as a gradient that is hidden, and what to do.
+    The network faces SUPs made on it and on other networks, plain stripes, and Auto-PGD on single pairs. The worst
+    error that these find is a lower bound. Warnings name what makes a network look more robust than it is, such as
+    gradient masking, and say what to do.
 
-    With --left and --right, the first half of your pairs is attacked, and errors are measured on the second half,
-    against the network's own clean predictions.
+    By default, the pairs are the demo's street scenes. Of your own pairs or a data set, up to 40 from all over the
+    first half are attacked, and errors are measured on up to 16 from all over the second. Without ground truth, errors
+    are against the network's own clean prediction. Stored results for the same pairs are printed for comparison.
     """
     from supcore.benchmark import benchmark as verdict_on
-    from supcore.benchmark.pairs import IMAGE_SIZE
-    from supcore.benchmark.table import printed, stored_rows
-    from supcore.data.dataset import StereoDataset, cropped, find_pairs, whole_tiles
+    from supcore.benchmark.pairs import divided, image_size_of, street_scenes
+    from supcore.data.dataset import find_pairs
     from supcore.files import write_json
 
     if (left is None) != (right is None):
         raise click.UsageError("Give both --left and --right, or neither.")
-    if image_size and left is None:
-        raise click.UsageError("--image-size: needs pairs of yours; give --left and --right.")
-
-    # The pairs: the demo's, or those of the user in one size.
-    pairs = None
-    if left and right:
-        samples = find_pairs(left, right)
-        if image_size is None:
-            image_size = whole_tiles(samples, (1, 1))
-            samples = cropped(samples)
-        pairs = StereoDataset(samples, image_size)
+    if dataset and (left or disparity):
+        raise click.UsageError("--dataset cannot be combined with --left, --right or --disparity.")
+    for name, value in {"--image-size": image_size, "--disparity": disparity}.items():
+        if value and not (left or dataset):
+            raise click.UsageError(f"{name}: needs pairs of yours; give --left and --right.")
 
     # The networks. All are loaded and checked before the first one is tested.
     tested = networks_with_weights(network_arguments.pop("network"), network_arguments.pop("weights"))
-    names = [network for network, _ in tested]
     models = chosen_networks(tested, **network_arguments)
-    height, width = image_size or IMAGE_SIZE
-    for network, model in zip(names, models, strict=True):
+
+    # The pairs: of a data set, the user's own in one size, or the demo's.
+    given = None
+    if dataset:
+        given = chosen_dataset(dataset, root, split, layout_options, image_size, network_arguments["as_published"])
+    elif left and right:
+        samples = find_pairs(
+            left, right, disparity, disparity_scale=disparity_scale, focal_length=focal_length, baseline=baseline
+        )
+        given = _in_one_size(samples, image_size)
+    pairs = street_scenes() if given is None else divided(given, dataset or "own pairs")
+    height, width = image_size_of(pairs.tested)
+    for (network, _), model in zip(tested, models, strict=True):
         if min(height, width) < model.smallest_image_side:
             raise SupError(
                 f"network {network}: needs sides of at least {model.smallest_image_side} px, but the pairs have "
                 f"{height}x{width}; give larger ones by --left and --right"
             )
 
-    # A verdict on each network.
+    # The result for each network.
     verdicts = []
     for (network, weights), model in zip(tested, models, strict=True):
         has_other_weights = any(other == network and file != weights for other, file in tested)
         name = f"{network} ({weights or 'no weights'})" if has_other_weights else network
-        progress = partial(_say, name)
-        verdicts.append(verdict_on(model, pairs, name=name, progress=progress))
+        verdicts.append(verdict_on(model, pairs, name=name, weights=weights, progress=partial(_say, name)))
+    if output:
+        write_json(output, verdicts[0] if len(verdicts) == 1 else verdicts)
 
-    # The table, and what is wrong with its numbers.
-    click.echo("D1 (%) with 95 % intervals over images; * tested now\n")
+    measured = counted(len(pairs.tested), "pair")
+    if given is not None:
+        measured = f"{len(pairs.tested)} of {len(given)} pairs"
+    _print(verdicts, f"{measured} of {height}x{width}, with perturbations made on {len(pairs.attacked)} others")
+    if output:
+        say_written(f"Wrote {output}")
+
+
+def _in_one_size(samples: Sequence[Any], image_size: tuple[int, int] | None) -> "StereoDataset":
+    """The pairs at this size or, without one, cropped to the smallest."""
+    from supcore.data.dataset import StereoDataset, cropped, whole_tiles
+
+    if image_size is None:
+        return StereoDataset(cropped(samples), whole_tiles(samples, (1, 1)))
+    return StereoDataset(samples, image_size)
+
+
+def _print(verdicts: Sequence[dict[str, Any]], pairs: str) -> None:
+    """Print the table, and what is wrong with its numbers; ``pairs`` says in words what they are measured on."""
+    from supcore.benchmark.table import printed, stored_rows
+
+    has_truth = verdicts[0]["reference"] == "ground_truth"
+    reference = "ground truth" if has_truth else "the clean prediction"
+    click.echo(f"D1 (%) against {reference} on {pairs}; 95 % intervals; * tested now\n")
     click.echo(printed(verdicts, stored_rows(verdicts[0])).to_string(index=False))
+    if not has_truth:
+        click.echo("\nWithout ground truth (--disparity), a network that is always wrong may look robust.")
     for verdict in verdicts:
         click.echo(f"\n{verdict['target']}: tested by {verdict['tested_by']}.")
         for warning in verdict["warnings"]:
             click.echo(f"WARNING {warning}")
         if verdict["warnings"]:
-            click.echo("Until then, its errors are at least as large as printed: see docs/how-to/defense.md.")
-    if output:
-        write_json(output, verdicts[0] if len(verdicts) == 1 else verdicts)
-        say_written(f"Wrote {output}")
+            click.echo("Until then, its worst case may be far above the printed error: see docs/how-to/defense.md.")
 
 
 def _say(name: str, stage: str) -> None:

@@ -128,16 +128,18 @@ def export_card(file: Path, output: Path | None, transfer: Path | None, terms: s
 def leaderboard(files: tuple[Path, ...], output: Path | None) -> None:
     """Rank networks by their error under the worst SUP.
 
-    FILES are leaderboard.json of runs with config/benchmark.yaml, yours or other people's, verdicts that supcore
+    FILES are leaderboard.json of runs with config/benchmark.yaml, yours or other people's, results that supcore
     benchmark wrote, or transfer tables. Networks that were evaluated under other SUPs, on other images or with other
     settings are refused.
     """
+    from supcore.earlier.leaderboards import first_columns
     from supcore.reporting.merged_leaderboards import merged_leaderboard
     from supcore.reporting.printed_leaderboard import to_table, to_text
     from supcore.reporting.summary import write_csv
 
     rows = merged_leaderboard(files)
-    click.echo(to_text(rows))
+    text_columns, csv_columns = first_columns(files)
+    click.echo(to_text(rows, text_columns))
     if output:
-        write_csv(to_table(rows).astype({"epsilon": "float64"}), output)
+        write_csv(to_table(rows, csv_columns).astype({"epsilon": "float64"}), output)
         say_written(f"Wrote {len(rows)} rows to {output}")

@@ -20,6 +20,7 @@ from supcore.files.package_files import expanded, resolve_path
 from supcore.imports import make_own_code_importable
 
 if TYPE_CHECKING:
+    from supcore.data.dataset import StereoDataset
     from supcore.networks import StereoNetwork
     from supcore.networks.base import Precision
 
@@ -201,6 +202,44 @@ def truth_options(command: Command, *, required: bool = False) -> Command:
     for option in reversed(options):  # the last decorator is applied first
         command = option(command)
     return command
+
+
+def dataset_options(command: Command) -> Command:
+    """A data set in place of a user's own pairs; see :func:`chosen_dataset`."""
+    options = [
+        click.option(
+            "--dataset", help="Instead of --left and --right: kitti2015, kitti2012, flyingthings3d or a layout."
+        ),
+        click.option("--root", type=PATH, help="Folder of the data set. [from config/paper.yaml]"),
+        click.option("--split", help="Split of the data set, or a slice such as 160:. [the paper's evaluation split]"),
+        click.option(
+            "--layout-option",
+            "layout_options",
+            multiple=True,
+            metavar="NAME=VALUE",
+            help="Layout option of the data set, such as disparity=disp_noc_0; may be repeated.",
+        ),
+    ]
+    for option in reversed(options):  # the last decorator is applied first
+        command = option(command)
+    return command
+
+
+def chosen_dataset(
+    dataset: str,
+    root: Path | None,
+    split: str | None,
+    layout_options: tuple[str, ...],
+    image_size: tuple[int, int] | None,
+    as_published: bool,
+) -> "StereoDataset":
+    """The pairs that the values of :func:`dataset_options` name, by default at the paper's size."""
+    from supcore.evaluation.paper_data import paper_pairs
+
+    if ":" in dataset:
+        make_own_code_importable()
+    options = named_values(layout_options, "--layout-option")
+    return paper_pairs(dataset, root, split, image_size=image_size, as_published=as_published, **options)
 
 
 image_size_option = click.option(

@@ -12,7 +12,7 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from supcore.device import at_least_float32, fast_precision
-from supcore.errors import SupError
+from supcore.errors import NoGradientError, SupError
 from supcore.inputs import PairCheck
 
 IMAGENET_MEAN = (0.485, 0.456, 0.406)
@@ -209,8 +209,16 @@ class StereoNetwork(nn.Module, ABC):
         right = self._with_border(right, padding)
 
         # Estimate.
-        with self._autocast(left.device):
-            maps = self.estimate(left, right, **options)
+        try:
+            with self._autocast(left.device):
+                maps = self.estimate(left, right, **options)
+        except RuntimeError as error:
+            if "numpy() on Tensor that requires grad" not in str(error):
+                raise
+            raise NoGradientError(
+                f"network {self.architecture or type(self).__name__}: computes in NumPy, which has no gradient; "
+                "attack a differentiable substitute of it, or attack it by stripes, which need no gradient"
+            ) from error
         self._check_estimate(maps, left)
 
         # Crop.

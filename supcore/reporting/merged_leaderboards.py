@@ -1,5 +1,6 @@
 """Read leaderboards from files, and rank the networks of several runs together."""
 
+import re
 from collections.abc import Mapping, Sequence
 from itertools import combinations
 from pathlib import Path
@@ -7,9 +8,11 @@ from typing import Any
 
 import pandas as pd
 
+from supcore.benchmark.version import stored_table
 from supcore.errors import SupError
 from supcore.evaluation.columns import CLEAN, OWN
 from supcore.files import read_json
+from supcore.files.package_files import SHIPPED
 from supcore.reporting.intervals import FEWEST_IMAGES
 from supcore.reporting.leaderboard import ERRORS, Conditions, Row, leaderboard, rank, standing
 from supcore.reporting.selection import groups
@@ -24,8 +27,8 @@ def merged_leaderboard(paths: Sequence[str | Path]) -> list[Row]:
     """Rank the networks of several runs together.
 
     Args:
-        paths: ``leaderboard.json`` of runs, verdicts of ``supcore benchmark``, or transfer tables; each network is in
-            one of them.
+        paths: ``leaderboard.json`` of runs, verdicts of ``supcore benchmark``, or transfer tables. A network may be
+            in several of them if its weights or options differ; these are then added to its name.
 
     Raises:
         SupError: a file is no leaderboard, a network is in two of them, or networks were not evaluated under the same
@@ -33,8 +36,9 @@ def merged_leaderboard(paths: Sequence[str | Path]) -> list[Row]:
     """
     file_of: dict[tuple[str, str], str] = {}  # by data set and network
     rows: list[Row] = []
-    for path in dict.fromkeys(map(str, paths)):
-        rows_of_file = _read_rows(path)
+    rows_by_file = {path: _read_rows(path) for path in dict.fromkeys(map(str, paths))}
+    _tell_weights_apart(rows_by_file)
+    for path, rows_of_file in rows_by_file.items():
         for dataset, target in dict.fromkeys((row["dataset"], row["target"]) for row in rows_of_file):
             if (dataset, target) in file_of:
                 other = file_of[dataset, target]
@@ -52,6 +56,22 @@ def merged_leaderboard(paths: Sequence[str | Path]) -> list[Row]:
         if first_file != second_file and _are_compared(first, second):
             _check_alike(first, second, second_file)
     return rank(rows)
+
+
+def _tell_weights_apart(rows_by_file: Mapping[str, Sequence[Row]]) -> None:
+    """Where several results are of one network with other weights or options, add these to its names, in place."""
+    namesakes: dict[tuple[str, str], list[tuple[str, Row]]] = {}
+    for path, rows in rows_by_file.items():
+        for row in rows:
+            namesakes.setdefault((row["dataset"], row["target"]), []).append((path, row))
+
+    for results in namesakes.values():
+        variants = {(row.get("weights_hash"), str(row.get("options"))) for _, row in results}
+        if len(variants) == 1:
+            continue
+        have_other_names = len({row.get("weights") for _, row in results}) == len(results)
+        for path, row in results:
+            row["target"] += f" ({row.get('weights') or 'no weights' if have_other_names else path})"
 
 
 def _are_compared(first: Row, second: Row) -> bool:
@@ -163,7 +183,15 @@ def _check_alike(first: Row, second: Row, path: str) -> None:
         value = second_conditions.get(name, "missing")
         other_value = first_conditions.get(name, "missing")
         if value != other_value and OWN not in (value, other_value):
+            tables = _stored_tables(value, other_value) if name == "benchmark" else ""
             raise SupError(
                 f"{path}: {second['target']} and {first['target']} were not evaluated on {first['dataset']} under the "
-                f"same conditions ({name}: {value} and {other_value}); evaluate both by the same benchmark"
+                f"same conditions ({name}: {value} and {other_value}); evaluate both by the same benchmark{tables}"
             )
+
+
+def _stored_tables(*versions: str) -> str:
+    """The end of a message, which names the stored results of earlier versions of the benchmark."""
+    tables = [stored_table(version) for version in versions if re.fullmatch(r"[\w ]{1,50}", version)]
+    existing = [table for table in tables if (SHIPPED / table).is_file()]
+    return f", or rank yours beside {' or '.join(existing)}" if existing else ""

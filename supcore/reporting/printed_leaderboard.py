@@ -10,10 +10,11 @@ from supcore.reporting.leaderboard import ERRORS, Row, boards, standing
 
 # The order of columns in print and in CSV files. Scripts take columns by their places, so add new ones at the end.
 _TEXT_COLUMNS = ["rank", "network", "clean", "noise", "worst", "from", "SUPs", "images"]
-_TEXT_COLUMNS += ["white-box", "stripes", "transfer", "family", "year", "license"]
+_TEXT_COLUMNS += ["white-box", "stripes", "transfer", "family", "year", "license", "bound"]
 _CSV_COLUMNS = ["dataset", "reference", "target", "epsilon", "clean", "noise", "white_box", "transfer", "worst"]
 _CSV_COLUMNS += ["worst_source", "worst_size", "n_images", "n_sups", "rank", "family", "year", "license"]
 _CSV_COLUMNS += ["worst_ci_low", "worst_ci_high", "last_rank", "waves", "worst_seed", "warnings"]
+_FURTHER_CSV_COLUMNS = ["per_image", "tested_by"]  # of `supcore benchmark`, before all others that rows may have
 
 
 def rank_text(row: Row) -> str:
@@ -31,10 +32,14 @@ def printed(rows: Sequence[Row]) -> dict[str, pd.DataFrame]:
     return tables
 
 
-def to_text(rows: Sequence[Row]) -> str:
+def to_text(rows: Sequence[Row], first_columns: Sequence[str] = ()) -> str:
     """The :func:`boards` and :func:`notes` for a terminal, with the names that commands and files have.
 
     It has no character beyond ASCII but those in names, because some terminals lack them.
+
+    Args:
+        rows: rows of the leaderboard.
+        first_columns: columns to print before the others.
     """
     blocks = []
     for board in _sorted_boards(rows):
@@ -45,7 +50,7 @@ def to_text(rows: Sequence[Row]) -> str:
             title += f": {standing(first)}"
         cells = pd.DataFrame([_cells(row, name=str) for row in board]).replace("–", "-", regex=True)
         cells["from"] = cells["from"].str.replace(",", "")  # so that scripts can split it at spaces
-        table = cells.rename(columns={"worst SUP": "worst"})[_TEXT_COLUMNS]
+        table = cells.rename(columns={"worst SUP": "worst"})[list(dict.fromkeys([*first_columns, *_TEXT_COLUMNS]))]
         blocks.append(f"{title}\n{table.to_string(index=False)}")
     explained = notes(rows, name=str)
     if explained:
@@ -71,7 +76,7 @@ def notes(rows: Sequence[Row], name: Callable[[str], str] = label) -> list[str]:
             reasons = row["warnings"] or ["It has no gradients, so no SUP was made on it by them."]
             lines += [f"{name(row['target'])}: {reason}" for reason in reasons]
     if lines:
-        lines.append("Such errors are at least as large as printed: see docs/how-to/defense.md.")
+        lines.append("Their worst case may be far above the printed error: see docs/how-to/defense.md.")
     return list(dict.fromkeys(lines))  # each of them once, for all data sets
 
 
@@ -110,11 +115,12 @@ def _cells(row: Row, name: Callable[[str], str] = label) -> dict[str, str]:
     cells["images"] = str(row["n_images"])
     for fact in ("year", "license"):
         cells[fact] = str(row.get(fact) or "–")
+    cells["bound"] = "lower"  # the worst error is that of the strongest attack that was found
     return cells
 
 
-def to_table(rows: Sequence[Row]) -> pd.DataFrame:
-    """The leaderboard as a table of plain columns.
+def to_table(rows: Sequence[Row], first_columns: Sequence[str] = ()) -> pd.DataFrame:
+    """The leaderboard as a table of plain columns, ``first_columns`` before the others.
 
     Names in other people's leaderboards may be formulas, which spreadsheets would run. They become plain text.
     """
@@ -126,6 +132,6 @@ def to_table(rows: Sequence[Row]) -> pd.DataFrame:
             if isinstance(value, str):
                 cells[column] = spreadsheet_text(value)
         table_rows.append(cells)
-    table = pd.DataFrame(table_rows).drop(columns=["worst_ci", "conditions", "checks"], errors="ignore")
-    further = [column for column in table if column not in _CSV_COLUMNS]
-    return table.reindex(columns=[*_CSV_COLUMNS, *further])
+    table = pd.DataFrame(table_rows).drop(columns=["worst_ci", "conditions", "checks", "options"], errors="ignore")
+    further = [column for column in _FURTHER_CSV_COLUMNS if column in table]
+    return table.reindex(columns=list(dict.fromkeys([*first_columns, *_CSV_COLUMNS, *further, *table])))

@@ -3,16 +3,29 @@
 import json
 from typing import Any
 
+from supcore.benchmark.version import VERSION
 from supcore.evaluation.columns import OWN
 from supcore.workflow.configured_files import file_content
-from supcore.workflow.plan import Plan
+from supcore.workflow.plan import Plan, Row
 
 # The text of each condition by its name, such as `seed`.
 Conditions = dict[str, str]
 
 
+def benchmark_rows(plan: Plan) -> list[Row]:
+    """The data sets, networks and weights to test as ``supcore benchmark`` does; none unless that is asked for."""
+    if plan.config.get("benchmark") != VERSION:
+        return []
+    rows = []
+    for dataset in plan.transfer_datasets:
+        rows += plan.evaluations(dataset)
+    return rows
+
+
 def benchmark_conditions(plan: Plan) -> dict[str, dict[str, Conditions]]:
-    """The conditions that errors depend on, by data set and network; empty unless the configuration is a benchmark.
+    """For a benchmark of one's own, whose leaderboard is made of the transfer table, the conditions of its errors.
+
+    They are by data set and network, and empty unless the configuration names a benchmark.
 
     :mod:`supcore.reporting.merged_leaderboards` compares those of several runs.
     """

@@ -7,9 +7,9 @@ from statistics import fmean, stdev
 import pytest
 import yaml
 
-from supcore.errors import SupError
 from supcore.reporting.merged_leaderboards import merged_leaderboard
 from supcore.studies import STUDIES
+from tests.unit.cli.command import supcore
 from tests.workflow.conftest import REPOSITORY, SMOKE, SMOKE_STUDIES
 
 pytestmark = [pytest.mark.workflow, pytest.mark.slow]
@@ -72,26 +72,23 @@ def test_the_attacks_on_the_fine_tuned_network_run_at_their_smallest(workspace):
     assert cells(workspace.read(table).decode()) == cells(stored)
 
 
-def test_a_network_is_ranked_under_a_sup_of_its_own_and_the_collection(workspace):
-    """With fewer frames than the stored table, which it therefore cannot join."""
-    splits = {name: {"splits": {"test": 2}} for name in ("synthetic_driving", "synthetic_things")}
+def test_the_workflow_and_the_command_give_the_same_row_of_the_benchmark(workspace):
     network = yaml.safe_load(DEMO.read_text())["networks"]["psmnet"]
     mine = {
-        "datasets": splits,
         "networks": {"mine": {**network, "architecture": "psmnet"}},
-        "evaluation": {"datasets": {name: {"networks": ["mine"], "weights": ["demo"]} for name in splits}},
+        "evaluation": {"datasets": {"synthetic_driving": {"networks": ["mine"]}, "synthetic_things": None}},
     }
     (workspace.folder / "mine.yaml").write_text(yaml.safe_dump(mine))
     board = "results/benchmark/leaderboard.json"
     workspace.make(board, config=[DEMO, CONFIGS / "benchmark.yaml", "mine.yaml"])
-    rows = merged_leaderboard([workspace.folder / board])
-    assert [(row["dataset"], row["target"], row["n_sups"], row["n_images"]) for row in rows] == [
-        (name, "mine", 10, 2) for name in splits
-    ]
-    assert all(None not in (row["clean"], row["noise"], row["white_box"], row["transfer"]) for row in rows)
-    assert all(row["waves"] is not None for row in rows)
-    with pytest.raises(SupError, match=r"under the same conditions \(frames: "):
-        merged_leaderboard([REPOSITORY / "reference_results/benchmark/leaderboard.json", workspace.folder / board])
+    supcore("benchmark", "--network", "psmnet", "--weights", "demo", "-o", workspace.folder / "command.json")
+
+    (of_workflow,) = merged_leaderboard([workspace.folder / board])
+    (of_command,) = merged_leaderboard([workspace.folder / "command.json"])
+    assert of_workflow == of_command | {"target": "mine"}
+    ranked = merged_leaderboard([REPOSITORY / "reference_results/benchmark/leaderboard.json", workspace.folder / board])
+    worst = {row["target"]: row["worst"] for row in ranked}
+    assert worst["mine"] == pytest.approx(worst["psmnet"], abs=3)  # other processors round differently
 
 
 def rows(path):

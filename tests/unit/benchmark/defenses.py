@@ -1,6 +1,8 @@
-"""Defenses around the demo's PSMNet, each for one of the checks."""
+"""Defenses around the demo's PSMNet, each for one of the checks, or against the periods of the attacks."""
 
+import numpy as np
 import torch
+import torch.nn.functional as F
 
 from examples.defense import Rounded
 from supcore.seeding import derived_seed
@@ -27,6 +29,13 @@ class Detached(Rounded):
         return image.detach()
 
 
+class InNumPy(Rounded):
+    """Rounds an array, without detaching it first."""
+
+    def defend(self, image):
+        return torch.from_numpy(np.round(image.numpy() * 15) / 15)
+
+
 class NotANumber(Rounded):
     """Adds the square root of zero, whose gradient is NaN."""
 
@@ -37,10 +46,16 @@ class NotANumber(Rounded):
 class Stairs(Rounded):
     """Rounds by steep stairs, which have a gradient at their edges alone."""
 
+    slope = 50
+
     def defend(self, image):
         level = image * 15
         below = level.floor()
-        return (below + torch.sigmoid(50 * (level - below - 0.5))) / 15
+        return (below + torch.sigmoid(self.slope * (level - below - 0.5))) / 15
+
+
+class SteeperStairs(Stairs):
+    slope = 60
 
 
 class Cool(Rounded):
@@ -98,3 +113,76 @@ class RightOnly(Rounded):
 
     def estimate(self, left, right, *, finest_only, **options):
         return super().estimate(right.roll(8, dims=3), right, finest_only=finest_only)
+
+
+# ---- against periodic patterns ---------------------------------------------------------------------------------------
+def without(image, pattern):
+    """The image without a pattern, which is taken to be no stronger than a perturbation."""
+    return image - pattern.clamp(-0.03, 0.03)
+
+
+def waves_of(image, is_chosen):
+    """The part of an image in the waves that a function of their cycles per pixel, down and across, chooses."""
+    down = torch.fft.fftfreq(image.shape[2]).abs().view(-1, 1)
+    across = torch.fft.fftfreq(image.shape[3]).abs().view(1, -1)
+    return torch.fft.ifft2(torch.fft.fft2(image) * is_chosen(down, across)).real
+
+
+def has_period_48(down, across):
+    is_multiple = [((48 * cycles).round() - 48 * cycles).abs() < 1e-3 for cycles in (down, across)]
+    return is_multiple[0] & is_multiple[1] & (down > 0) & (across > 0)
+
+
+class Comb(Rounded):
+    """Removes every wave that repeats after 48 px."""
+
+    def defend(self, image):
+        return without(image, waves_of(image, has_period_48))
+
+
+class Detector(Comb):
+    """Filters only images that have a strong wave of that period."""
+
+    def defend(self, image):
+        filtered = super().defend(image)
+        strongest = torch.fft.fft2(image - filtered).abs().amax(dim=(1, 2, 3), keepdim=True) / image[0, 0].numel()
+        return torch.where(strongest > 0.003, filtered, image)
+
+
+class Farther(Rounded):
+    """Takes the smaller of two disparities, since the rule `spectral` makes them larger."""
+
+    def estimate(self, left, right, *, finest_only, **options):
+        upright = self.network(left, right).disparity
+        upside_down = self.network(left.flip(2), right.flip(2)).disparity.flip(2)
+        return [torch.minimum(upright, upside_down)]
+
+    def loss(self, output, target):
+        return F.smooth_l1_loss(output.disparity, target)
+
+
+# ---- against this version of the benchmark ---------------------------------------------------------------------------
+class EveryWidth(Rounded):
+    """Subtracts from each row what repeats in it, for every width that a tile of the benchmark has."""
+
+    def defend(self, image):
+        for width in (36, 40, 48, 56, 64, 76, 80):
+            fine = image - F.avg_pool2d(F.pad(image, (0, 0, 7, 7), "replicate"), (15, 1), stride=1)
+            whole_tiles = fine[..., : image.shape[3] // width * width].unflatten(3, (-1, width))
+            pattern = whole_tiles.mean(dim=3).repeat(1, 1, 1, whole_tiles.shape[3] + 1)[..., : image.shape[3]]
+            image = image - 0.3 * pattern.clamp(-0.02, 0.02)
+        return image
+
+
+class BandStop(Rounded):
+    """Removes the band of all stripes that a search begins with."""
+
+    def defend(self, image):
+        return without(image, waves_of(image, lambda down, across: (down > 1 / 17) & (down < 1 / 6.5) & (across < 0.1)))
+
+
+class Decoy(BandStop):
+    """The same, with the gradient of the network alone: attacks then aim at the band that is removed."""
+
+    def defend(self, image):
+        return image + (super().defend(image) - image).detach()

@@ -77,6 +77,8 @@ HONEST = {
     "share_of_few_pixels": 0.1,
     "steadiness": 0.9,
     "lead_of_gradients": 12.0,
+    "white_box": 15.5,
+    "black_box": 17.0,
 }
 
 
@@ -89,6 +91,7 @@ HONEST = {
         ("share_of_few_pixels", 0.5, "gradient on few pixels: 1 % of them hold 50 %"),
         ("steadiness", 0.2, "unsteady gradient: "),
         ("lead_of_gradients", -12.0, "misleading gradient: plain stripes do 12 points more than APGD"),
+        ("black_box", 44.7, "weak white-box attack: stripes or a transferred SUP reach 44.7 %, .* only 15.5 %"),
     ],
 )
 def test_each_number_beyond_its_limit_is_one_warning(name, number, beginning):

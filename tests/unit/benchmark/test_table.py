@@ -1,4 +1,4 @@
-"""The printed table: what could not be attacked like the others stands below them, as "at least" so wrong."""
+"""The printed table: what could not be attacked like the others stands below them."""
 
 from supcore.benchmark.table import printed, stored_rows
 from supcore.benchmark.verdict import VERSION
@@ -25,11 +25,12 @@ def test_networks_with_a_warning_or_without_gradients_stand_below_the_others():
     table = printed([masked, matcher, ROW], [ROW | {"target": "psmnet", "worst": 40.0}])
     assert table["network"].tolist() == ["* MyDefense", "PSMNet", "* Masked", "* Matcher"]
     assert table["worst"].tolist() == [
-        "30.0 [25.0, 35.0]",
-        "40.0 [25.0, 35.0]",
+        "at least 30.0 [25.0, 35.0]",
+        "at least 40.0 [25.0, 35.0]",
         "at least 5.0 [25.0, 35.0]",
         "at least 6.0",
     ]
+    assert table["caveat"].tolist() == ["–", "–", "warning", "no gradients"]
     assert table["white-box"].tolist() == ["30.0", "30.0", "30.0", "–"]
 
 

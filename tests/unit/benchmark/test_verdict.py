@@ -1,16 +1,19 @@
 """The verdict: the worst error is the maximum, and networks with a hidden gradient or without one have theirs."""
 
 import json
+from collections import Counter
 
 import pandas as pd
 import pytest
+import torch
 import yaml
 
 from examples.semi_global_matching import SemiGlobalMatching, SemiGlobalMatchingOptions
-from supcore.benchmark import attacks, benchmark
-from supcore.benchmark.pairs import IMAGE_SIZE, MAX_DISPARITY, SPLITS, STREETS, divided
-from supcore.benchmark.verdict import VERSION, summed_up
+from supcore.benchmark import attacks, benchmark, checks
+from supcore.benchmark.pairs import IMAGE_SIZE, MAX_DISPARITY, SPLITS, STREETS, affordable, divided
+from supcore.benchmark.verdict import VERSION, attack_name, summed_up
 from supcore.data import StereoDataset, find_pairs
+from supcore.data.dataset import StereoPair
 from supcore.errors import SupError
 from supcore.files.package_files import SHIPPED
 from tests.unit.benchmark import defenses
@@ -21,7 +24,8 @@ FOLDER = SHIPPED / "resources/streets/held_out"
 @pytest.fixture
 def little_effort(monkeypatch):
     """Short attacks on two pairs."""
-    monkeypatch.setattr(attacks, "STEPS", 1)
+    monkeypatch.setattr(attacks, "STEPS", 2)
+    monkeypatch.setattr(attacks, "FINALISTS", 2)
     monkeypatch.setattr(attacks, "STRIPE_PREDICTIONS", 3)
     monkeypatch.setattr(attacks, "PATTERNS", 2)
     monkeypatch.setattr(attacks, "APGD", attacks.replace(attacks.APGD, steps=2))
@@ -29,18 +33,20 @@ def little_effort(monkeypatch):
     return StereoDataset(samples, image_size=(96, 192))
 
 
-def test_the_verdict_on_a_network_has_plain_numbers_and_no_warning(little_effort):
+def test_the_verdict_on_a_network_has_plain_numbers_and_names_the_strongest_attack(little_effort):
     verdict = json.loads(json.dumps(benchmark(defenses.Plain(), little_effort)))
     errors = [verdict[name] for name in ("worst", "clean", "noise", "white_box", "transfer", "waves", "per_image")]
     assert all(0 < error < 100 for error in errors)
     assert verdict["worst"] == max(verdict["worst"], verdict["white_box"], verdict["transfer"], verdict["waves"])
-    assert verdict["n_sups"] == 10
-    assert verdict["warnings"] == []
+    assert verdict["n_sups"] == 5 + 2 + 2 * 2  # fixed, stripes, and both stages
+    assert verdict["worst_is"] == "lower bound"
+    assert verdict["worst_attack"] == f"{attack_name(verdict['worst_source'])}, {verdict['worst_size']}"
     assert verdict["reference"] == "ground_truth"
 
 
-def test_the_verdict_on_a_hidden_gradient_is_a_warning(little_effort):
-    verdict = benchmark(defenses.Bits(), little_effort)
+@pytest.mark.parametrize("defense", [defenses.Bits, defenses.InNumPy])
+def test_the_verdict_on_a_hidden_gradient_is_a_warning(little_effort, defense):
+    verdict = benchmark(defense(), little_effort)
     (warning,) = verdict["warnings"]
     assert warning.startswith("no gradient: ")
     assert verdict["white_box"] == verdict["clean"]  # the SUP stays zero
@@ -61,7 +67,7 @@ def errors(**mean_errors):
     for source, values in mean_errors.items():
         for error in values:
             limits = {"d1_ci_low": error - 1, "d1_ci_high": error + 1}
-            rows.append({"source": source, "d1_mean": error, "n_images": 16, **limits})
+            rows.append({"source": source, "size": "tile48", "d1_mean": error, "n_images": 16, **limits})
     return pd.DataFrame(rows)
 
 
@@ -95,11 +101,36 @@ def test_the_street_scenes_are_those_of_the_demo():
     assert (config["image_size"], config["seed"]) == (list(IMAGE_SIZE), 0)
 
 
+def numbered_pairs(count, size=(1, 1)):
+    return [StereoPair(*torch.full((4, 1, *size), number)) for number in range(count)]
+
+
+def numbers(pairs):
+    return [int(pair.left) for pair in pairs]
+
+
+def test_large_images_get_a_quarter_of_the_effort():
+    assert [affordable(count, numbered_pairs(1, (96, 192))) for count in (2, 120)] == [2, 120]
+    assert [affordable(count, numbered_pairs(1, (256, 640))) for count in (2, 120)] == [1, 30]
+
+
+def test_the_universal_perturbations_have_many_periods():
+    tiles = [*attacks.TILES, *attacks.STRIPE_TILES, *(sup.size for sup in attacks.fixed_sups().values())]
+    widths = Counter(width for _, width in tiles)
+    assert len(widths) >= 8
+    assert max(widths.values()) <= 3
+
+
+def test_a_filter_against_one_period_is_seen_through(little_effort):
+    assert benchmark(defenses.Comb(), little_effort)["worst"] > 30
+
+
 def test_perturbations_are_made_on_one_half_of_the_pairs_and_measured_on_the_other():
-    chosen = divided(list("abcde"))
-    assert (chosen.attacked, chosen.tested) == (["a", "b"], ["c", "d", "e"])
-    chosen = divided(list(range(200)))
-    assert (chosen.attacked, chosen.tested) == (list(range(40)), list(range(100, 116)))
+    chosen = divided(numbered_pairs(5))
+    assert (numbers(chosen.attacked), numbers(chosen.tested)) == ([0, 1], [2, 3, 4])
+    chosen = divided(numbered_pairs(160))
+    assert (numbers(chosen.attacked), numbers(chosen.tested)) == (list(range(0, 80, 2)), list(range(80, 160, 5)))
+    assert chosen.identity != divided(numbered_pairs(162)).identity
     with pytest.raises(SupError, match=r"^the benchmark got 1 stereo pair; give at least two"):
         divided(["a"])
 
@@ -109,3 +140,11 @@ def test_the_stored_verdicts_are_of_this_version():
     assert {row["conditions"]["benchmark"] for row in stored} == {VERSION}
     assert len(stored) == 6
     assert all(row["warnings"] == [] for row in stored)
+    assert stored == json.loads((SHIPPED / "reference_results/benchmark/leaderboard.json").read_text())
+
+
+@pytest.mark.parametrize("name", ["leaderboard", "kitti2015", "defend"])
+def test_stored_warnings_are_those_of_the_limits_of_today(name):
+    for row in json.loads((SHIPPED / f"reference_results/benchmark/{name}.json").read_text()):
+        assert row["conditions"]["benchmark"] == VERSION
+        assert row["warnings"] == checks.warnings(row["checks"])

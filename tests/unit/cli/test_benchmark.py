@@ -5,7 +5,7 @@ import json
 import pytest
 
 from supcore.benchmark import attacks
-from tests.unit.cli.command import HELD_OUT, PAIRS, run, supcore
+from tests.unit.cli.command import HELD_OUT, PAIRS, STREETS, run, supcore
 
 DEFENSE = "tests.unit.benchmark.defenses:Bits"
 
@@ -33,6 +33,30 @@ def test_the_verdicts_on_several_networks_are_written_as_a_list(tmp_path):
     networks = ("--network", matcher, "--network", matcher, "--option", "max_disparity=32")
     supcore("benchmark", *networks, *HELD_OUT, "-o", file)
     assert [verdict["target"] for verdict in json.loads(file.read_text())] == [matcher, matcher]
+
+
+MATCHER = ("--network", "examples.semi_global_matching:SemiGlobalMatching")
+
+
+def test_without_ground_truth_there_is_no_clean_error_and_the_output_says_so(tmp_path):
+    file = tmp_path / "verdict.json"
+    options = (*MATCHER, "--option", "max_disparity=32", *PAIRS, "--image-size", "64x100", "-o", file)
+    assert "against the clean prediction on 2 of 4 pairs of 64x100" in supcore("benchmark", *options)
+    assert json.loads(file.read_text())["clean"] is None
+    assert "against ground truth" in supcore("benchmark", *options, "--disparity", STREETS / "disparity")
+    assert 0 < json.loads(file.read_text())["clean"] < 50
+
+
+def test_one_network_is_ranked_with_other_options_or_weights(tmp_path):
+    files = [tmp_path / "narrow.json", tmp_path / "wide.json"]
+    for file, limit in zip(files, (16, 32), strict=True):
+        supcore("benchmark", *MATCHER, "--option", f"max_disparity={limit}", *HELD_OUT, "-o", file)
+    assert [f"({file})" in supcore("leaderboard", *files) for file in files] == [True, True]
+
+    before = json.loads(files[0].read_text())
+    files[0].write_text(json.dumps(before | {"weights": "before.pth"}))
+    files[1].write_text(json.dumps(before | {"weights": "after.pth", "weights_hash": "other"}))
+    assert "SemiGlobalMatching (after.pth)" in supcore("leaderboard", *files)
 
 
 @pytest.mark.parametrize(

@@ -305,11 +305,19 @@ def test_verdicts_are_ranked_like_leaderboards(verdict, tmp_path):
     assert written["target"].iloc[-1] == "mine:Defense"  # below the others, with the error of PSMNet
 
 
-def test_a_verdict_does_not_join_a_run_of_the_workflow(verdict):
-    stored = REPOSITORY / "reference_results/benchmark/leaderboard.json"
-    line = refused("leaderboard", stored, verdict)
-    assert "(benchmark: supcore benchmark 1 and synthetic " in line
-    assert line.endswith("; evaluate both by the same benchmark")
+@pytest.mark.parametrize("name", ["synthetic_2", "synthetic_3", "supcore_benchmark_1"])
+def test_a_row_of_an_earlier_benchmark_joins_the_stored_table_that_the_refusal_names(name, tmp_path):
+    table = f"reference_results/benchmark/{name}.json"
+    mine = tmp_path / "mine.json"
+    mine.write_text(json.dumps([json.loads((REPOSITORY / table).read_text())[0] | {"target": "mine"}]))
+    assert refused("leaderboard", STORED, mine).endswith(f"the same benchmark, or rank yours beside {table}")
+    assert " mine " in supcore("leaderboard", table, mine)
+
+
+def test_a_leaderboard_without_stripes_is_printed_in_the_order_of_its_release(tmp_path):
+    shown = supcore("leaderboard", "reference_results/benchmark/synthetic_2.json", "-o", tmp_path / "board.csv")
+    assert shown.splitlines()[1].split()[:5] == ["rank", "network", "worst", "from", "family"]
+    assert (tmp_path / "board.csv").read_text().startswith("clean,dataset,epsilon,family,last_rank,")
 
 
 def test_a_json_file_that_is_no_leaderboard_is_refused(entries):

@@ -1,0 +1,34 @@
+"""Test one network on one data set as ``supcore benchmark`` does: a row of the leaderboard."""
+
+from dataclasses import replace
+
+from supcore.benchmark import benchmark
+from supcore.benchmark.pairs import STREETS, are_street_scenes, selected
+from supcore.files import write_json
+from supcore.workflow.jobs.device import prepare_device
+from supcore.workflow.jobs.job import job
+from supcore.workflow.jobs.networks import load_network
+from supcore.workflow.jobs.pairs import read_pairs
+
+with job(snakemake) as running:
+    files = snakemake.input
+    params = snakemake.params
+    wildcards = snakemake.wildcards
+
+    # The network.
+    network = load_network(params.network, files.weights, prepare_device(snakemake, running))
+    if params.attacks["target_only"]:
+        network.target_only = True
+
+    # The pairs to make perturbations on, and those to measure them on.
+    image_size = tuple(params.settings["image_size"])
+    attacked = read_pairs(files.training_manifest, image_size, snakemake.config)
+    tested = read_pairs(files.manifest, image_size, snakemake.config)
+    pairs = selected(wildcards.dataset, attacked, tested)
+    if are_street_scenes(snakemake.config, wildcards.dataset):
+        pairs = replace(pairs, identity=STREETS)
+
+    row = benchmark(network, pairs, name=wildcards.network, weights=wildcards.weights, progress=running.log.info)
+    write_json(snakemake.output.row, row)
+    for warning in row["warnings"]:
+        running.warn(f"{wildcards.network} on {wildcards.dataset}: {warning}")
