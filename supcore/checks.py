@@ -25,8 +25,12 @@ def check_options(owner: str, known: Mapping[str, Any], options: Mapping[str, An
     if unknown:
         raise SupError(f"{owner}: unknown option {', '.join(unknown)}; {known_names(unknown[0], known)}")
     for name, value in options.items():
-        if not _fits(value, known[name]):
-            raise SupError(f"{owner}: {name} must be {_words(known[name])}, got {value!r}")
+        if _fits(value, known[name]):
+            continue
+        message = f"{owner}: {name} must be {_words(known[name])}, got {value!r}"
+        if isinstance(value, str) and value.lstrip().startswith(("[", "(")):
+            message += f"""; write lists in JSON, and keep the shell from removing its quotes: '{name}=["a", "b"]'"""
+        raise SupError(message)
 
 
 def _fits(value: Any, annotation: Any) -> bool:

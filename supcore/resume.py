@@ -12,7 +12,7 @@ import warnings
 import zipfile
 from collections.abc import Mapping
 from contextlib import suppress
-from dataclasses import asdict, is_dataclass
+from dataclasses import asdict, fields, is_dataclass
 from importlib import import_module
 from pathlib import Path
 from typing import Any
@@ -42,10 +42,21 @@ def network_identity(network: nn.Module) -> dict[str, Any]:
     has_named_options = is_dataclass(options) and not isinstance(options, type)
     return {
         "class": f"{type(network).__module__}.{type(network).__qualname__}",
-        "options": asdict(options) if has_named_options else str(options),
+        "options": _decisive_options(options) if has_named_options else str(options),
         "precision": getattr(network, "precision", "float32"),
         "weights": digest.hexdigest(),
     }
+
+
+def _decisive_options(options: Any) -> dict[str, Any]:
+    """The values of a dataclass of options, without the defaults of those that earlier checkpoints do not know."""
+    values = asdict(options)
+    for option in fields(options):
+        if option.metadata.get("only if set") and values[option.name] == option.default:
+            del values[option.name]
+        elif values[option.name] != values[option.name]:  # NaN, with which no job would equal itself
+            values[option.name] = "NaN"
+    return values
 
 
 # ---- files -----------------------------------------------------------------------------------------------------------

@@ -1,5 +1,7 @@
 """Predict every pair of a data set once, without perturbation, and measure the errors."""
 
+from pathlib import Path
+
 from supcore.evaluation.columns import CLEAN
 from supcore.evaluation.conditions import Condition
 from supcore.evaluation.predictions import predict_clean
@@ -12,6 +14,7 @@ from supcore.workflow.jobs.job import job
 
 with job(snakemake) as running:
     device = prepare_device(snakemake, running)
+    running.repeat_warnings([Path(snakemake.input.manifest).with_suffix(".json")])
 
     # The predictions go into a file, which all evaluations of this network compare theirs with.
     target = load_target(snakemake, device)

@@ -1,14 +1,18 @@
 """Networks under attack: which ones can be attacked, their gradients, and how an attack leaves them as they were."""
 
+import logging
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, nullcontext
+from functools import cache
 
 import torch
 from torch import Tensor, nn
 
 from supcore.errors import SupError
-from supcore.networks import NETWORKS, StereoNetwork
+from supcore.networks import NETWORKS, StereoNetwork, StereoOutput, masked_smooth_l1
 from supcore.networks.fast.saved_tensors import MemorySavingBackward
+
+logger = logging.getLogger(__name__)
 
 _MANY_PIXELS = 65_536
 _WITHOUT_GRADIENT = "attack a differentiable substitute of it, or attack it by stripes, which need no gradient"
@@ -54,6 +58,26 @@ def with_gradients(images: Tensor) -> Tensor:
     if detached.is_inference():
         detached = detached.clone()
     return detached.requires_grad_()
+
+
+def own_loss(network: StereoNetwork, output: StereoOutput, target: Tensor) -> Tensor:
+    """The loss of a network in evaluation mode, for an N×1×H×W target in pixels.
+
+    Many networks return further maps only in training mode, and their loss fails without these. The smooth L1 error of
+    the finest map then takes its place.
+    """
+    try:
+        return network.loss(output, target)
+    except (IndexError, ValueError):
+        if output.auxiliary:
+            raise
+    _warn_once(f"{describe(network)}: its loss needs maps of the training mode; attacks take the finest map alone")
+    return masked_smooth_l1(output.disparity, target, target > 0)
+
+
+@cache
+def _warn_once(message: str) -> None:
+    logger.warning(message)
 
 
 def gradients_of(loss: Tensor, images: Sequence[Tensor], network: StereoNetwork) -> list[Tensor]:

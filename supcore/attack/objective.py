@@ -9,7 +9,7 @@ from dataclasses import dataclass
 import torch
 from torch import Tensor
 
-from supcore.attack.attacked_networks import gradients_of, with_gradients
+from supcore.attack.attacked_networks import gradients_of, own_loss, with_gradients
 from supcore.attack.cospgd import weighted
 from supcore.attack.options import PerImageOptions
 from supcore.data.augmentation import diversify
@@ -88,7 +88,7 @@ class Objective:
         for number, image in enumerate(self.images):
             pair = slice(number, number + 1)
             auxiliary = tuple(disparity[pair] for disparity in output.auxiliary)
-            loss = self.network.loss(StereoOutput(output.disparity[pair], auxiliary), targets[pair])
+            loss = own_loss(self.network, StereoOutput(output.disparity[pair], auxiliary), targets[pair])
             if not loss.isfinite():
                 raise SupError(
                     f"the loss of the attacked network is {float(loss.detach())} on image {image}; "

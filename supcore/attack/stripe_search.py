@@ -14,6 +14,7 @@ from supcore.attack.stripes import draw_stripes
 from supcore.errors import SupError
 from supcore.inputs import PairCheck
 from supcore.metrics import d1_error
+from supcore.networks.output_checks import check_any_positive
 from supcore.perturbation import StereoPerturbation
 
 Predict = Callable[[Tensor, Tensor], Tensor]
@@ -85,6 +86,9 @@ class StripeSearch:
             for function in functions:
                 clean = disparity_of(function, left, right)
                 self._trials.append(_Trial(function, left, right, clean))
+        for first in range(len(functions)):
+            of_function = self._trials[first :: len(functions)]
+            check_any_positive("the attacked matcher", any(bool((trial.clean > 0).any()) for trial in of_function))
         if self.attempts:
             self._show(self.best)
 

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 import torch
 from torch import Tensor
 
-from supcore.attack.attacked_networks import as_networks, frozen, gradients_of, with_gradients
+from supcore.attack.attacked_networks import as_networks, frozen, gradients_of, own_loss, with_gradients
 from supcore.attack.crops import RandomCrops, usable_crop_size
 from supcore.attack.options import Goal, StepRule, step_settings
 from supcore.attack.step_rules import STEP_RULES, Rule, divide_by_l1_norm
@@ -250,7 +250,7 @@ class UniversalAttack:
     def _loss(self, network: StereoNetwork, output: StereoOutput, target: Tensor) -> Tensor:
         if self._ascends_nearness:
             return nearness(output.disparity, target)
-        return network.loss(output, target)
+        return own_loss(network, output, target)
 
 
 def _share_beyond(alpha: float, gradients: Sequence[Sequence[Tensor]]) -> float:

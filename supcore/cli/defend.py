@@ -1,5 +1,6 @@
 """``supcore defend``: make a network robust by fine-tuning it on pairs with random stripes."""
 
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -22,6 +23,7 @@ from supcore.cli.options import (
 from supcore.cli.streams import counted, log_line, say_written
 
 CROP_SIZE = (256, 320)  # height and width in pixels, where the images are not smaller
+MOST_HELD_OUT = 10
 
 
 @click.command(
@@ -68,6 +70,11 @@ CROP_SIZE = (256, 320)  # height and width in pixels, where the images are not s
     show_default=True,
     help="Share of the original weights in the result. More of them keep clean images better.",
 )
+@click.option(
+    "--held-out",
+    type=click.IntRange(0),
+    help="The last so many pairs are not trained on, but check the result. [a fifth, from 1 to 10]",
+)
 @click.option("--seed", default=0, show_default=True, help="Seed for the crops and the stripes.")
 @image_size_option
 def defend(
@@ -85,6 +92,7 @@ def defend(
     epsilons: tuple[float, ...],
     fgsm: float,
     original_share: float,
+    held_out: int | None,
     seed: int,
     image_size: tuple[int, int] | None,
     **network_arguments: Any,
@@ -94,25 +102,32 @@ def defend(
     The network is fine-tuned on random crops. Most of them have random plain stripes, or follow the network's own
     gradient, so that it takes no SUP. An interrupted run resumes where it stopped.
 
-    Test the result by `supcore benchmark`, on other pairs.
+    The error on clean images is printed before and after, for pairs that are held out. Test the robustness by
+    `supcore benchmark`, on other pairs.
     """
     from supcore.data.augmentation import AugmentationOptions
     from supcore.data.dataset import StereoDataset, find_pairs, whole_tiles
     from supcore.networks import save_weights
     from supcore.progress import StepProgress
     from supcore.training import StripeFinetuning, TrainingOptions, train_stereo
+    from supcore.training.result_check import ResultCheck
 
     # The pairs, and crops that fit into all of them.
     samples = find_pairs(
         left, right, disparity, disparity_scale=disparity_scale, focal_length=focal_length, baseline=baseline
     )
-    pairs = StereoDataset(samples, image_size)
+    checkpoint = unfinished_work(output)
+    trained_count = len(samples) - _held_out_count(held_out, len(samples), checkpoint)
+    pairs = StereoDataset(samples[:trained_count], image_size)
+    checked = StereoDataset(samples[trained_count:] or samples[-MOST_HELD_OUT:], image_size)
     if crop_size is None:
         height, width = image_size or whole_tiles(samples, (1, 1))
         crop_size = (min(height, CROP_SIZE[0]), min(width, CROP_SIZE[1]))
 
     # Few steps are too few for new statistics of batch norm, so these stay.
     model = chosen_network(**network_arguments, trains=True)
+    if not any(parameter.requires_grad for parameter in model.parameters()):
+        model.requires_grad_()  # a class that is written for predictions may freeze them all
     options = TrainingOptions(
         steps=steps,
         batch=batch,
@@ -133,11 +148,30 @@ def defend(
     def report(step: int, row: dict[str, float]) -> None:
         progress(step, f"loss {row['loss']:.4f}")
 
-    checkpoint = unfinished_work(output)
     with continuable(checkpoint):
+        check = ResultCheck(model, checked, options.max_target)
         train_stereo(model, pairs, options, checkpoint=checkpoint, progress=report, extension=stripes)
 
-    # Write.
+    # Check the result, and write it.
+    errors, warnings = check.after_training()
     save_weights(model, output)
     checkpoint.unlink(missing_ok=True)
+    kind = "held out" if trained_count < len(samples) else "trained on"
+    click.echo(f"On {counted(len(checked), 'clean pair')}, {kind}: {errors}")
+    for warning in warnings:
+        log_line(f"WARNING {warning}")
     say_written(f"Wrote {output}. To test it: supcore benchmark --network {name} --weights {output}")
+
+
+def _held_out_count(given: int | None, count: int, checkpoint: Path) -> int:
+    """How many of ``count`` pairs are not trained on. A training that has begun with all of them goes on so."""
+    from supcore.resume import read_state
+
+    if given is not None:
+        if given >= count:
+            raise click.UsageError(f"--held-out: {given} leaves none of the {count} pairs to train on; give fewer")
+        return given
+    with suppress(Exception):  # there is none, or a damaged one, which the training reports
+        if read_state(checkpoint)["job"]["training"]["pairs"] == count:
+            return 0
+    return min(max(1, count // 5), MOST_HELD_OUT, count - 1)

@@ -49,22 +49,25 @@ def init(template: str) -> None:
         "supcore cut recording.mp4 -o pairs",
         "supcore cut recording.mp4 --every 5 -o pairs",
         "supcore cut frames -o pairs",
+        "supcore cut left.mp4 right.mp4 -o pairs",
     )
 )
 @click.argument("source", type=PATH)
+@click.argument("right", type=PATH, required=False)
 @output_option("New folder for left/ and right/.", folder=True, required=True)
 @click.option(
     "--every", type=click.IntRange(1), help="Keep one frame of so many. [all images; one a second of a video]"
 )
-def cut(source: Path, output: Path, every: int | None) -> None:
-    """Cut frames with both views side by side into pairs.
+def cut(source: Path, right: Path | None, output: Path, every: int | None) -> None:
+    """Cut the recording of a stereo camera into pairs.
 
-    SOURCE is a video, a folder or a quoted pattern of images, such as those of a ZED camera. The views must be
-    rectified: the same point has the same height in both.
+    SOURCE is a video or an image, or a folder or a quoted pattern of them. Its views may be side by side, as those of a
+    ZED camera, one above the other, or in MPO files. If SOURCE has only the left view, RIGHT has the other. The views
+    must be rectified: the same point has the same height in both.
     """
     from supcore.data.conversion import cut_frames
 
-    pairs = cut_frames(source, output, every)
+    pairs = cut_frames(source, output, every, right)
     log_line(f"{output}: {counted(pairs, 'pair')} in left/ and right/")
 
 

@@ -1,15 +1,17 @@
-"""Make stereo pairs from frames or videos with both views side by side, and from the images of two Python packages."""
+"""Make stereo pairs from the recordings of stereo cameras, and from the images of two Python packages."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 
-import cv2
 import numpy as np
 
-from supcore.data.dataset import png_names
+from supcore.data.dataset import stored_pair
 from supcore.data.image_io import read_image, write_disparity, write_image
 from supcore.data.indexing import choose
-from supcore.data.pairing import IMAGES, Paths, matching_files
+from supcore.data.manifest import StereoSample
+from supcore.data.pairing import Paths
+from supcore.data.plausibility import warn_of_doubts
+from supcore.data.recordings import recorded_pairs
 from supcore.data.synthetic.surfaces import photograph_file
 from supcore.errors import SupError
 from supcore.files import atomic_folder, has_files, read_json
@@ -19,66 +21,36 @@ CALIBRATION = "stereodemo_calibration.json"
 FILES = "*/datasets/oak-d/*"
 
 
-def cut_frames(source: str | Path, folder: str | Path, every: int | None = None) -> int:
-    """Write the left and the right half of each frame to ``left`` and ``right`` in a new folder, as PNG.
+def cut_frames(
+    source: str | Path, folder: str | Path, every: int | None = None, right: str | Path | None = None
+) -> int:
+    """Write the two views of each frame to ``left`` and ``right`` in a new folder, as PNG.
+
+    The views may be side by side, the left one above the right one, or the two pictures of an MPO file.
 
     Args:
-        source: a video, one image, or a folder or pattern of images.
+        source: a video or an image, or a folder or pattern of them. Files are taken in the order of their numbers.
         folder: the folder to write to. It must not exist yet, or be empty.
         every: 3 keeps every third frame. By default, all images are kept, and one frame for each second of a video.
+        right: the same as ``source``, if that has only the left view and this the right one.
 
     Returns:
         The number of pairs.
 
     Raises:
-        SupError: the folder has files, or the source cannot be read or halved.
+        SupError: the folder has files, or the source cannot be read or has only one view.
     """
-    source = Path(source)
     folder = Path(folder)
     if folder.exists() and has_files(folder):
         raise SupError(f"{folder}: already has files; choose a new folder")
-    is_video = source.is_file() and source.suffix.lower() not in IMAGES
-    frames = _video(source, every) if is_video else _images(source, every or 1)
-    pair_count = 0
+    names = []
     with atomic_folder(folder) as unfinished:
-        for name, frame in frames:
-            width = frame.shape[1]
-            if width % 2:
-                raise SupError(f"{source}: frames of {width} px have no half; give frames with both views side by side")
-            write_image(unfinished / "left" / name, frame[:, : width // 2])
-            write_image(unfinished / "right" / name, frame[:, width // 2 :])
-            pair_count += 1
-    return pair_count
-
-
-def _images(source: Path, every: int) -> Iterator[tuple[str, np.ndarray]]:
-    """The images of a folder or pattern, H×W×3 uint8 RGB, and names for their PNG files.
-
-    With ``every`` = 3, it is every third image.
-    """
-    root = Path(source.anchor)
-    pattern = str(source.relative_to(root))
-    files = matching_files(root, pattern, IMAGES)[::every]
-    for name, file in zip(png_names(files), files, strict=True):
-        yield name, read_image(file)
-
-
-def _video(source: Path, every: int | None) -> Iterator[tuple[str, np.ndarray]]:
-    """The frames of a video, H×W×3 uint8 RGB, and names for their PNG files.
-
-    Without ``every``, there is one frame for each second.
-    """
-    video = cv2.VideoCapture(str(source))
-    if not every:
-        every = max(1, round(video.get(cv2.CAP_PROP_FPS)))
-    number = 0
-    while video.grab():
-        if number % every == 0:
-            _, frame = video.retrieve()
-            yield f"{number:06d}.png", np.ascontiguousarray(frame[..., ::-1])  # from BGR
-        number += 1
-    if number == 0:
-        raise SupError(f"{source}: is no video that OpenCV reads; convert it to MP4, or export its frames as images")
+        for name, left_view, right_view in recorded_pairs(Path(source), None if right is None else Path(right), every):
+            write_image(unfinished / "left" / name, left_view)
+            write_image(unfinished / "right" / name, right_view)
+            names.append(name)
+    warn_of_doubts([StereoSample(f"{folder}/left/{name}", f"{folder}/right/{name}") for name in names], stored_pair)
+    return len(names)
 
 
 def write_motorcycle(folder: str | Path) -> list[dict[str, str]]:

@@ -28,6 +28,7 @@ from supcore.data.image_io import (
 )
 from supcore.data.layouts.own import check_listed_pairs, listed_pairs, listed_pairs_encoding
 from supcore.data.manifest import CROP, StereoSample
+from supcore.data.plausibility import warn_of_doubts
 from supcore.errors import SupError
 from supcore.files.package_files import resolve_path
 
@@ -151,6 +152,12 @@ def load_pair(sample: StereoSample, image_size: tuple[int, int] | None = None) -
         disparity=torch.from_numpy(disparity[None].copy()),
         classes=torch.from_numpy(classes[None].copy()),
     )
+
+
+def stored_pair(sample: StereoSample) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
+    """A pair at its stored size: both views, H×W×3 uint8 RGB, and H×W float32 disparities, 0 where unknown."""
+    pair = load_pair(replace(sample, segmentation=""))
+    return pair.left.permute(1, 2, 0).numpy(), pair.right.permute(1, 2, 0).numpy(), pair.disparity[0].numpy()
 
 
 def read_ground_truth(sample: StereoSample) -> np.ndarray:
@@ -341,7 +348,11 @@ def find_pairs(
         baseline: distance of the cameras in meters, for depth.
 
     Returns:
-        The pairs, sorted by the path of the left image.
+        The pairs, sorted by the path of the left image. A few of them are read, and a warning says if their views are
+        swapped or not rectified, or the ground truth does not fit them.
+
+    Raises:
+        SupError: files are missing, or the ground truth has a wrong unit.
     """
     paths = {"left": resolve_path(Path(left)), "right": resolve_path(Path(right))}
     if disparity is not None:
@@ -367,6 +378,7 @@ def find_pairs(
                 raise SupError(f"{file}: not found; add it or remove its pair")
         files = {role: str(file) for role, file in pair.items()}
         samples.append(StereoSample(**files, encoding=encoding))
+    warn_of_doubts(samples, stored_pair)
     return samples
 
 

@@ -21,6 +21,7 @@ Paths = dict[str, Path]
 Parts = tuple[tuple[str, str], ...]  # name and value of every placeholder, sorted
 
 IMAGES = (".png", ".jpg", ".jpeg", ".webp", ".tif", ".tiff", ".ppm", ".pgm", ".bmp")
+VIDEOS = (".avi", ".mp4", ".mov", ".mkv", ".m4v", ".webm", ".mpg", ".mts")
 SUFFIXES = {
     "left": IMAGES,
     "right": IMAGES,
@@ -192,7 +193,11 @@ def matching_files(root: Path, pattern: str, suffixes: Collection[str], *, stric
         if file.suffix.lower() in suffixes and not file.is_dir():
             found.append(file)
     if strict and not found:
+        if any(file.suffix.lower() in VIDEOS for file in visible_files(root, glob)):
+            raise SupError(f"{root / pattern}: has video, but images are needed; make them by supcore cut")
         remedy = "check the path or the pattern"
+        if not re.search("[*?{]", pattern) and not os.path.lexists(root / pattern):
+            remedy += ", since it does not exist"
         if "[" in pattern:
             remedy += ", in which [ ] are part of a name"
         raise SupError(f"{root / pattern}: no {', '.join(suffixes)} files there; {remedy}")

@@ -5,11 +5,12 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-from supcore.data.dataset import StereoDataset
+from supcore.data.dataset import StereoDataset, stored_pair
 from supcore.data.indexing import index_pairs
 from supcore.data.layouts import find_layout
 from supcore.data.manifest import StereoSample
 from supcore.data.pairing import is_readable_folder
+from supcore.data.plausibility import warn_of_doubts
 from supcore.errors import SupError
 from supcore.files.package_files import shipped_file
 from supcore.files.yaml_files import read_yaml
@@ -58,6 +59,7 @@ def paper_pairs(
     layout_options |= options
     rows = index_pairs(settings["layout"], root, frames, **layout_options).rows
     samples = [StereoSample(**row) for row in rows]
+    warn_of_doubts(samples, stored_pair)
     return StereoDataset(samples, image_size or tuple(paper["image_size"]))
 
 

@@ -126,10 +126,17 @@ def read_torch(path: str | Path) -> Any:
 def _unreadable(path: Path, error: Exception) -> SupError:
     """The error for a file that PyTorch does not read: another kind of file, one with code in it, or a damaged one."""
     with path.open("rb") as stream:
-        is_zip_or_pickle = stream.read(1) in (b"P", b"\x80")
-    # PyTorch raises a RuntimeError for files of its earliest versions, which begin in another way.
-    if not is_zip_or_pickle and not isinstance(error, RuntimeError):
+        begin = stream.read(512)
+    is_zip_or_pickle = re.match(rb"PK\x03\x04|\x80[\x02-\x05]", begin) is not None
+    # PyTorch raises a RuntimeError for files of its earliest versions, which are tar archives.
+    is_foreign = not is_zip_or_pickle and not (isinstance(error, RuntimeError) and b"ustar" in begin)
+    if is_foreign and re.fullmatch(rb"[\t\n\r -~]*|\0*", begin):  # text or nothing, as a failed download leaves
         return SupError(f"{path}: is neither a PyTorch nor a safetensors file; choose another, or download it again")
+    if is_foreign or (isinstance(error, RuntimeError) and _is_other_zip(path)):
+        return SupError(
+            f"{path}: is neither a PyTorch nor a safetensors file; choose another, or convert it. Weights in another "
+            "format, such as NumPy's or raw numbers: load them into the network, and call save_weights"
+        )
 
     if isinstance(error, pickle.UnpicklingError) and re.search("Unsupported|GLOBAL", str(error)):
         named = re.search(r"GLOBAL ([\w.]+)", str(error))
@@ -139,6 +146,15 @@ def _unreadable(path: Path, error: Exception) -> SupError:
             "torch.save(network.state_dict(), FILE) does"
         )
     return SupError(f"{path}: damaged or not a PyTorch file ({first_line(error)}); download it again")
+
+
+def _is_other_zip(path: Path) -> bool:
+    """Whether a file is a whole zip archive that PyTorch did not write, such as NumPy's ``.npz``."""
+    try:
+        with zipfile.ZipFile(path) as archive:
+            return not any(name.endswith("data.pkl") for name in archive.namelist())
+    except (zipfile.BadZipFile, OSError, ValueError, NotImplementedError):
+        return False
 
 
 def read_either(path: str | Path) -> Any:

@@ -14,6 +14,8 @@ from torch import Tensor, nn
 from supcore.device import at_least_float32, fast_precision
 from supcore.errors import NoGradientError, SupError
 from supcore.inputs import PairCheck
+from supcore.networks.output_checks import OutputCheck
+from supcore.networks.registry import NETWORKS, ZOO_NETWORKS
 
 IMAGENET_MEAN = (0.485, 0.456, 0.406)
 IMAGENET_STD = (0.229, 0.224, 0.225)
@@ -153,8 +155,16 @@ class StereoNetwork(nn.Module, ABC):
 
     @torch.no_grad()
     def predict(self, left: Tensor, right: Tensor, **options: Any) -> Tensor:
-        """The finest disparity map, N×1×H×W in pixels, without gradient."""
+        """The finest disparity map, N×1×H×W in pixels, without gradient.
+
+        Raises:
+            SupError: the result is no such map, see :class:`~supcore.networks.output_checks.OutputCheck`.
+        """
         maps = self._run(left, right, extra_block=True, finest_only=True, **options)
+        # Networks that were pickled before there was this check have none yet.
+        check_output = self.__dict__.setdefault("_check_output", OutputCheck())
+        name = f"network {self.architecture or type(self).__name__}"
+        check_output(name, left, right, maps[0], is_foreign=self.architecture not in (*NETWORKS, *ZOO_NETWORKS))
         return maps[0]
 
     def random_options(self, generator: torch.Generator | None) -> dict[str, Any]:
@@ -260,9 +270,14 @@ class StereoNetwork(nn.Module, ABC):
     def _check_estimate(self, maps: Any, image: Tensor) -> None:
         """Raise an error if the result of :meth:`estimate` is not a list of disparity maps."""
         name = f"{type(self).__name__}.estimate"
-        is_list = isinstance(maps, list | tuple) and len(maps) > 0
-        if not is_list or not all(isinstance(disparity, Tensor) for disparity in maps):
+        if not isinstance(maps, list | tuple):
             raise SupError(f"{name} returned a {type(maps).__name__}; it must return a list of disparity maps")
+        if not maps:
+            raise SupError(f"{name} returned an empty {type(maps).__name__}; it must return at least one disparity map")
+        for number, element in enumerate(maps):
+            if not isinstance(element, Tensor):
+                kind = "None" if element is None else f"a {type(element).__name__}"
+                raise SupError(f"{name} returned {kind} as element {number}; every element must be a tensor, a map")
 
         batch, _, height, width = image.shape
         needed = (batch, 1, height, width)

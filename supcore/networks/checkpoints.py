@@ -22,7 +22,13 @@ def save_weights(network: nn.Module, path: str | Path, metadata: Mapping[str, An
 
     For a network by :func:`~supcore.networks.build_network`, the file's header has its name and options, from which
     :func:`~supcore.networks.load_pretrained` builds it again. ``metadata`` is added to the header.
+
+    Raises:
+        SupError: weights are not finite. A file of this name stays as it is.
     """
+    for name, value in network.state_dict().items():
+        if not value.isfinite().all():
+            raise SupError(f"{path}: not written, because {name} is not finite; train with a lower learning rate")
     header: dict[str, Any] = {}
     architecture = getattr(network, "architecture", None)
     if architecture:

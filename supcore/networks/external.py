@@ -1,9 +1,12 @@
 """Use a program as a network: a method from another framework or environment, or a compiled one."""
 
+import os
 import shlex
+import signal
 import subprocess
 import tempfile
 import weakref
+from contextlib import suppress
 from pathlib import Path
 from queue import Empty, SimpleQueue
 from threading import Thread
@@ -18,6 +21,7 @@ from supcore.errors import SupError
 from supcore.files.package_files import resolve_path
 from supcore.networks.base import StereoNetwork, StereoOutput
 from supcore.networks.options import ExternalNetworkOptions
+from supcore.networks.semi_global import fill_from_background
 
 ANSWER = "done"
 _SECONDS_TO_EXIT = 5  # after the end of its input
@@ -49,7 +53,16 @@ class ExternalNetwork(StereoNetwork):
         maps = []
         for left_image, right_image in zip(left_images, right_images, strict=True):
             maps.append(self._disparity(left_image, right_image))
-        return [torch.from_numpy(np.stack(maps)).unsqueeze(1).to(left.device)]
+        return [self._in_pixels(torch.from_numpy(np.stack(maps)).unsqueeze(1)).to(left.device)]
+
+    def _in_pixels(self, written: Tensor) -> Tensor:
+        """The N×1×H×W numbers of the program as disparities in pixels, by its options."""
+        options = self.options
+        disparity = written * options.sign / options.disparity_scale
+        if options.no_match is None:
+            return disparity
+        is_unknown = (written == options.no_match) | ~written.isfinite()
+        return fill_from_background(torch.where(is_unknown, torch.nan, disparity))
 
     def loss(self, output: StereoOutput, target: Tensor) -> Tensor:
         """Raise an error: a program has no gradients, and therefore no loss."""
@@ -69,6 +82,7 @@ class ExternalNetwork(StereoNetwork):
                     stderr=errors,
                     text=True,
                     errors="replace",
+                    process_group=0,  # so that its children can be stopped with it
                 )
         except OSError as error:
             folder.cleanup()
@@ -101,7 +115,7 @@ class ExternalNetwork(StereoNetwork):
 
     def _stop(self, problem: str) -> NoReturn:
         """Stop the program and raise an error, with the last lines that it has printed to stderr."""
-        self._process.kill()
+        _kill(self._process)
         stderr = (self._folder / "stderr").read_text(errors="replace")
         lines = [line.strip() for line in stderr.split("\n") if line.strip()]
         if lines:
@@ -134,11 +148,6 @@ def _problem_of(disparity: NDArray[Any], shape: tuple[int, ...]) -> str | None:
         return f"wrote a disparity map of shape {disparity.shape} for images of {shape[0]}×{shape[1]}; it must be H×W"
     if disparity.dtype.kind not in "fiu":
         return f"wrote a disparity map of type {disparity.dtype}; write floating point numbers"
-    if not np.isfinite(disparity).all():
-        return "wrote disparities that are not finite; fill them, since errors count every pixel"
-    negative = disparity[disparity < 0]
-    if negative.size > 1 and (negative == negative[0]).all():  # such as the -1 of OpenCV's matchers
-        return f"wrote {negative[0]:g} where it knows no disparity; fill these pixels, since errors count every one"
     return None
 
 
@@ -158,6 +167,12 @@ def _end_program(process: subprocess.Popen[str], folder: "tempfile.TemporaryDire
         process.stdin.close()
         process.wait(_SECONDS_TO_EXIT)
     except (BrokenPipeError, subprocess.TimeoutExpired):
-        process.kill()
+        _kill(process)
         process.wait()
     folder.cleanup()
+
+
+def _kill(process: subprocess.Popen[str]) -> None:
+    """Kill a program with all that it has started, such as the matcher behind a shell script."""
+    with suppress(ProcessLookupError, PermissionError):  # all have ended; macOS says so by the second
+        os.killpg(process.pid, signal.SIGKILL)

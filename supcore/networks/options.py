@@ -5,8 +5,11 @@ This file does not import PyTorch, so that a configuration is checked quickly.
 
 import math
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
-from typing import Any
+from dataclasses import dataclass, field
+from typing import Any, Literal
+
+# Marks an option that was added later. With its default, it is no part of what identifies a network in a checkpoint.
+ONLY_IF_SET = {"only if set": True}
 
 
 def check_positive(options: Any, *names: str) -> None:
@@ -411,16 +414,25 @@ class ExternalNetworkOptions:
     Attributes:
         command: the program and its arguments. Editing a file among them makes the workflow run its jobs again.
         timeout: seconds that it may take for one pair, the first one including the program's start.
+        disparity_scale: the value of 1 px in its maps, such as 16 for OpenCV's matchers.
+        sign: -1 if it writes flow, which is the negative of disparity.
+        no_match: the value that it writes where it finds no match, such as -16, or NaN. Such pixels get the disparity
+            of the background beside them, as in KITTI's benchmark.
     """
 
     command: tuple[str, ...]
     timeout: float = 600.0
+    disparity_scale: float = field(default=1.0, metadata=ONLY_IF_SET)
+    sign: Literal[1, -1] = field(default=1, metadata=ONLY_IF_SET)
+    no_match: float | None = field(default=None, metadata=ONLY_IF_SET)
 
     def __post_init__(self) -> None:
         if not self.command:
             raise ValueError("command must name a program")
         if not self.timeout > 0:
             raise ValueError(f"timeout must be positive, got {self.timeout}")
+        if not self.disparity_scale > 0:
+            raise ValueError(f"disparity_scale must be positive, got {self.disparity_scale}; for flow, set sign to -1")
 
 
 @dataclass(frozen=True)

@@ -96,6 +96,8 @@ class StripeFinetuning(Finetuning):
         if generator.random() >= self.probability:
             return left, right
         if generator.random() < self.fgsm:
+            if not truth.any():  # there is no loss to follow
+                return left, right
             attack = PerImageAttack(network, epsilon, _FGSM, seed=derived_seed(self.seed, "fgsm", *place))
             return attack(left, right, images=[0], target=truth)  # any number: the seed tells the pairs apart
         striped_left, striped_right = add_random_stripes(left[0], right[0], epsilon, generator)

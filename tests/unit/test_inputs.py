@@ -131,7 +131,7 @@ class Returns(StereoNetwork):
         ([gray(1, 1, 32, 64)], r"disparity of \(1, 1, 32, 64\) for images of \(1, 3, 48, 96\).*\(1, 1, 48, 96\)"),
         ([gray(1, 1, 48, 96), gray(1, 2, 24, 48)], r"disparity 1 of \(1, 2, 24, 48\)"),
         (gray(1, 1, 48, 96), "returned a Tensor; it must return a list"),
-        ([], "returned a list"),
+        ([], "returned an empty list"),
     ],
 )
 def test_an_estimate_of_a_wrong_shape_is_an_error(result, message):

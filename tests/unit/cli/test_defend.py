@@ -1,10 +1,18 @@
 """``supcore defend`` fine-tunes a network on pairs with ground truth, and writes weights that other commands take."""
 
+import re
+import signal
+
+import numpy as np
 import pytest
 import torch
+import torch.nn.functional as F
 
-from supcore.networks import load_pretrained
+from supcore.data import read_disparity
+from supcore.errors import SupError
+from supcore.networks import load_pretrained, save_weights
 from supcore.progress import StepProgress
+from tests.unit.benchmark.defenses import Plain
 from tests.unit.cli.command import DEMO, PAIRS, STREETS, refused, run, supcore
 
 pytestmark = pytest.mark.thorough
@@ -63,3 +71,96 @@ def test_wrong_input_is_one_line(tmp_path):
     matcher = ("--network", "supcore.networks.external:ExternalNetwork", "--option", 'command=["true"]')
     assert "has no weights to train" in refused("defend", *matcher, *PAIRS, *TRUTH, "-o", output)
     assert not list(tmp_path.iterdir())
+
+
+# ---- it checks its own work ------------------------------------------------------------------------------------------
+SHORT = (*PAIRS, "--crop-size", "64x64", "--steps", 4)
+
+
+def changed_truth(folder, change):
+    for number in range(4):
+        np.save(
+            folder / f"street_{number}.npy", change(read_disparity(STREETS / f"disparity/street_{number}.png"), number)
+        )
+    return ("--disparity", folder)
+
+
+def test_the_clean_error_of_held_out_pairs_is_printed_and_a_ruin_is_named(tmp_path):
+    output = ("-o", tmp_path / "made.safetensors")
+    gentle = run("defend", *DEMO, *SHORT, *TRUTH, *output)
+    assert "3 pairs, crops" in gentle.stderr
+    assert re.match(r"On 1 clean pair, held out: D1 [\d.]+ % before and [\d.]+ % after", gentle.stdout)
+    assert "WARNING" not in gentle.stderr
+    rough = run("defend", *DEMO, *SHORT, *TRUTH, *output, "--learning-rate", 0.1, "--held-out", 0)
+    assert "On 4 clean pairs, trained on" in rough.stdout
+    assert "WARNING the error on clean images got much worse" in rough.stderr
+
+
+def test_a_training_that_has_begun_with_all_pairs_goes_on_with_them(tmp_path, monkeypatch):
+    made = tmp_path / "made.safetensors"
+    with monkeypatch.context() as patch:
+        patch.setattr(StepProgress, "__call__", lambda *_: signal.raise_signal(signal.SIGINT))
+        run(*DEFEND, "--held-out", 0, "-o", made)
+    assert "resuming from step 10" in run(*DEFEND, "-o", made).stderr
+
+
+@pytest.mark.parametrize(
+    ("change", "message"),
+    [
+        (
+            lambda truth, _: np.where(truth > 0, truth + 40, 0),
+            "all ground truth is beyond the network's range of 32 px",
+        ),
+        (lambda truth, _: 0 * truth, "none of the 3 training pairs has a valid pixel"),
+    ],
+)
+def test_ground_truth_that_teaches_nothing_is_refused(tmp_path, change, message):
+    assert message in refused(
+        "defend", *DEMO, *SHORT, *changed_truth(tmp_path, change), "-o", tmp_path / "a.safetensors"
+    )
+
+
+def test_weights_that_are_not_finite_replace_no_file(small_network, tmp_path):
+    file = tmp_path / "robust.safetensors"
+    file.write_text("earlier")
+    next(small_network.parameters()).data[0] = torch.nan
+    with pytest.raises(SupError, match=r"not written, because .* is not finite"):
+        save_weights(small_network, file)
+    assert file.read_text() == "earlier"
+
+
+class AsPeopleWriteIt(Plain):
+    """With dropout, frozen weights, a map that only the training mode has, and a plain masked mean."""
+
+    def __init__(self):
+        super().__init__()
+        self.requires_grad_(False)
+
+    def estimate(self, left, right, *, finest_only, **options):
+        disparity = self.network(F.dropout(left, 0.01, self.training), right).disparity
+        return [disparity, disparity] if self.training else [disparity]
+
+    def loss(self, output, target):
+        known = (target > 0).float()
+        return ((output.disparity + output.auxiliary[0] - 2 * target).abs() * known).sum() / known.sum()
+
+
+class Indifferent(Plain):
+    def loss(self, output, target):
+        return 0 * output.disparity.mean()
+
+
+def test_a_network_as_people_write_it_is_trained_the_same_way_twice(tmp_path):
+    truth = changed_truth(tmp_path, lambda truth, number: truth * (number != 1))
+    files = [tmp_path / "a.safetensors", tmp_path / "b.safetensors"]
+    for file in files:
+        torch.seed()
+        done = run("defend", "--network", f"{__name__}:AsPeopleWriteIt", *SHORT, "--steps", 10, *truth, "-o", file)
+        assert done.exit_code == 0, done.output
+        assert "no weight has changed" not in done.stderr
+    assert files[0].read_bytes() == files[1].read_bytes()
+
+
+def test_a_training_that_changes_no_weight_says_so(tmp_path):
+    done = run("defend", "--network", f"{__name__}:Indifferent", *SHORT, *TRUTH, "-o", tmp_path / "a.safetensors")
+    assert "WARNING no weight has changed" in done.stderr

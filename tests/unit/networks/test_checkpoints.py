@@ -140,3 +140,12 @@ def test_weights_of_another_precision_load(small_network, make_small_network, tm
     other = make_small_network(seed=1)
     load_weights(other, tmp_path / "w.pth")
     assert all(torch.equal(stored[k].to(v.dtype), v) for k, v in other.state_dict().items())
+
+
+@pytest.mark.parametrize("name", ["weights.npz", "weights.bin"])
+def test_intact_weights_of_another_format_are_not_called_damaged(small_network, tmp_path, name):
+    values = torch.randn(100, generator=torch.Generator().manual_seed(0)).numpy()
+    np.savez(tmp_path / "weights.npz", first=values)
+    values.tofile(tmp_path / "weights.bin")
+    with pytest.raises(SupError, match="or convert it"):
+        load_weights(small_network, tmp_path / name)

@@ -1,6 +1,8 @@
 """A program as a network: how it is run, and every error that it can make."""
 
+import math
 import os
+import subprocess
 import sys
 
 import pytest
@@ -8,6 +10,7 @@ import torch
 
 from supcore.errors import SupError
 from supcore.networks import build_network
+from supcore.resume import network_identity
 from tests.refusal import check_line
 
 NAME = "supcore.networks.external:ExternalNetwork"
@@ -58,14 +61,6 @@ def test_one_process_serves_all_pairs(program, images):
     [
         (saving("left"), "wrote a disparity map of shape (…, 3) for images of …; it must be H×W"),
         (saving("left[..., 0].T"), "wrote a disparity map of shape (…) for images of …×…; it must be H×W"),
-        (
-            saving("left[..., 0] * np.nan"),
-            "wrote disparities that are not finite; fill them, since errors count every pixel",
-        ),
-        (
-            saving("np.where(left[..., 0] > left[..., 0].mean(), 5, -1)"),
-            "wrote -1 where it knows no disparity; fill these pixels, since errors count every one",
-        ),
         (saving("left[..., 0].astype(str)"), "wrote a disparity map of type <U…; write floating point numbers"),
         ("pass", "answered 'done', but the disparity map cannot be read (…No such file…)"),
         ("open(files[2], 'w').write('P5')", "answered 'done', but the disparity map cannot be read (…)"),
@@ -84,6 +79,28 @@ def test_a_program_that_does_not_answer_is_stopped(program, images, tmp_path):
     network = program(f"import os, time; open({str(pid)!r}, 'w').write(str(os.getpid())); time.sleep(600)", timeout=2)
     refusal(network, images, "no answer within 2 s; is it slower (options.timeout), or does it not flush stdout?…")
     assert not runs(int(pid.read_text()))
+
+
+def test_the_program_behind_a_shell_script_is_stopped_with_it(images, tmp_path):
+    pid = tmp_path / "pid"
+    network = build_network(NAME, command=["sh", "-c", f"sleep 600 & echo $! > {pid}; wait"], timeout=1)
+    with pytest.raises(SupError, match="no answer within 1 s"):
+        network.predict(*images)
+    state = subprocess.run(["ps", "-o", "stat=", "-p", pid.read_text().strip()], capture_output=True, check=False)
+    assert state.stdout.strip()[:1] in (b"", b"Z")
+
+
+def test_options_turn_the_numbers_of_a_program_into_pixels(program, images):
+    sixteenths_of_flow = saving("np.tile(np.int16([-32, 16, 16, -80]), (32, 16))")
+    network = program(sixteenths_of_flow, disparity_scale=16, sign=-1, no_match=16)
+    assert network.predict(*images)[0, 0, 0, :4].tolist() == [2, 2, 2, 5]
+    with_nan = program(saving("np.tile([7, np.nan, np.inf, 3], (32, 16))"), no_match=math.nan)
+    assert with_nan.predict(*images)[0, 0, 0, :4].tolist() == [7, 3, 3, 3]
+    assert network_identity(with_nan) == network_identity(with_nan)
+
+
+def test_options_at_their_defaults_keep_unfinished_work_of_earlier_versions(program):
+    assert set(network_identity(program("pass"))["options"]) == {"command", "timeout"}
 
 
 def test_a_missing_program_is_named(images):
@@ -122,6 +139,7 @@ def runs(pid):
     ("options", "message"),
     [
         ({"command": "python x.py"}, "command must be a list, each item text, got 'python x.py'"),
+        ({"command": "[python,x.py]"}, r"got '\[python,x.py\]'; write lists in JSON"),
         ({"command": []}, "command must name a program"),
         ({"command": ["x"], "timeout": 0}, "timeout must be positive, got 0"),
         ({"timeout": 3.0}, "ExternalNetwork: needs the option command; set it"),

@@ -1,0 +1,58 @@
+"""Did a fine-tuning do harm, or nothing? The errors on clean images before and after it tell."""
+
+import math
+
+import torch
+
+from supcore.data.dataset import StereoDataset
+from supcore.networks import StereoNetwork
+from supcore.training.validation import validate
+
+# The error on clean images is much worse if it exceeds this multiple of the earlier one, and these points more.
+MOST_TIMES_BEFORE = 1.5
+MOST_POINTS_MORE = 1.0
+
+
+class ResultCheck:
+    """Measures a network before its training, and again after it.
+
+    Args:
+        network: with its original weights. It is trained in place afterwards.
+        pairs: with ground truth, and not among those that it is trained on.
+        max_target: ground truth of at least this disparity is beyond the network's range, in pixels; None for no limit.
+    """
+
+    def __init__(self, network: StereoNetwork, pairs: StereoDataset, max_target: float | None = None) -> None:
+        self.network = network
+        self.pairs = pairs
+        self.limit = max_target or math.inf
+        maps = [pairs[index].disparity for index in range(len(pairs))]
+        self._truth = torch.cat([truth[truth > 0] for truth in maps])
+        self._weights = [parameter.detach().clone() for parameter in network.parameters()]
+        self._before = validate(network, pairs) if len(self._truth) and self._weights else None
+
+    def after_training(self) -> tuple[str, list[str]]:
+        """The errors before and after in words, and a line for each sign that the result is of no use."""
+        warnings = []
+        if all(map(torch.equal, self._weights, self.network.parameters())):
+            warnings.append(
+                "no weight has changed, so the network is no more robust; check its loss and the ground truth"
+            )
+        if self._before is None:
+            return "no error can be measured, since there is no valid pixel of ground truth", warnings
+
+        share_beyond = 100 * float((self._truth >= self.limit).float().mean())
+        if share_beyond > 50:
+            warnings.append(
+                f"{share_beyond:.0f} % of the ground truth is beyond the network's range of {self.limit:g} px, and was "
+                "not trained on; resize the images, or raise the option max_disparity"
+            )
+        before = self._before
+        after = validate(self.network, self.pairs)
+        if after["d1"] > MOST_TIMES_BEFORE * before["d1"] + MOST_POINTS_MORE:
+            warnings.append(
+                "the error on clean images got much worse; check the views and the ground truth, lower the learning "
+                "rate, or raise the share of the original weights"
+            )
+        d1 = f"D1 {before['d1']:.2f} % before and {after['d1']:.2f} % after"
+        return f"{d1}, EPE {before['epe']:.2f} and {after['epe']:.2f} px", warnings

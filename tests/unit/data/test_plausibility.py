@@ -1,0 +1,160 @@
+"""The pairs tell whether their views and their ground truth can be meant, and where the views of a recording are."""
+
+import cv2
+import numpy as np
+import pytest
+from PIL import Image
+
+from supcore.data import find_pairs, read_disparity, read_image
+from supcore.data.conversion import cut_frames
+from supcore.data.synthetic.surfaces import photograph_file
+from supcore.errors import SupError
+from tests.unit.cli.command import DEMO, refused
+
+# Middlebury's motorcycle at half of its size.
+LEFT, RIGHT = (read_image(photograph_file(f"motorcycle_{view}.png"))[::2, :740:2] for view in ("left", "right"))
+TRUTH = np.load(photograph_file("motorcycle_disp.npz"))["arr_0"][::2, :740:2] / 2
+MILLIMETERS = 500 * 120 / TRUTH
+CAMERA = {"focal_length": 500, "baseline": 0.12}
+
+
+@pytest.fixture
+def found(tmp_path, caplog):
+    """Writes a pair, and returns the warnings of ``find_pairs``."""
+
+    def find(truth=TRUTH, left=LEFT, right=RIGHT, **options):
+        files = [tmp_path / "left.png", tmp_path / "right.png", tmp_path / "truth.npy"]
+        Image.fromarray(left).save(files[0])
+        Image.fromarray(right).save(files[1])
+        if truth.dtype == np.uint16:
+            files[2] = tmp_path / "truth.png"
+            Image.fromarray(truth).save(files[2])
+        else:
+            np.save(files[2], truth)
+        find_pairs(*files, **options)
+        return caplog.text
+
+    return find
+
+
+def as_png(values):
+    return np.nan_to_num(values, posinf=0).round().astype(np.uint16)
+
+
+@pytest.mark.parametrize(
+    "given",
+    [
+        {},
+        {"truth": MILLIMETERS / 1000, **CAMERA},
+        {"truth": as_png(MILLIMETERS), "disparity_scale": 1000, **CAMERA},
+        {"truth": np.where(np.random.default_rng(0).random(TRUTH.shape) < 0.01, TRUTH, 0)},
+        {"right": RIGHT // 2},
+        {"left": 0 * LEFT, "right": 0 * RIGHT},
+    ],
+    ids=["pixels", "meters", "millimeters", "sparse", "darker view", "black"],
+)
+def test_what_is_right_gets_no_warning(found, given):
+    assert found(**given) == ""
+
+
+@pytest.mark.parametrize(
+    ("given", "message"),
+    [
+        ({"truth": MILLIMETERS, **CAMERA}, "multiplied by 1000; give --baseline in meters"),
+        ({"truth": MILLIMETERS / 1000, "focal_length": 500, "baseline": 120}, "divided by 1000; give --baseline"),
+        ({"truth": as_png(MILLIMETERS), "disparity_scale": 0.001, **CAMERA}, "multiplied by 1000000"),
+        ({"truth": MILLIMETERS / 10, "focal_length": 0.004, "baseline": 0.12}, "all disparities are below 0.1 px"),
+        ({"truth": as_png(TRUTH)}, "multiplied by 256; give the value of 1 px as --disparity-scale"),
+        ({"truth": as_png(16 * TRUTH)}, "multiplied by 16"),
+        ({"truth": 16 * TRUTH}, "divided by 16"),
+        ({"truth": 100 * TRUTH}, "most disparities exceed the width"),
+    ],
+)
+def test_a_unit_that_cannot_be_meant_is_refused_with_its_option(found, given, message):
+    with pytest.raises(SupError, match=message):
+        found(**given)
+
+
+@pytest.mark.parametrize(
+    ("given", "message"),
+    [
+        ({"truth": 2 * TRUTH}, "only if it is divided by 2"),
+        ({"truth": MILLIMETERS / 1000}, "does not take the left view to the right one"),
+        ({"truth": TRUTH[::-1]}, "does not take the left view to the right one"),
+        ({"truth": np.zeros_like(TRUTH)}, "has no valid pixel of ground truth"),
+        ({"left": RIGHT, "right": LEFT}, "left and right seem to be swapped"),
+        ({"right": np.roll(RIGHT, 3, axis=0)}, "the views are not rectified"),
+    ],
+)
+def test_what_is_doubtful_gets_a_warning(found, given, message):
+    assert message in found(**given)
+
+
+def test_commands_stop_before_any_number(found, tmp_path):
+    found()
+    np.save(tmp_path / "truth.npy", 16 * read_disparity(tmp_path / "truth.npy"))
+    pairs = ("--left", tmp_path / "left.png", "--right", tmp_path / "right.png", "--disparity", tmp_path / "truth.npy")
+    for command in (("evaluate",), ("benchmark",), ("defend", "-o", tmp_path / "robust.safetensors")):
+        assert "divided by 16" in refused(*command, *DEMO, *pairs)
+
+
+# ---- recordings ------------------------------------------------------------------------------------------------------
+def write_video(path, frame, count=2):
+    path.parent.mkdir(exist_ok=True)
+    video = cv2.VideoWriter(str(path), cv2.VideoWriter.fourcc(*"MJPG"), 1, frame.shape[1::-1])
+    for _ in range(count):
+        video.write(np.ascontiguousarray(frame[..., ::-1]))
+    video.release()
+    return path
+
+
+def check_views(folder, count):
+    for view, expected in (("left", LEFT), ("right", RIGHT)):
+        files = list((folder / view).iterdir())
+        assert len(files) == count
+        assert all(np.abs(read_image(file).astype(int) - expected).mean() < 8 for file in files)  # JPEG loses some
+
+
+@pytest.mark.parametrize("stack", [np.hstack, np.vstack])
+def test_both_views_are_found_in_a_frame(stack, tmp_path, caplog):
+    Image.fromarray(stack([LEFT, RIGHT])).save(tmp_path / "frame.png")
+    cut_frames(tmp_path / "frame.png", tmp_path / "pairs")
+    check_views(tmp_path / "pairs", 1)
+    assert caplog.text == ""
+
+
+def test_an_mpo_file_has_both_views_unless_its_second_picture_is_a_preview(tmp_path):
+    for name, first, second in (("stereo", LEFT, RIGHT), ("phone", np.hstack([LEFT, RIGHT]), LEFT[::4, ::4])):
+        file = tmp_path / f"{name}.mpo"
+        Image.fromarray(first).save(file, save_all=True, append_images=[Image.fromarray(second)])
+        cut_frames(file, tmp_path / name)
+        check_views(tmp_path / name, 1)
+
+
+def test_videos_are_cut_by_folder_or_one_for_each_view(tmp_path):
+    for name in ("one", "two"):
+        write_video(tmp_path / f"takes/{name}.avi", np.hstack([LEFT, RIGHT]))
+    cut_frames(tmp_path / "takes", tmp_path / "both")
+    check_views(tmp_path / "both", 4)
+
+    left, right = write_video(tmp_path / "left.avi", LEFT), write_video(tmp_path / "right.avi", RIGHT)
+    cut_frames(left, tmp_path / "each", right=right)
+    check_views(tmp_path / "each", 2)
+    with pytest.raises(SupError, match="has another number of frames"):
+        cut_frames(left, tmp_path / "none", right=write_video(tmp_path / "long.avi", RIGHT, 3))
+    with pytest.raises(SupError, match="has only one view"):
+        cut_frames(left, tmp_path / "none")
+    assert not (tmp_path / "none").exists()
+
+    with pytest.raises(SupError, match="has video, but images are needed; make them by supcore cut"):
+        find_pairs(left, right)
+    with pytest.raises(SupError, match="it does not exist"):
+        cut_frames(tmp_path / "takes/on.avi", tmp_path / "none")
+
+
+def test_every_takes_frames_in_the_order_of_their_numbers(tmp_path):
+    (tmp_path / "frames").mkdir()
+    for number in range(8, 13):
+        Image.fromarray(np.zeros((4, 8, 3), np.uint8)).save(tmp_path / f"frames/{number}.png")
+    cut_frames(tmp_path / "frames", tmp_path / "pairs", every=3)
+    assert {file.name for file in (tmp_path / "pairs/left").iterdir()} == {"8.png", "11.png"}
