@@ -48,6 +48,12 @@ def forked_random_state(device: torch.device) -> AbstractContextManager[None]:
     return torch.random.fork_rng(devices=[device] if device.type == "cuda" else [])
 
 
+def is_exporting() -> bool:
+    """Whether PyTorch is recording a graph for other programs, which needs plain operators instead of faster code."""
+    by_export = getattr(torch.compiler, "is_exporting", torch.compiler.is_compiling)  # older versions lack the first
+    return bool(by_export() or torch.jit.is_tracing())
+
+
 def fast_precision(device: torch.device) -> Literal["float32", "bfloat16"]:
     """The precision in which a device convolves fastest.
 

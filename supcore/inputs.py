@@ -5,6 +5,7 @@ from typing import Any
 import torch
 from torch import Tensor
 
+from supcore.device import is_exporting
 from supcore.errors import SupError
 
 # Every value may be this far outside [0, 1], as after interpolation.
@@ -44,7 +45,7 @@ class PairCheck:
             )
         if self._has_checked_values and left.device.type != "cpu":
             return
-        if left.is_meta or torch.compiler.is_compiling():  # there are no values to check
+        if left.is_meta or torch.compiler.is_compiling() or is_exporting():  # there are no values to check
             return
         for name, image in (("left", left), ("right", right)):
             lowest, highest = (float(value) for value in image.detach().aminmax())

@@ -213,7 +213,7 @@ class StereoNetwork(nn.Module, ABC):
         right = (right - self._mean) / self._std
 
         # Pad.
-        height, width = left.shape[-2:]
+        height, width = map(int, left.shape[-2:])  # they are tensors while a graph is traced
         padding = self._padding(height, width, extra_block)
         left = self._with_border(left, padding)
         right = self._with_border(right, padding)
@@ -306,7 +306,7 @@ def _crop(disparity: Tensor, height: int, width: int, padding: tuple[int, int, i
         padding: see :meth:`StereoNetwork._padding`.
     """
     left, _, top, bottom = padding
-    fraction = disparity.shape[-2] / (top + height + bottom)
+    fraction = int(disparity.shape[-2]) / (top + height + bottom)
     first_row = round(top * fraction)
     first_column = round(left * fraction)
     rows = slice(first_row, first_row + round(height * fraction))

@@ -58,8 +58,8 @@ class NVTiny(RedtailNetwork):
         left_features = self.describe(left)
         slices = []
         for right_features in shifted(self.describe(right), self.options.max_disparity // 2):
-            slices.append(torch.cat((left_features, right_features), dim=1).movedim(1, -1))
-        volume = torch.stack(slices, dim=1).movedim(-1, 1)  # with the channels last in memory, which is faster
+            slices.append(torch.cat((left_features, right_features), dim=1).movedim(1, 3))
+        volume = torch.stack(slices, dim=1).movedim(4, 1)  # with the channels last in memory, which is faster
 
         # Encode it at a half, a quarter and an eighth of the resolution.
         half = with_elu(volume, self.conv3D_1, self.conv3D_2)

@@ -5,6 +5,7 @@ import torch
 from torch import Tensor
 
 from supcore.correspondence import Image, factor_text, fit_of
+from supcore.device import is_exporting
 from supcore.errors import SupError
 
 FITTED_PREDICTIONS = 3  # of a matcher from outside the library are compared with the views, until one of them fits
@@ -32,7 +33,7 @@ class OutputCheck:
         Raises:
             SupError: values are not finite, stand for "no match", or have another unit or sign.
         """
-        if disparity.is_meta or torch.compiler.is_compiling() or torch.jit.is_tracing():  # there are no values
+        if disparity.is_meta or torch.compiler.is_compiling() or is_exporting():  # there are no values
             return
         if not disparity.isfinite().all():
             raise SupError(

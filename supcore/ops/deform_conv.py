@@ -7,7 +7,7 @@ from functools import cache
 import torch
 from torch import Tensor
 
-from supcore.device import fast_precision
+from supcore.device import fast_precision, is_exporting
 from supcore.errors import SupError
 from supcore.ops import extension
 from supcore.ops.composition import Pair, composed_deform_conv2d
@@ -117,7 +117,7 @@ def deform_conv2d(
         dtype = torch.promote_types(dtype, tensor.dtype)
 
     # The input, the weight and the bias may be in bfloat16. Offsets and masks stay in the precision above.
-    choice = backend(input.device.type)
+    choice = "torch" if is_exporting() else backend(input.device.type)
     input_dtype = input.dtype
     factor_dtype = dtype
     if choice == "cpp" and input_dtype == torch.bfloat16 and _has_bfloat16():

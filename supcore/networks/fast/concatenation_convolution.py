@@ -19,8 +19,9 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
+from supcore.device import is_exporting
 from supcore.networks.fast.channels_last import memory_format
-from supcore.networks.layers.cost_volume import shifted
+from supcore.networks.layers.cost_volume import concatenation_volume, shifted
 
 OFFSETS = range(-2, 3)
 
@@ -39,6 +40,9 @@ def convolve_concatenation_volume(left: Tensor, right: Tensor, disparities: int,
     Returns:
         N×outputs×D×H×W.
     """
+    if is_exporting():
+        convolved: Tensor = layer(concatenation_volume(left, right, disparities))
+        return convolved
     left_weight, right_weight = layer.weight.chunk(2, dim=1)
 
     # Which of the taps, 3 depths × 3 columns, are defined at each offset e, and which read the right features that many

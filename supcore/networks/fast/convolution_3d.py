@@ -15,6 +15,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
+from supcore.device import is_exporting
 from supcore.networks.fast.channels_last import memory_format
 
 SLOW_UP_TO = 20480  # values of channels × depth × height
@@ -47,7 +48,7 @@ def _convolve(
     """``function(volume, weight, bias, *settings)`` for PyTorch's function of either convolution."""
     batch, channels, depth, height, width = volume.shape
     may_be_slow = volume.device.type == "cpu" and volume.dtype == torch.float32 and batch == 1
-    if not may_be_slow or channels * depth * height > SLOW_UP_TO:
+    if is_exporting() or not may_be_slow or channels * depth * height > SLOW_UP_TO:
         return function(volume, weight, bias, *settings)
 
     # Slow in both orders: convolve a batch of two copies, and return one.

@@ -40,7 +40,7 @@ def banded_products(left: Tensor, right: Tensor) -> Tensor:
     """
     columns = left.shape[2]
     disparities = right.shape[2] - columns + 1
-    products = left @ right.mT  # N×H×W×(W + D - 1)
+    products = left @ right.transpose(2, 3)  # N×H×W×(W + D - 1)
     # Left column x has its disparity d at column x + D - 1 - d of this matrix. Rows that are longer by one value shift
     # every row by one column against the row before. So the band becomes upright: it is the first D columns.
     values = F.pad(products.flatten(2), (0, columns))

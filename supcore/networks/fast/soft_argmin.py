@@ -15,7 +15,8 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from supcore.device import at_least_float32, full_precision
+from supcore.device import at_least_float32, full_precision, is_exporting
+from supcore.networks.layers.regression import expected_disparity
 
 # Enlarged logits that are computed at a time: what fits a CPU's cache, and what keeps a GPU busy.
 _BLOCK = {"cpu": 1 << 18}
@@ -42,6 +43,9 @@ def soft_argmin(logits: Tensor, size: tuple[int, int, int], *, align_corners: bo
     Returns:
         N×1×H×W disparities in pixels, from 0 to D - 1, at least float32.
     """
+    if is_exporting():
+        enlarged = F.interpolate(logits, size, mode="trilinear", align_corners=align_corners)
+        return expected_disparity(enlarged.squeeze(1))
     with full_precision(logits):
         volume = at_least_float32(logits).squeeze(1)
         coarse_size = volume.shape[1:]

@@ -8,6 +8,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
+from supcore.device import is_exporting
 from supcore.networks.fast.convolution_3d import Convolution3d
 
 MOST_CHANNELS = 64  # of the 2-D convolution; beyond that, its zeros cost more than it saves
@@ -26,7 +27,7 @@ class ThinConvolution3d(Convolution3d):
         """Convolve N×C×D×H×W."""
         disparities = volume.shape[2]
         is_thin = disparities * min(self.in_channels, self.out_channels) <= MOST_CHANNELS
-        if volume.device.type != "cpu" or not is_thin:
+        if is_exporting() or volume.device.type != "cpu" or not is_thin:
             return super().forward(volume)
 
         # Tap t of the kernel leads from the disparity d + t - 1 to d.

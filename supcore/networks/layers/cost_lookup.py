@@ -49,7 +49,7 @@ class CostPyramid:
 
         fraction = (position - lower).unsqueeze(-1)
         window = (1 - fraction) * values[..., :-1] + fraction * values[..., 1:]
-        return window.flatten(3).movedim(-1, 1)
+        return window.flatten(3).movedim(3, 1)
 
 
 def all_pairs_correlation(left: Tensor, right: Tensor) -> Tensor:
