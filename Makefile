@@ -138,7 +138,7 @@ $(VENV)-docs/ready $(VENV)-tools/ready: $(VENV)-%/ready: envs/build.lock envs/%.
 PIN = $(VENV)-tools/bin/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-annotate --custom-compile-command "make lock" $(LOCK)
 
 lock: $(VENV)-tools/ready
-	$(PIN) --extra workflow --extra cluster --extra dev pyproject.toml --output-file envs/requirements.lock
+	$(PIN) --extra workflow --extra onnx --extra cluster --extra dev pyproject.toml --output-file envs/requirements.lock
 	for group in build browser docs tools; do \
 		$(PIN) --constraint envs/requirements.lock --group $$group --output-file envs/$$group.lock || exit; \
 	done

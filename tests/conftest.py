@@ -15,6 +15,9 @@ from supcore.data.image_io import write_disparity, write_image
 from supcore.data.manifest import StereoSample
 from supcore.networks import build_network
 
+# Before any test imports ONNX Runtime, whose official builds would report to their maker.
+os.environ["ORT_DISABLE_TELEMETRY"] = "1"
+
 # No result may need a certain number; several processes of tests are faster with one thread each.
 torch.set_num_threads(int(os.environ.get("TEST_THREADS", "1")))
 

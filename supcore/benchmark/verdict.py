@@ -24,6 +24,7 @@ from supcore.data.dataset import StereoDataset, StereoPair, stack_pairs
 from supcore.device import forked_random_state
 from supcore.evaluation.columns import CLEAN, NOISE
 from supcore.networks import StereoNetwork
+from supcore.networks.registry import is_onnx_file
 from supcore.resume import network_identity
 from supcore.sup_names import epsilon_text
 
@@ -76,6 +77,9 @@ def benchmark(
     if not isinstance(chosen, BenchmarkPairs):
         chosen = divided(chosen)
     identity = network_identity(network)
+    options = identity["options"] if isinstance(identity["options"], dict) else {}
+    # An ONNX file has its weights in itself.
+    weights_hash = options["sha256"] if is_onnx_file(network.architecture or "") else identity["weights"]
     with frozen(network), forked_random_state(network.device):
         torch.manual_seed(0)  # for networks that take their random numbers from PyTorch itself
         progress("checks")
@@ -92,8 +96,8 @@ def benchmark(
     verdict: Verdict = {
         "target": name or network.architecture or type(network).__name__,
         "weights": weights,
-        "weights_hash": identity["weights"][:16],
-        "options": identity["options"] if isinstance(identity["options"], dict) else {},
+        "weights_hash": weights_hash[:16],
+        "options": options,
         "family": network.family,
         "year": network.year,
         "license": network.license,

@@ -92,7 +92,7 @@ def network_options(command: Command, *, required: bool = True, several: bool = 
         several: whether ``--network`` and ``--weights`` may be repeated, see :func:`networks_with_weights`.
             All networks share the other options.
     """
-    network = "A name from `supcore networks`, or module:ClassName"
+    network = "A name from `supcore networks`, an ONNX file, or module:ClassName"
     network += "; may be repeated." if several else "."
     weights = (
         "demo, a name from `supcore networks`, a file, or hf://owner/name/file on the Hugging Face Hub; "

@@ -435,6 +435,62 @@ class ExternalNetworkOptions:
             raise ValueError(f"disparity_scale must be positive, got {self.disparity_scale}; for flow, set sign to -1")
 
 
+OnnxPacking = Literal["inputs", "channels", "batch", "beside", "above"]
+OnnxValues = Literal["imagenet", "0..255", "0..1", "-1..1", "0..255-mean", "per_image"]
+
+
+@dataclass(frozen=True)
+class OnnxNetworkOptions:
+    """Options of an ONNX file. A convention that is None is found by pairs of known disparity.
+
+    Attributes:
+        path: the file.
+        packing: where the two views are: in ``inputs`` of their own, or in one input, along its ``channels`` or its
+            ``batch``, one ``beside`` the other or one ``above`` the other.
+        values: the range of the images. ``0..255-mean`` is without ImageNet's mean, and ``per_image`` gives each image
+            a mean of 0 and a deviation of 1.
+        right_first: whether the right view comes first.
+        bgr: whether the colors are in OpenCV's order.
+        output: the number of the output with the left view's disparities, from 0.
+        channel: the number of the map in this output, from 0.
+        transposed: whether this map is W×H.
+        is_depth: whether it has depth. The disparity is then ``factor`` / depth.
+        factor: makes pixels of the file's views of it: -1 for flow, or 1/256 for fixed point.
+        image_size: the only (H, W) to give to a file whose signature leaves its sides open.
+        sha256: refuse the file unless it has this hash.
+        memory: gigabytes that the file may take when it is first tried.
+        timeout: seconds that it may take for that.
+    """
+
+    path: str
+    packing: OnnxPacking | None = None
+    values: OnnxValues | None = None
+    right_first: bool | None = None
+    bgr: bool | None = None
+    output: int | None = None
+    channel: int | None = None
+    transposed: bool | None = None
+    is_depth: bool | None = None
+    factor: float | None = None
+    image_size: tuple[int, int] | None = None
+    sha256: str | None = None
+    memory: float = 4.0
+    timeout: float = 60.0
+
+    def __post_init__(self) -> None:
+        if not (self.memory > 0 and self.timeout > 0):
+            raise ValueError(f"memory and timeout must be positive, got {self.memory} and {self.timeout}")
+        if self.factor == 0 or min(self.output or 0, self.channel or 0) < 0:
+            raise ValueError("factor must not be 0, and output and channel count from 0")
+        if self.image_size is not None:
+            check_positive(self, "image_size")
+
+    @property
+    def are_complete(self) -> bool:
+        """Whether the user has said all that decides a result, so that the file is taken however well it fits."""
+        return None not in (self.values, self.right_first, self.output, self.factor)
+
+
 @dataclass(frozen=True)
 class CREStereoOptions:
     """Options of a CREStereo.

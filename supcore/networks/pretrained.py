@@ -10,7 +10,7 @@ from supcore.errors import SupError, sanitized
 from supcore.files import is_sha256, read_json, sha256
 from supcore.files.package_files import shipped_file
 from supcore.imports import is_import_path
-from supcore.networks.registry import NETWORKS, build_network, find_network
+from supcore.networks.registry import NETWORKS, build_network, find_network, is_onnx_file
 from supcore.provenance import network_options
 
 if TYPE_CHECKING:
@@ -61,6 +61,8 @@ def load_pretrained(
     find_network(name)  # refuses an unknown name before anything is downloaded
     downloads = default_cache() if cache is None else Path(cache)
 
+    if weights is not None and is_onnx_file(name):
+        raise SupError(f"{name}: an ONNX file has its weights; leave out --weights, or give '' for this network")
     if weights is None:
         return _without_weights(name, options)
 

@@ -4,6 +4,7 @@ import importlib
 import sys
 from collections.abc import Mapping
 from dataclasses import MISSING, dataclass, field, fields, is_dataclass
+from importlib.util import find_spec
 from inspect import signature
 from typing import Any, get_type_hints
 
@@ -95,12 +96,33 @@ ZOO_NETWORKS: dict[str, NetworkEntry] = {
 }
 
 
+# Formats of deployed networks that are not read, and how each becomes ONNX.
+_OTHER_FORMATS = {
+    (".tflite", ".pb", ".h5", ".keras"): "convert it by tf2onnx",
+    (".pt", ".pt2", ".pth", ".torchscript"): "export the network by torch.onnx.export, or give weights as --weights",
+    (".engine", ".trt", ".plan", ".xml", ".blob", ".hef", ".rknn", ".mlmodel"): "take the file that it was made from",
+}
+_ONNX_PACKAGES = ("onnx", "onnxruntime", "onnx2pytorch", "skimage")
+
+
+def is_onnx_file(name: str) -> bool:
+    """Whether the name of a network is the path of an ONNX file."""
+    return name.lower().endswith(".onnx")
+
+
+def check_onnx_packages(name: str) -> None:
+    """Raise unless the packages are installed that the ONNX file of this name needs."""
+    if not all(map(find_spec, _ONNX_PACKAGES)):
+        raise SupError(f"{name}: ONNX files need further packages: pip install 'supcore[onnx]'")
+
+
 def build_network(name: str, **options: Any) -> Any:
     """Build a stereo network with freshly initialized weights, in evaluation mode.
 
     Args:
         name: a key of :data:`NETWORKS`; ``"stereo_matching/s2m2-l"`` for a network of the package ``stereo-matching``;
-            or ``"package.module:ClassName"`` for a network from a module that Python can import.
+            ``"package.module:ClassName"`` for a network from a module that Python can import; or the path of an ONNX
+            file, which has its weights.
         **options: fields of the network's options dataclass; the defaults are the published network.
 
     Returns:
@@ -121,14 +143,15 @@ def build_network(name: str, **options: Any) -> Any:
     has_options = class_of_options is not NoOptions
     network = class_of_network(network_options) if has_options else class_of_network()
     network.eval()
-    network.options = network_options
+    if not is_onnx_file(name):  # which has completed them
+        network.options = network_options
     network.architecture = name
     return network
 
 
 def is_network(name: str) -> bool:
     """Whether :func:`build_network` looks a name up or imports it."""
-    return name in NETWORKS or name.startswith(ZOO) or is_import_path(name)
+    return name in NETWORKS or name.startswith(ZOO) or is_import_path(name) or is_onnx_file(name)
 
 
 def network_class(name: str) -> Any:
@@ -191,8 +214,13 @@ def find_network(name: str) -> NetworkEntry:
         return NETWORKS[name]
     if name in ZOO_NETWORKS:
         return ZOO_NETWORKS[name]
+    if is_onnx_file(name):
+        return NetworkEntry("supcore.networks.exported.network", "OnnxNetwork", {"path": name})
     if not is_import_path(name):
-        known = [*NETWORKS, *ZOO_NETWORKS, "or an import path package.module:ClassName"]
+        for suffixes, remedy in _OTHER_FORMATS.items():
+            if name.lower().endswith(suffixes):
+                raise SupError(f"{name}: of all exported networks, only ONNX files are read; {remedy}")
+        known = [*NETWORKS, *ZOO_NETWORKS, "an ONNX file", "or an import path package.module:ClassName"]
         raise SupError(f"unknown network {name!r}; {known_names(name, known)}")
     module, _, network = name.partition(":")
     return NetworkEntry(module, network)
@@ -231,6 +259,8 @@ def _classes(name: str, entry: NetworkEntry) -> tuple[Any, Any]:
 
 def _import_module(name: str, module: str) -> Any:
     """Import the module of the network ``name``."""
+    if is_onnx_file(name):
+        check_onnx_packages(name)
     try:
         return importlib.import_module(module)
     except (ImportError, SyntaxError) as error:

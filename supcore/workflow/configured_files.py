@@ -9,6 +9,7 @@ from supcore.data.layouts.datasets import class_map
 from supcore.errors import SupError
 from supcore.files import sha256
 from supcore.files.package_files import SHIPPED, resolve_path
+from supcore.networks.registry import check_onnx_packages
 
 
 @cache
@@ -21,6 +22,20 @@ def file_content(path: str | Path | None) -> str | None:
         return sha256(place) if place.is_file() else None
     except OSError:
         return None
+
+
+@cache
+def onnx_content(path: str) -> str:
+    """The hash of an ONNX file with its external data, as text.
+
+    Raises:
+        SupError: it is missing or damaged.
+    """
+    check_onnx_packages(path)
+    from supcore.networks.exported.onnx_content import content_hash, read_graph
+
+    file = Path(resolve_path(path))
+    return f"SHA-256 {content_hash(file, read_graph(file))}"
 
 
 def find_places(config: dict[str, Any]) -> None:

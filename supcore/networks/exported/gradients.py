@@ -1,0 +1,93 @@
+"""Run an ONNX graph in PyTorch, by the package onnx2pytorch, so that it has gradients."""
+
+import warnings
+from collections.abc import Sequence
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+import numpy as np
+import onnx
+import onnxruntime
+import torch
+from onnx import helper, numpy_helper
+from onnx2pytorch import ConvertModel
+from torch import Tensor
+
+from supcore.networks.exported.onnx_file import OnnxFile
+from supcore.networks.exported.trial import new_session
+
+
+class TorchGraph:
+    """The graph of a file for inputs of fixed shapes. It may be wrong without an error: compare it with the file.
+
+    A quantized graph computes without rounding here, so its gradient is that of a smooth substitute.
+
+    Raises:
+        Exception: of any class, if the graph has something that the package does not know.
+    """
+
+    def __init__(self, file: OnnxFile, shapes: Sequence[Sequence[int]]) -> None:
+        self.kinds = [getattr(torch, given.kind) for given in file.inputs]
+        model = _folded(file, shapes)
+        _without_rounding(model.graph)
+        _without_final_casts(model.graph)
+        with warnings.catch_warnings(action="ignore"):
+            self.module = ConvertModel(model).eval().requires_grad_(False)
+
+    def __call__(self, tensors: Sequence[Tensor]) -> list[Tensor]:
+        """All outputs for a tensor of each input. Bytes stay floating-point numbers, which have gradients."""
+        inputs = [
+            tensor.to(kind) if kind.is_floating_point else tensor
+            for tensor, kind in zip(tensors, self.kinds, strict=True)
+        ]
+        with warnings.catch_warnings(action="ignore"):
+            outputs = self.module(*(tensor.contiguous() for tensor in inputs))
+        return outputs if isinstance(outputs, list) else [outputs]
+
+
+def _folded(file: OnnxFile, shapes: Sequence[Sequence[int]]) -> onnx.ModelProto:
+    """The graph after ONNX Runtime has computed all that is constant, such as all arithmetic on shapes."""
+    model = onnx.load(file.path)
+    shape_of = {given.name: shape for given, shape in zip(file.inputs, shapes, strict=True)}
+    for value in model.graph.input:
+        for side, length in zip(value.type.tensor_type.shape.dim, shape_of.get(value.name, ()), strict=False):
+            side.dim_value = length
+    del model.graph.value_info[:]
+
+    with TemporaryDirectory(prefix="supcore-") as folder:
+        options = onnxruntime.SessionOptions()
+        options.graph_optimization_level = onnxruntime.GraphOptimizationLevel.ORT_ENABLE_BASIC
+        options.optimized_model_filepath = str(Path(folder, "folded.onnx"))
+        options.add_session_config_entry("session.disable_quant_qdq", "1")  # so that quantized weights are folded, too
+        new_session(model.SerializeToString(), 1, options)
+        return onnx.load(options.optimized_model_filepath)
+
+
+def _without_rounding(graph: onnx.GraphProto) -> None:
+    """Replace each pair of QuantizeLinear and DequantizeLinear by a clip to its range, in place.
+
+    The clip must stay, because quantizers remove a ReLU whose work it does.
+    """
+    constants = {tensor.name: tensor for tensor in graph.initializer}
+    clipped = set()
+    for node in graph.node:
+        if node.op_type == "QuantizeLinear":
+            scale = numpy_helper.to_array(constants[node.input[1]])
+            zero = numpy_helper.to_array(constants[node.input[2]]) if len(node.input) > 2 else np.uint8(0)
+            levels = np.iinfo(zero.dtype)
+            bounds = [f"{node.output[0]}_lowest", f"{node.output[0]}_highest"]
+            for name, level in zip(bounds, (levels.min, levels.max), strict=True):
+                bound = np.array((level - int(zero.item())) * scale.item(), scale.dtype)
+                graph.initializer.append(numpy_helper.from_array(bound, name))
+            node.CopyFrom(helper.make_node("Clip", [node.input[0], *bounds], list(node.output)))
+            clipped.add(node.output[0])
+        elif node.op_type == "DequantizeLinear" and node.input[0] in clipped:
+            node.CopyFrom(helper.make_node("Identity", [node.input[0]], list(node.output)))
+
+
+def _without_final_casts(graph: onnx.GraphProto) -> None:
+    """Let outputs in fixed point stay floating-point numbers, in place, since integers have no gradient."""
+    outputs = {value.name for value in graph.output}
+    for node in graph.node:
+        if node.op_type == "Cast" and node.output[0] in outputs:
+            node.CopyFrom(helper.make_node("Identity", list(node.input), list(node.output)))

@@ -1,0 +1,156 @@
+"""An ONNX file as a :class:`~supcore.networks.StereoNetwork`."""
+
+import logging
+from collections.abc import Sequence
+from dataclasses import asdict, replace
+from pathlib import Path
+from typing import Any
+
+import torch
+from torch import Tensor
+
+from supcore.errors import NoGradientError, SupError, sanitized
+from supcore.files.package_files import resolve_path
+from supcore.networks.base import StereoNetwork, StereoOutput
+from supcore.networks.exported.conventions import Feeding, is_gray, view_size
+from supcore.networks.exported.gradients import TorchGraph
+from supcore.networks.exported.onnx_file import OnnxFile
+from supcore.networks.exported.probing import Conventions, probe
+from supcore.networks.layers.losses import masked_smooth_l1
+from supcore.networks.options import OnnxNetworkOptions
+
+logger = logging.getLogger(__name__)
+
+# How far PyTorch's disparities may be from those of ONNX Runtime, on average, for its gradients to count.
+MOST_DIFFERENCE = 0.05  # px
+MOST_DIFFERENCE_WITHOUT_ROUNDING = 1.0  # px, for a quantized file
+OPEN_SIDES_UNIT = 64  # px; open sides are padded to a multiple of this, which the halvings of usual networks divide
+
+
+class OnnxNetwork(StereoNetwork):
+    """Predictions by ONNX Runtime, and gradients by PyTorch where it computes the same.
+
+    Both run on the CPU. Without gradients, ``target_only`` is true, and a warning says why.
+
+    Attributes:
+        options: the given ones, completed by the conventions that were found and by the hash of the file.
+    """
+
+    image_mean = (0.0, 0.0, 0.0)  # the conventions of the file normalize
+    image_std = (1.0, 1.0, 1.0)
+    padding_mode = "replicate"
+    padding_side = "bottom right"
+
+    def __init__(self, options: OnnxNetworkOptions) -> None:
+        super().__init__()
+        self.file = OnnxFile(resolve_path(Path(options.path)), options.memory, options.timeout)
+        if options.sha256 not in (None, self.file.sha256):
+            raise SupError(
+                f"{options.path}: has changed, its SHA-256 is {self.file.sha256}; leave out the option sha256"
+            )
+        found = probe(self.file, options)
+        self.feeding = found.feeding
+        self.reading = found.reading
+        self.options = replace(options, **asdict(found.feeding), **asdict(found.reading), sha256=self.file.sha256)
+
+        has_open_sides = view_size(self.file.inputs, self.feeding.packing) == (None, None)
+        if has_open_sides and options.image_size is None:
+            self.padding_unit = OPEN_SIDES_UNIT
+        else:
+            self.fixed_image_size = (found.pair.left.shape[2], found.pair.left.shape[3])
+
+        self._graphs: dict[tuple[int, ...], TorchGraph] = {}  # by the size of the views
+        gradients = "by PyTorch, whose disparities agree with those of ONNX Runtime"
+        try:
+            self._graph(found.pair.left, found.pair.right)
+        except NoGradientError as error:
+            self.target_only = True  # type: ignore[misc]
+            gradients = f"none, so it is attacked by stripes and transfer: {error}"
+        logger.warning(self._report(options, found, gradients))
+
+    def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
+        """The disparity map of the file, as the only element of the list."""
+        maps = [self._disparity(*pair) for pair in zip(left.cpu().split(1), right.cpu().split(1), strict=True)]
+        return [torch.cat(maps).to(left.device)]
+
+    def loss(self, output: StereoOutput, target: Tensor) -> Tensor:
+        """Smooth L1 on target > 0, since a file does not have the loss that it was trained with."""
+        return masked_smooth_l1(output.disparity, target, target > 0)
+
+    def _disparity(self, left: Tensor, right: Tensor) -> Tensor:
+        """The map of one pair, 1×1×H×W in pixels; with a gradient if a view asks for it."""
+        tensors = self.feeding.tensors(self.file.inputs, left, right)
+        size = left.shape[2:]
+        if self.target_only or not any(tensor.requires_grad for tensor in tensors):
+            return self.reading.disparity(self.file.run(tensors), size)
+
+        smooth = self.reading.disparity(self._graph(left, right)(tensors), size)
+        if not self.file.is_quantized:
+            return smooth
+        # A straight-through gradient: the values are those of the file.
+        exact = self.reading.disparity(self.file.run(tensors), size)
+        return smooth + (exact - smooth).detach()
+
+    def _graph(self, left: Tensor, right: Tensor) -> TorchGraph:
+        """The graph in PyTorch for views of this size. A new one is compared with ONNX Runtime on these views.
+
+        Raises:
+            NoGradientError: it fails, has no gradient, or computes something else.
+        """
+        size = tuple(left.shape[2:])
+        if size in self._graphs:
+            return self._graphs[size]
+
+        with torch.inference_mode(False), torch.enable_grad():
+            views = [view.detach().clone().requires_grad_() for view in (left, right)]
+            tensors = self.feeding.tensors(self.file.inputs, *views)
+            exact = self.reading.disparity(self.file.run(tensors), size)
+            try:
+                graph = TorchGraph(self.file, [tensor.shape for tensor in tensors])
+                smooth = self.reading.disparity(graph(tensors), size)
+                gradients = torch.autograd.grad(smooth.mean(), views)
+            except Exception as error:  # those of the package have no class in common
+                raise NoGradientError(f"onnx2pytorch cannot differentiate it ({sanitized(error, 200)})") from error
+
+        difference = float((smooth.detach() - exact).abs().mean())
+        limit = MOST_DIFFERENCE_WITHOUT_ROUNDING if self.file.is_quantized else MOST_DIFFERENCE
+        if not difference <= limit:
+            raise NoGradientError(f"onnx2pytorch computes other disparities than ONNX Runtime, by {difference:.2f} px")
+        if not all(gradient.isfinite().all() and gradient.any() for gradient in gradients):
+            raise NoGradientError("its gradient is zero or not finite")
+        self._graphs[size] = graph
+        return graph
+
+    def _report(self, given: OnnxNetworkOptions, found: Conventions, gradients: str) -> str:
+        """What the signature says, what was found and what was guessed, in the words of the options."""
+        last = self.file.inputs[-1]
+        sides = "any size" if self.fixed_image_size is None else "{}x{}".format(*self.fixed_image_size)
+        layout = "NHWC" if last.channels_last else "NCHW"
+        colors = "gray" if is_gray(self.file.inputs) else "color"
+
+        values = asdict(found.feeding) | asdict(found.reading)
+        if is_gray(self.file.inputs):
+            del values["bgr"]
+        settings: dict[str, list[str]] = {"given": [], "found": [], "guessed": []}
+        for name, value in values.items():
+            kind = "guessed" if name == "bgr" or (name == "values" and last.kind != "uint8") else "found"
+            settings["given" if getattr(given, name) is not None else kind].append(_as_option(name, value))
+
+        lines = [f"{given.path}: SHA-256 {self.file.sha256}", f"  takes: {sides}, {colors}, {layout}, {last.kind}"]
+        lines += [f"  {kind}: {' '.join(options)}" for kind, options in settings.items() if options]
+        if settings["guessed"]:
+            lines[-1] += f"{_rivals(found.feeding, found.rivals)}; if you know better, give it as --option"
+        lines += [f"  error on pairs of known disparity: {found.error:.2f} px", f"  gradients: {gradients}"]
+        return "\n".join(lines)
+
+
+def _as_option(name: str, value: object) -> str:
+    """A setting as ``--option`` takes it."""
+    return f"{name}={f'{value:g}' if isinstance(value, float) else str(value).lower()}"
+
+
+def _rivals(best: Feeding, rivals: Sequence[Feeding]) -> str:
+    """What else fits nearly as well, to follow the guessed settings; empty if nothing does."""
+    others = [f"values={rival.values}" for rival in rivals if rival.values != best.values]
+    others += [_as_option("bgr", rival.bgr) for rival in rivals if rival.values == best.values]
+    return f" (nearly as good: {', '.join(others)})" if others else ""

@@ -1,0 +1,161 @@
+"""An ONNX file from a stranger: check it, read its signature, and run it by ONNX Runtime."""
+
+import json
+import re
+import subprocess
+import sys
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import onnx
+import torch
+from torch import Tensor
+
+from supcore.errors import SupError, sanitized
+from supcore.networks.exported import trial
+from supcore.networks.exported.onnx_content import content_hash, read_graph
+
+MOST_PIXELS = 2**24  # of one input, such as 4096×4096
+FREE_SIZE = (256, 384)  # px; the sides that a file gets while it is tried, if it leaves them open
+
+_TYPES = {
+    onnx.TensorProto.FLOAT: "float32",
+    onnx.TensorProto.FLOAT16: "float16",
+    onnx.TensorProto.DOUBLE: "float64",
+    onnx.TensorProto.UINT8: "uint8",
+}
+_CHANNELS = (1, 2, 3, 6)  # gray or color, of one view or both
+
+
+@dataclass(frozen=True)
+class Input:
+    """One input of a graph: a batch of images.
+
+    Attributes:
+        name: its name in the graph.
+        kind: NumPy's name of its type.
+        batch: the number of images; 1 if it is open, and None if the input has no such axis.
+        channels: the number of channels.
+        sides: height and width in pixels; None for one that is open.
+        channels_last: whether its layout is NHWC, and not NCHW.
+    """
+
+    name: str
+    kind: str
+    batch: int | None
+    channels: int
+    sides: tuple[int | None, int | None]
+    channels_last: bool
+
+    def shape(self, sides: tuple[int, int]) -> list[int]:
+        """The shape with these sides where the file leaves them open."""
+        height, width = (own or given for own, given in zip(self.sides, sides, strict=True))
+        shape = [height, width, self.channels] if self.channels_last else [self.channels, height, width]
+        return shape if self.batch is None else [self.batch, *shape]
+
+    def tensor(self, images: Tensor) -> Tensor:
+        """N×C×H×W images in the layout of this input. A single image fills a larger batch."""
+        if self.channels_last:
+            images = images.permute(0, 2, 3, 1)
+        return images[0] if self.batch is None else images.expand(self.batch, -1, -1, -1)
+
+
+class OnnxFile:
+    """A checked file, ready to run.
+
+    Args:
+        path: the file. Its external data must be in its folder.
+        gigabytes: the memory that loading it and one prediction may take.
+        seconds: the time that they may take.
+
+    Attributes:
+        sha256: the hash of the file, and of its external data if it has any.
+        inputs: its inputs, in their order.
+        output_names: the names of its outputs.
+        is_quantized: whether it computes with fewer than 32 bits.
+
+    Raises:
+        SupError: the file is damaged, takes no images, or is beyond one of the limits.
+    """
+
+    def __init__(self, path: Path, gigabytes: float, seconds: float) -> None:
+        self.path = path
+        model = read_graph(path)
+        self.sha256 = content_hash(path, model)
+        weights = {tensor.name for tensor in model.graph.initializer}
+        self.inputs = [_input(path, value) for value in model.graph.input if value.name not in weights]
+        self.output_names = [value.name for value in model.graph.output]
+        has_halves = any(tensor.data_type == onnx.TensorProto.FLOAT16 for tensor in model.graph.initializer)
+        self.is_quantized = has_halves or any("QuantizeLinear" in node.op_type for node in model.graph.node)
+        if len(self.inputs) not in (1, 2, 4):
+            raise SupError(
+                f"{path}: has {len(self.inputs)} inputs, which are no stereo pair; export one with 1, 2 or 4"
+            )
+
+        self._try_apart(gigabytes, seconds)
+        self._session = trial.new_session(str(path), torch.get_num_threads())
+
+    def run(self, tensors: Sequence[Tensor]) -> list[Tensor]:
+        """All outputs in float32, for a tensor of each input; without gradients."""
+        arrays = {}
+        for given, tensor in zip(self.inputs, tensors, strict=True):
+            values = tensor.detach().round().clamp(0, 255) if given.kind == "uint8" else tensor.detach()
+            arrays[given.name] = np.ascontiguousarray(values.cpu().numpy(), given.kind)
+        try:
+            outputs = self._session.run(None, arrays)
+        except Exception as error:  # those of ONNX Runtime have no class in common
+            raise SupError(
+                f"{self.path}: fails on inputs of {tuple(tensors[-1].shape)} ({sanitized(error, 200)}); give the size "
+                "that it was exported for as its option image_size"
+            ) from error
+        is_numeric = [isinstance(output, np.ndarray) and output.dtype.kind in "fiu" for output in outputs]
+        return [
+            torch.from_numpy(output.astype(np.float32)) if is_map else torch.zeros(())
+            for output, is_map in zip(outputs, is_numeric, strict=True)
+        ]
+
+    def _try_apart(self, gigabytes: float, seconds: float) -> None:
+        """Load and run the file in a process of its own, within the limits."""
+        inputs = {}
+        for number, given in enumerate(self.inputs):
+            is_half = len(self.inputs) == 4 and number < 2
+            sides = (FREE_SIZE[0] // 2, FREE_SIZE[1] // 2) if is_half else FREE_SIZE
+            inputs[given.name] = (given.shape(sides), given.kind)
+        arguments = [self.path.absolute(), int(gigabytes * 1e9), torch.get_num_threads(), json.dumps(inputs)]
+        command = [sys.executable, "-P", trial.__file__, *map(str, arguments)]
+        try:
+            tried = subprocess.run(
+                command, capture_output=True, text=True, errors="replace", timeout=seconds, check=False
+            )
+        except subprocess.TimeoutExpired:
+            raise SupError(
+                f"{self.path}: one prediction takes more than {seconds:g} s; raise its option timeout"
+            ) from None
+        if tried.returncode == 0:
+            return
+        if re.search("bad_alloc|allocate|MemoryError|size overflow", tried.stdout + tried.stderr, re.IGNORECASE):
+            raise SupError(f"{self.path}: needs more than {gigabytes:g} GB of memory; raise its option memory")
+        reason = sanitized(tried.stdout.strip(), 300) or f"it crashes with status {tried.returncode}"
+        raise SupError(f"{self.path}: ONNX Runtime cannot run it ({reason}); export it again")
+
+
+def _input(path: Path, value: Any) -> Input:
+    """An input of the graph, which must be a batch of images."""
+    tensor = value.type.tensor_type
+    shape = [side.dim_value if side.dim_value > 0 else None for side in tensor.shape.dim]
+    described = f"its input {sanitized(value.name)} of {sanitized(shape)}"
+    image = shape[-3:]
+    if tensor.elem_type not in _TYPES or len(shape) not in (3, 4) or not {image[0], image[2]} & {*_CHANNELS}:
+        raise SupError(
+            f"{path}: {described} is no image of 1, 2, 3 or 6 channels in {', '.join(_TYPES.values())}; export the "
+            "network with the two views as its only inputs"
+        )
+    channels_last = image[0] not in _CHANNELS
+    height, width, channels = image if channels_last else (*image[1:], image[0])
+    batch = None if len(shape) == 3 else shape[0] or 1
+    if (batch or 1) * (height or FREE_SIZE[0]) * (width or FREE_SIZE[1]) > MOST_PIXELS:
+        raise SupError(f"{path}: {described} has more than {MOST_PIXELS} pixels; export it for smaller images")
+    return Input(value.name, _TYPES[tensor.elem_type], batch, channels or 3, (height, width), channels_last)

@@ -1,0 +1,251 @@
+"""Find the conventions of an exported file by pairs whose disparities are known.
+
+The order of the views and the output with its sign and scale decide whether disparities are right at all, so they are
+found. The range of values and the order of colors only make them a little better or worse, so they can only be guessed.
+"""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from functools import cache
+from itertools import product
+from typing import Any
+
+import numpy as np
+import torch
+import torch.nn.functional as F
+from torch import Tensor
+
+from supcore.data.image_io import read_image
+from supcore.data.synthetic import render_scene
+from supcore.data.synthetic.surfaces import photograph_file
+from supcore.errors import SupError
+from supcore.networks.exported.conventions import RANGES, Feeding, Reading, is_gray, maps_in, packings, view_size
+from supcore.networks.exported.onnx_file import FREE_SIZE, OnnxFile
+from supcore.networks.options import OnnxNetworkOptions, OnnxPacking, OnnxValues
+
+# The error of a convention is the mean of min(|error|, CAP) in pixels, or in 400ths of the width of wider images.
+CAP = 3.0
+MOST_ERROR = 1.3  # of a convention that is believed
+CLEAR_ERROR = 1.0  # below this, the order of the views and the output are found, and no others are tried
+TIE = 1.07  # of conventions whose errors are within this factor, the most common one is taken
+RIVAL = 1.25  # those within this factor are named
+SHIFT = 4  # px, by which the right view is moved to see whether the disparities follow
+
+
+@dataclass(frozen=True)
+class KnownPair:
+    """Two views, 1×3×H×W in [0, 1], and their disparities, 1×1×H×W in pixels and NaN where unknown."""
+
+    left: Tensor
+    right: Tensor
+    truth: Tensor
+
+    def error(self, disparity: Tensor) -> float:
+        """See :data:`CAP`."""
+        unit = max(1, self.truth.shape[3] / 400)
+        errors = ((disparity - self.truth).abs() / unit).nan_to_num(CAP).clamp(max=CAP)
+        return float(errors[self.truth.isfinite()].mean())
+
+
+@dataclass(frozen=True)
+class Conventions:
+    """What probing has found.
+
+    Attributes:
+        feeding: how a pair goes in.
+        reading: how its disparities come out.
+        error: on the known pairs, see :data:`CAP`.
+        rivals: other ranges of values, or orders of colors, that are nearly as good.
+        pair: a known pair at a size that the file takes.
+    """
+
+    feeding: Feeding
+    reading: Reading
+    error: float
+    rivals: Sequence[Feeding]
+    pair: KnownPair
+
+
+def probe(file: OnnxFile, options: OnnxNetworkOptions) -> Conventions:
+    """The conventions that give the known disparities best, among those that the options allow.
+
+    Raises:
+        SupError: none gives them, or the output does not depend on the right view as a disparity does.
+    """
+    prober = _Prober(file, options)
+    feeding, reading = prober.geometry()
+    prober.check_stereo(feeding, reading)
+
+    # The range of values, on a photograph and a rendered scene, and then the order of colors.
+    candidates = [replace(feeding, values=values) for values in prober.values]
+    on_photograph = {candidate: prober.error(candidate, reading, 0) for candidate in candidates}
+    least = min(on_photograph.values())
+    close = [candidate for candidate, error in on_photograph.items() if error <= RIVAL * least]
+    errors = {candidate: prober.mean_error(candidate, reading) for candidate in close}
+    best = _most_common_of_best(errors)
+    if options.bgr is None and not is_gray(file.inputs):
+        other_colors = replace(best, bgr=True)
+        errors[other_colors] = prober.mean_error(other_colors, reading)
+        best = _most_common_of_best({candidate: errors[candidate] for candidate in (best, other_colors)})
+
+    rivals = [candidate for candidate, error in errors.items() if candidate != best and error <= RIVAL * errors[best]]
+    _, reading = prober.best_reading(best, only=reading)
+    return Conventions(best, reading, errors[best], rivals, prober.pairs(best.packing)[0])
+
+
+def _most_common_of_best(errors: dict[Feeding, float]) -> Feeding:
+    """The first convention whose error ties with the least one."""
+    return next(feeding for feeding, error in errors.items() if error <= TIE * min(errors.values()))
+
+
+class _Prober:
+    """Tries conventions on a file. It keeps the outputs, so that no prediction is made twice."""
+
+    def __init__(self, file: OnnxFile, options: OnnxNetworkOptions) -> None:
+        self.file = file
+        self.options = options
+        self._outputs: dict[tuple[Feeding, int], list[Tensor]] = {}
+
+        # The ranges of values that may be meant, the most common first.
+        self.values: list[OnnxValues] = [*RANGES, "per_image"]
+        if is_gray(file.inputs):
+            self.values = ["0..1", "0..255", "-1..1", "per_image"]
+        if file.inputs[-1].kind == "uint8":
+            self.values = ["0..255"]
+        if options.values is not None:
+            self.values = [options.values]
+
+    def pairs(self, packing: OnnxPacking) -> Sequence[KnownPair]:
+        """The known pairs at the size of the file's views."""
+        sides = zip(view_size(self.file.inputs, packing), self.options.image_size or FREE_SIZE, strict=True)
+        height, width = (own or given for own, given in sides)
+        return known_pairs((height, width))
+
+    def outputs(self, feeding: Feeding, number: int) -> list[Tensor]:
+        """The outputs of the file for one of the known pairs."""
+        if (feeding, number) not in self._outputs:
+            pair = self.pairs(feeding.packing)[number]
+            self._outputs[feeding, number] = self.file.run(feeding.tensors(self.file.inputs, pair.left, pair.right))
+        return self._outputs[feeding, number]
+
+    def error(self, feeding: Feeding, reading: Reading, number: int) -> float:
+        """The error on one of the known pairs."""
+        pair = self.pairs(feeding.packing)[number]
+        return pair.error(reading.disparity(self.outputs(feeding, number), pair.truth.shape[2:]))
+
+    def mean_error(self, feeding: Feeding, reading: Reading) -> float:
+        """The error on both known pairs."""
+        return (self.error(feeding, reading, 0) + self.error(feeding, reading, 1)) / 2
+
+    def geometry(self) -> tuple[Feeding, Reading]:
+        """A way to feed the file, and a reading of its outputs, that give the disparities of the photograph."""
+        options = self.options
+        orders = _allowed(options.right_first, [False, True])
+        ways = product(self.values, orders, _allowed(options.packing, packings(self.file)))
+        tried = []
+        for values, right_first, packing in ways:
+            feeding = Feeding(packing, values, right_first, bgr=bool(options.bgr))
+            error, reading = self.best_reading(feeding)
+            tried.append((error, feeding, reading))
+            if error < CLEAR_ERROR:
+                break
+        error, feeding, reading = min(tried, key=lambda attempt: attempt[0])
+        if error > MOST_ERROR and not options.are_complete:
+            raise SupError(
+                f"{self.file.path}: does no stereo matching by any known convention: at best, disparities of a "
+                f"photograph are {error:.1f} px off, of at most {CAP:g}; check the file, or give its conventions as "
+                "options"
+            )
+        return feeding, reading
+
+    def best_reading(self, feeding: Feeding, only: Reading | None = None) -> tuple[float, Reading]:
+        """The least error on the photograph, and its reading: over all maps, or over the factors of only one."""
+        pair = self.pairs(feeding.packing)[0]
+        outputs = self.outputs(feeding, 0)
+        size = pair.truth.shape[2:]
+        attempts = []
+        for reading in [replace(only, factor=1.0)] if only else self._readings(outputs, size):
+            values = reading.disparity(outputs, size)
+            map_width = maps_in(outputs[reading.output])[reading.channel].shape[0 if reading.transposed else 1]
+            factor = self.options.factor or _factor(values, pair.truth, size[1] / map_width, reading.is_depth)
+            attempts.append((pair.error(factor * values), replace(reading, factor=factor)))
+        if not attempts:
+            shapes = ", ".join(str(tuple(output.shape)) for output in outputs)
+            raise SupError(
+                f"{self.file.path}: does no stereo matching: of its outputs, {shapes[:200]}, none is a map of its "
+                "views; check the file, and its options output and channel"
+            )
+        return min(attempts, key=lambda attempt: attempt[0])
+
+    def _readings(self, outputs: Sequence[Tensor], size: Sequence[int]) -> Iterator[Reading]:
+        """Every map with the proportions of the views, upright or transposed, as disparity and as depth."""
+        options = self.options
+        for number in _allowed(options.output, range(len(outputs))):
+            maps = maps_in(outputs[number]) if number < len(outputs) else []
+            for channel, transposed, is_depth in product(
+                _allowed(options.channel, range(len(maps))),
+                _allowed(options.transposed, [False, True]),
+                _allowed(options.is_depth, [False, True]),
+            ):
+                if channel >= len(maps):
+                    continue
+                height, width = maps[channel].shape[::-1] if transposed else maps[channel].shape
+                if abs(width / height * size[0] / size[1] - 1) < 0.1:
+                    yield Reading(number, channel, transposed, is_depth)
+
+    def check_stereo(self, feeding: Feeding, reading: Reading) -> None:
+        """Refuse a file whose disparities do not grow when the right view moves: one that guesses depth from a view."""
+        pair = self.pairs(feeding.packing)[0]
+        size = pair.truth.shape[2:]
+        moved_right = F.pad(pair.right[..., SHIFT:], (0, SHIFT, 0, 0), "replicate")
+        moved = reading.disparity(self.file.run(feeding.tensors(self.file.inputs, pair.left, moved_right)), size)
+        growth = float((moved - reading.disparity(self.outputs(feeding, 0), size)).nanmedian())
+        if not growth > SHIFT / 4 and not self.options.are_complete:
+            raise SupError(
+                f"{self.file.path}: does no stereo matching: if the right view moves by {SHIFT} px, its disparities "
+                f"change by {growth:.1f} px; check the file"
+            )
+
+
+def _allowed(option: Any, values: Sequence[Any]) -> Sequence[Any]:
+    """The value of an option, or all values if it is not set."""
+    return values if option is None else [option]
+
+
+def _factor(values: Tensor, truth: Tensor, enlargement: float, is_depth: bool) -> float:
+    """What makes pixels of a map. A usual factor is taken in place of a fitted one that is near it.
+
+    Args:
+        values: the map, or the inverse of a depth, 1×1×H×W.
+        truth: the same shape, in pixels.
+        enlargement: the width of the views over that of the map as the file gives it.
+        is_depth: then the factor is focal length times baseline, and none is usual.
+    """
+    fitted = float((truth / values).nan_to_num(torch.nan, torch.nan, torch.nan).nanmedian())
+    if not np.isfinite(fitted) or fitted == 0:
+        return 1.0
+    usual = [] if is_depth else [1, enlargement, truth.shape[3], 1 / 16, 1 / 32, 1 / 64, 1 / 256]
+    near = [size for size in usual if abs(abs(fitted) / size - 1) < 0.1]
+    return float(np.sign(fitted) * near[0]) if near else float(f"{fitted:.4g}")
+
+
+@cache
+def known_pairs(size: tuple[int, int]) -> tuple[KnownPair, KnownPair]:
+    """Middlebury's motorcycle and a rendered street, at this (H, W)."""
+    views = []
+    for view in ("left", "right"):
+        photograph = _as_view(read_image(photograph_file(f"motorcycle_{view}.png")))
+        views.append(F.interpolate(photograph, size, mode="bilinear", antialias=True))
+    with np.load(photograph_file("motorcycle_disp.npz")) as stored:
+        truth = torch.from_numpy(stored["arr_0"].astype(np.float32))[None, None]
+    truth = F.interpolate(truth, size, mode="nearest-exact") * size[1] / truth.shape[3]
+    motorcycle = KnownPair(views[0], views[1], torch.where(truth.isfinite(), truth, torch.nan))
+
+    scene = render_scene("driving", image_size=size, seed=71, index=0, max_disparity=min(size[1] / 12, 48))
+    visible_truth = torch.from_numpy(np.where(scene.visible, scene.disparity, np.nan).astype(np.float32))
+    return motorcycle, KnownPair(_as_view(scene.left), _as_view(scene.right), visible_truth[None, None])
+
+
+def _as_view(image: np.ndarray) -> Tensor:
+    """H×W×3 uint8 as 1×3×H×W in [0, 1]."""
+    return torch.from_numpy(image.copy()).permute(2, 0, 1)[None] / 255

@@ -1,0 +1,280 @@
+"""An ONNX file is a network: its conventions are found, its gradients are right or absent, a bad one is refused."""
+
+import json
+import warnings
+
+import numpy as np
+import onnx
+import pandas as pd
+import pytest
+import torch
+import torch.nn.functional as F
+from onnx import TensorProto, helper, numpy_helper
+
+from supcore import StereoPerturbation, load_pretrained
+from supcore.errors import SupError
+from supcore.files import sha256
+from supcore.files.package_files import SHIPPED
+from supcore.files.tensors import read_tensors
+from supcore.networks import build_network
+from tests.benchmarks.quantize import quantize
+from tests.refusal import check_refusal
+from tests.unit.attack.streets import streets
+from tests.unit.cli.command import DEMO, PAIRS, refused, supcore
+from tests.unit.networks.small import random_pair, sides, untrained
+
+pytestmark = pytest.mark.thorough
+
+SIZE = (64, 128)
+PSMNET = load_pretrained("psmnet", "demo")
+
+
+def export(function, shapes, path, dtype=torch.float32, **options):
+    """Trace a function of some inputs, by PyTorch's earlier exporter, which takes a fifth of the time."""
+
+    class Graph(torch.nn.Module):
+        def __init__(self):
+            super().__init__()
+            self.network = options.pop("network", None)
+
+        def forward(self, *inputs):
+            return function(*inputs)
+
+    inputs = tuple(torch.zeros(shape, dtype=dtype) for shape in shapes)
+    with warnings.catch_warnings(action="ignore"):
+        torch.onnx.export(Graph().eval(), inputs, path, dynamo=False, opset_version=17, **options)
+    return str(path)
+
+
+def match(left, right):
+    """Block matching with a soft minimum, for images in any range."""
+    left, right = ((view - view.mean()) / view.std() for view in (left.float(), right.float()))
+    wide = F.pad(right, (16, 0))
+    costs = torch.cat([(left - wide[..., 16 - d : -d or None]).abs().mean(1, keepdim=True) for d in range(16)], 1)
+    weights = F.softmax(-60 * F.avg_pool2d(costs, 7, 1, 3), 1)
+    return (weights * torch.arange(16.0).view(1, -1, 1, 1)).sum(1, keepdim=True)
+
+
+def nchw(view):
+    return view.permute(0, 3, 1, 2)
+
+
+COLOR, GRAY, LAST = (1, 3, *SIZE), (1, 1, *SIZE), (1, *SIZE, 3)
+# The function of each file, the shapes of its inputs, and what must be found.
+VARIANTS = {
+    "gray in one input": (lambda x: match(x[:, :1], x[:, 1:])[0], [(1, 2, *SIZE)], {"packing": "channels"}),
+    "NHWC, right first, transposed": (
+        lambda first, second: match(nchw(second), nchw(first))[:, 0].transpose(1, 2),
+        [LAST, LAST],
+        {"right_first": True, "transposed": True},
+    ),
+    "flow in a second output": (
+        lambda left, right: (left.mean(1), torch.cat((0 * left[:, :1], -match(left, right)), 1)),
+        [COLOR, COLOR],
+        {"output": 1, "channel": 1, "factor": -1},
+    ),
+    "share of the width": (lambda x: match(x[:1], x[1:]) / 128, [(2, 3, *SIZE)], {"packing": "batch", "factor": 128}),
+    "half the size": (lambda *views: F.avg_pool2d(match(*views), 2) / 2, [GRAY, GRAY], {"factor": 2}),
+    "depth": (lambda *views: 5000 / match(*views).clamp(min=0.5), [COLOR, COLOR], {"is_depth": True}),
+    "fixed point": (lambda *views: (256 * match(*views)).int(), [COLOR, COLOR], {"factor": 1 / 256}),
+    "stacked": (lambda x: match(x[None, :, :64], x[None, :, 64:]), [(3, 128, 128)], {"packing": "above"}),
+    "four inputs": (
+        lambda a, b, *views: match(*views) + 0 * (a + b).mean(),
+        [(1, 3, 32, 64)] * 2 + [COLOR] * 2,
+        {"packing": "inputs"},
+    ),
+    "bytes": (lambda *views: match(*map(nchw, views)), [LAST, LAST], {"values": "0..255"}),
+}
+
+
+@pytest.mark.parametrize("name", VARIANTS)
+def test_conventions_are_found_and_gradients_pass(name, tmp_path):
+    function, shapes, expected = VARIANTS[name]
+    dtype = torch.uint8 if name == "bytes" else torch.float32
+    network = build_network(export(function, shapes, tmp_path / "model.onnx", dtype))
+    assert {option: getattr(network.options, option) for option in expected} == expected
+    left, right = (view[..., -64:, :128] for view in streets(1))
+    assert (network.predict(left, right) - match(left, right)).abs().median() < 0.5
+    assert not network.target_only
+
+
+@pytest.fixture(scope="module")
+def matcher(tmp_path_factory):
+    return export(match, [COLOR, COLOR], tmp_path_factory.mktemp("onnx") / "matcher.onnx")
+
+
+@pytest.fixture(scope="module")
+def psmnet(tmp_path_factory):
+    """The demo's PSMNet for images in 0..255, at the size of the benchmark's scenes."""
+    path = tmp_path_factory.mktemp("onnx") / "psmnet.onnx"
+    return export(lambda *views: PSMNET.predict(*(v / 255 for v in views)), [(1, 3, 96, 192)] * 2, path, network=PSMNET)
+
+
+def gradient(network, left, right):
+    left = left.clone().requires_grad_()
+    return torch.autograd.grad(network(left, right).disparity.mean(), left)[0].flatten()
+
+
+def test_an_export_has_the_disparities_and_the_gradient_of_its_network(psmnet, caplog):
+    network = build_network(psmnet)
+    assert "guessed: values=0..255 bgr=false" in caplog.text
+    views = [view[..., -96:, :192] for view in streets(1)]
+    torch.testing.assert_close(network.predict(*views), PSMNET.predict(*views), atol=0.01, rtol=0)
+    assert F.cosine_similarity(gradient(network, *views), gradient(PSMNET, *views), dim=0) > 0.999
+
+
+def test_a_quantized_file_predicts_as_it_is_deployed_and_has_the_gradient_of_a_substitute(psmnet, tmp_path):
+    views = [view[..., -96:, :192] for view in streets(1)]
+    quantize(psmnet, tmp_path / "int8.onnx", [views])
+    network = build_network(str(tmp_path / "int8.onnx"))
+    exact = network.predict(*views)
+    assert 0.01 < (exact - PSMNET.predict(*views)).abs().mean() < 1
+    torch.testing.assert_close(network(views[0].clone().requires_grad_(), views[1]).disparity, exact)
+    assert F.cosine_similarity(gradient(network, *views), gradient(PSMNET, *views), dim=0) > 0.5
+
+
+def test_options_overrule_what_is_guessed_and_a_hash_pins_the_file(matcher, caplog):
+    network = build_network(matcher, values="-1..1", bgr=True)
+    assert (network.options.values, network.options.bgr, network.options.sha256) == ("-1..1", True, sha256(matcher))
+    assert "given: values=-1..1 bgr=true" in caplog.text
+    with pytest.raises(SupError, match="has changed"):
+        build_network(matcher, sha256="0" * 64)
+
+
+def test_pairs_are_brought_to_a_fixed_size_and_open_sides_take_any(matcher, tmp_path):
+    left, right = streets(1)
+    small = [F.interpolate(view, SIZE, mode="bilinear", antialias=True) for view in (left, right)]
+    expected = 2 * F.interpolate(match(*small), scale_factor=2, mode="bilinear")
+    assert (build_network(matcher).predict(left, right) - expected).abs().median() < 0.2
+
+    def halved(*views):  # so that the range reaches the disparities of larger images
+        return 2 * F.interpolate(match(*(F.avg_pool2d(view, 2) for view in views)), scale_factor=2.0)
+
+    axes = {"input_names": ["l", "r"], "dynamic_axes": {name: {2: "h", 3: "w"} for name in "lr"}}
+    network = build_network(export(halved, [COLOR, COLOR], tmp_path / "open.onnx", **axes))
+    assert (network.predict(left, right) - halved(left, right)).abs().median() < 0.2
+    assert gradient(network, left[..., :100, :150], right[..., :100, :150]).any()
+
+
+def test_a_file_without_gradients_says_why_and_is_attacked_by_stripes(tmp_path, caplog):
+    file = export(lambda *views: (4 * match(*views)).long().float() / 4, [COLOR, COLOR], tmp_path / "hard.onnx")
+    supcore("attack", "--network", file, *PAIRS, "--stripes", 2, "-o", tmp_path / "sup.safetensors")
+    assert "gradients: none, so it is attacked by stripes and transfer: " in caplog.text
+
+
+def test_commands_take_the_file_and_results_have_its_hash_and_conventions(matcher, tmp_path):
+    network = ("--network", matcher)
+    sup, errors = tmp_path / "sup.safetensors", tmp_path / "errors.csv"
+    supcore("attack", *network, *PAIRS, "--steps", 2, "-o", sup)
+    assert StereoPerturbation.load(sup).left.any()
+    assert read_tensors(sup)[1]["options"].items() >= {"sha256": sha256(matcher), "right_first": False}.items()
+    supcore("evaluate", *network, *PAIRS, "--sup", sup, "-o", errors)
+    assert set(pd.read_csv(errors)["sha256"]) == {sha256(matcher)}
+    supcore("show", *network, *PAIRS, "--sup", sup, "-o", tmp_path / "picture.png")
+    assert "an ONNX file has its weights" in refused("evaluate", *network, "--weights", "demo", *PAIRS, "--sup", sup)
+    assert "only ONNX files are read; convert it by tf2onnx" in refused("benchmark", "--network", "model.tflite")
+
+
+@pytest.mark.promise
+def test_the_benchmark_of_an_export_agrees_with_that_of_its_network(tmp_path):
+    """The section of the manual: PyTorch's own exporter on the network as it is, and the command without options."""
+    file, result = tmp_path / "psmnet.onnx", tmp_path / "result.json"
+    torch.onnx.export(PSMNET, random_pair(96, 192), file, verbose=False)
+    supcore("benchmark", "--network", file, "-o", result)
+    row = json.loads(result.read_text())
+    (stored,) = [
+        r for r in json.loads((SHIPPED / "resources/benchmark_verdicts.json").read_text()) if r["target"] == DEMO[1]
+    ]
+    assert row["options"]["values"] == "0..1"
+    assert row["warnings"] == []
+    for error in ("clean", "worst", "waves"):
+        assert row[error] == pytest.approx(stored[error], abs=2)
+
+
+@pytest.mark.parametrize("name", ["psmnet_deform6", "aanet", "raft_stereo", "nvtiny"])
+def test_our_networks_export_as_they_are(name, tmp_path):
+    import onnxruntime
+
+    network = untrained(name)
+    views = random_pair(*sides(name))
+    file = export(network.predict, [view.shape for view in views], tmp_path / "model.onnx", network=network)
+    session = onnxruntime.InferenceSession(file)
+    (found,) = session.run(None, {i.name: view.numpy() for i, view in zip(session.get_inputs(), views, strict=True)})
+    assert np.abs(found - network.predict(*views).numpy()).mean() < 1e-3
+
+
+def test_a_program_of_torch_export_has_the_gradient_of_its_network(small_network, images):
+    program = torch.export.export(small_network, images).module()
+    torch.testing.assert_close(gradient(program, *images), gradient(small_network, *images), atol=1e-6, rtol=1e-2)
+
+
+# ---- files that are refused ------------------------------------------------------------------------------------------
+def write_graph(path, nodes, shape=COLOR, initializers=()):
+    inputs = [helper.make_tensor_value_info(name, TensorProto.FLOAT, shape) for name in "lr"]
+    output = helper.make_tensor_value_info("d", TensorProto.FLOAT, None)
+    graph = helper.make_graph(nodes, "graph", inputs, [output], initializers)
+    model = helper.make_model(graph, opset_imports=[helper.make_opsetid("", 17)], ir_version=8)
+    path.write_bytes(model.SerializeToString())
+
+
+def external(location):
+    def write(path):
+        tensor = TensorProto(name="w", data_type=TensorProto.FLOAT, dims=[1], data_location=TensorProto.EXTERNAL)
+        tensor.external_data.add(key="location", value=location)
+        (path.parent / "link").symlink_to(SHIPPED / "README.md")
+        write_graph(path, [helper.make_node("Constant", [], ["w"], value=tensor), helper.make_node("Add", "lw", "d")])
+
+    return write
+
+
+def bomb(path):
+    shape = numpy_helper.from_array(np.array([1_000_000, 3, *SIZE]), "s")
+    write_graph(path, [helper.make_node("Expand", "ls", "d")], initializers=[shape])
+
+
+def one_view(path):
+    rows = torch.linspace(2, 9, 64).view(1, 1, -1, 1)  # nearer at the bottom, as in most photographs
+    export(lambda left, right: rows + 0 * (left + right)[:, :1], [COLOR, COLOR], path)
+
+
+BAD_FILES = {
+    "missing": (lambda path: None, "cannot be read"),
+    "text": (lambda path: path.write_text("<html>"), "is damaged, or no ONNX file"),
+    "above its folder": (external("../secret"), "refused, its external data … is outside of its folder"),
+    "absolute": (external(str(SHIPPED / "README.md")), "refused, its external data … is outside of its folder"),
+    "link": (external("link"), "refused, its external data … is outside of its folder"),
+    "data missing": (external("model.data"), "its external data model.data is missing"),
+    "huge input": (
+        lambda path: write_graph(path, [helper.make_node("Add", "lr", "d")], (1, 3, 90_000, 90_000)),
+        "its input … has more than 16777216 pixels",
+    ),
+    "bomb": (bomb, "needs more than 4 GB of memory"),
+    "unknown operator": (
+        lambda path: write_graph(path, [helper.make_node("Odd", "lr", "d")]),
+        "ONNX Runtime cannot run",
+    ),
+    "no images": (
+        lambda path: write_graph(path, [helper.make_node("Add", "lr", "d")], (1, 10)),
+        "its input … is no image",
+    ),
+    "a sum": (lambda path: write_graph(path, [helper.make_node("Add", "lr", "d")]), "does no stereo matching"),
+    "one view": (one_view, "does no stereo matching"),
+}
+
+
+@pytest.mark.parametrize("name", BAD_FILES)
+def test_a_bad_file_gets_one_line(name, tmp_path):
+    write, line = BAD_FILES[name]
+    path = tmp_path / "model.onnx"
+    write(path)
+    check_refusal(lambda: build_network(str(path)), tmp_path, f"{path}: {line}")
+
+
+def test_external_data_in_the_folder_counts_for_the_hash(matcher, tmp_path):
+    path = tmp_path / "model.onnx"
+    options = {"location": "model.data", "size_threshold": 64, "convert_attribute": True}
+    onnx.save(onnx.load(matcher), path, save_as_external_data=True, **options)
+    before = build_network(str(path)).options.sha256
+    with (tmp_path / "model.data").open("ab") as data:
+        data.write(b"0")
+    assert build_network(str(path)).options.sha256 != before

@@ -1,0 +1,25 @@
+"""An ONNX file as a network of a configuration."""
+
+import json
+
+import pytest
+
+from supcore.files import sha256
+from tests.unit.networks.test_onnx import COLOR, export, match
+
+pytestmark = pytest.mark.workflow
+
+SUP = "results/sups/deployed/exported/tile32_eps0.02/seed0/sup"
+
+
+def test_it_needs_no_weights_and_a_changed_file_makes_its_results_again(workspace):
+    file = workspace.folder / "model.onnx"
+    export(match, [COLOR, COLOR], file)
+    config = workspace.changed_config(networks__deployed={"architecture": "model.onnx"})
+    workspace.make(f"{SUP}.safetensors", config=config)
+    (network,) = json.loads(workspace.read(f"{SUP}.json"))["settings"]["params"]["networks"]
+    assert network["code"] == f"SHA-256 {sha256(file)}"
+    assert workspace.plan(f"{SUP}.safetensors", config=config).rules == {}
+
+    export(lambda *views: match(*views) + 0.01, [COLOR, COLOR], file)
+    assert workspace.plan(f"{SUP}.safetensors", config=config).rules["train_sup"] == 1
