@@ -17,6 +17,7 @@ from supcore.errors import SupError
 PICTURES = (*IMAGES, ".mpo")
 JUDGED_FRAMES = 3  # the first ones, which tell where the views are
 MANY_POINTS = 60  # in both halves of a frame. If next to none of them match, the halves are not two views
+_FEW_MATCHES = 3  # halves that show different things have at most two by chance
 
 # The name of a frame's PNG files, and its pictures: one, or two of an MPO file.
 Frame = tuple[str, list[Image]]
@@ -80,6 +81,8 @@ def _is_stacked(source: Path, frames: list[Image]) -> bool:
     count_beside, count_above = (sum(len(matches.across) for matches in layout) for layout in (beside, above))
     if any(matches.are_enough for matches in (*beside, *above)):
         return count_above > count_beside
+    if count_above >= _FEW_MATCHES and count_beside == 0:  # small frames have few points
+        return True
     if frames and all(matches.candidates >= MANY_POINTS for matches in beside):
         raise SupError(
             f"{source}: has only one view, since its halves do not match, neither side by side nor one above the "

@@ -42,14 +42,15 @@ class OutputCheck:
             )
         if not is_foreign:
             return
+        # The unit comes first: the end of a search range in fixed point, such as 31 · 16, looks like a marker.
+        if self._attempts_left:
+            self._check_unit(name, left[0], right[0], disparity[0, 0])
         marker = find_marker(disparity)
         if marker is not None:
             raise SupError(
                 f"{name}: predicts {marker:g} where it knows no disparity, but errors count every pixel; fill these by "
                 "supcore.networks.fill_from_background; a program has the option no_match"
             )
-        if self._attempts_left:
-            self._check_unit(name, left[0], right[0], disparity[0, 0])
 
     def _check_unit(self, name: str, left: Tensor, right: Tensor, disparity: Tensor) -> None:
         """Raise if the H×W map of a pair fits its views with another factor only."""
