@@ -85,6 +85,7 @@ test-cpu-%: $(VENV)/ready
 check: $(VENV)/ready
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
+	$(BIN)/lint-imports --no-cache
 	$(BIN)/mypy
 	$(BIN)/mypy --allow-untyped-defs --disable-error-code name-defined workflow_scripts
 	$(BIN)/snakefmt --check Snakefile workflow rules

@@ -55,6 +55,35 @@ rule copy_study_records:
         "../workflow_scripts/make_earlier_files.py"
 
 
+# The clean predictions of training pairs, ahead of the first SUP. No rule needs this one: train_sup makes what it lacks.
+rule predict_training:
+    input:
+        training_manifest=lambda wc: manifest(dict(dataset=wc.dataset, split=wc.split)),
+        images=lambda wc: rendered_images(dict(dataset=wc.dataset, split=wc.split)),
+        weights=["<shared>/weights/{network}/{weights}.safetensors"],
+    output:
+        "<shared>/clean/{dataset}/{split}/{network}/{weights}.npy",
+    log:
+        "<logs>/predict_training/{dataset}/{split}/{network}/{weights}.log",
+    wildcard_constraints:
+        weights=r"[^/]+",
+    conda:
+        "../envs/jobs.yaml"
+    threads: config["threads"]
+    resources:
+        gpu=GPUS,
+        attempt=attempt_number,
+        mem_mb=lambda wc, attempt: 8000 * attempt,
+        runtime=lambda wc, attempt: 720 * attempt,
+    params:
+        settings=settings("device", "deterministic", "threads", "image_size"),
+        networks=lambda wc: [PLAN.built(wc.network, wc.weights)],
+        versions=versions("images", "networks"),
+        clean=lambda wc, output: list(output),
+    script:
+        "../workflow_scripts/predict_training.py"
+
+
 # Snakemake does not pass the targets of the command line to a Snakefile.
 try:
     TARGETS_ELSEWHERE = find_targets(

@@ -8,6 +8,9 @@ from torch import Tensor
 from supcore.device import is_exporting
 from supcore.errors import SupError
 
+# The colors of ImageNet, by which most networks normalize their images.
+IMAGENET_MEAN = (0.485, 0.456, 0.406)
+
 # Every value may be this far outside [0, 1], as after interpolation.
 TOLERANCE = 0.1
 # Some values may be farther outside, as after noise, but not by more than this.

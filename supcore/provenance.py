@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from supcore import __version__
+from supcore.earlier.adapters import adapted_by
 from supcore.files import read_json, sha256, write_json
 from supcore.files.package_files import SHIPPED, portable_path
 
@@ -178,6 +179,7 @@ def versions(packages: Iterable[str]) -> dict[str, str | None]:
 
 
 # ---- reading ---------------------------------------------------------------------------------------------------------
+@adapted_by("provenance.read_earlier_provenance")
 def read_provenance(path: str | Path) -> dict[str, Any]:
     """The content of a provenance file.
 

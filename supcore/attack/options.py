@@ -121,6 +121,11 @@ class SupOptions:
 SEARCHED_PAIRS = 8
 
 
+# The length of all 40 steps of PGD (Madry et al., ICLR 2018) and of one of them, as shares of epsilon.
+PGD_PATH = 2.5
+PGD_STEP = PGD_PATH / 40
+
+
 @dataclass(frozen=True)
 class PerImageOptions:
     """Options of a per-image attack.
@@ -132,7 +137,7 @@ class PerImageOptions:
         momentum: decay of the accumulated gradients, each divided by its L1 norm; 0 uses the last one only.
         diversity_probability: the probability that a pair is resized and padded before a step.
         random_start: start from uniform noise within epsilon instead of the clean pair.
-        restarts: independent runs; the one with the highest loss counts.
+        restarts: independent runs; the one with the highest loss counts. Stripes have no random start, and run once.
         adaptive: use the steps of Auto-PGD, see :func:`~supcore.attack.apgd.ascend`, which ignore
             ``alpha_of_epsilon`` and ``momentum``.
         cosine_weights: weight pixels as CosPGD does, see :func:`~supcore.attack.cospgd.cosine_similarity`.
@@ -177,7 +182,8 @@ class PerImageOptions:
                 f"momentum and diversity_probability must be in [0, 1], got {self.momentum} "
                 f"and {self.diversity_probability}"
             )
-        has_length = self.alpha_of_epsilon is not None or self.path_of_epsilon is not None
+        # The lengths of PGD may stay, so that `replace` makes an adaptive attack of its options.
+        has_length = self.alpha_of_epsilon not in (None, PGD_STEP) or self.path_of_epsilon not in (None, PGD_PATH)
         if self.adaptive and (self.momentum or has_length):
             raise ValueError(
                 "an adaptive attack chooses its steps itself; leave out momentum, alpha_of_epsilon and path_of_epsilon"
@@ -189,11 +195,13 @@ class PerImageOptions:
         """Stop if an option was given that stripes would ignore."""
         ignored = []
         for field in fields(self):
-            if field.name not in ("steps", "stripes") and getattr(self, field.name) != field.default:
+            if field.name not in ("steps", "stripes", "restarts") and getattr(self, field.name) != field.default:
                 ignored.append(field.name)
         if ignored:
             raise ValueError(f"stripes follow no gradient; leave out {', '.join(ignored)}")
 
+
+_PGD = PerImageOptions(alpha_of_epsilon=PGD_STEP, path_of_epsilon=PGD_PATH, random_start=True, restarts=3)
 
 PER_IMAGE_ATTACKS = {
     # The attacks of "Stereopagnosia" (Wong et al., AAAI 2021).
@@ -202,9 +210,9 @@ PER_IMAGE_ATTACKS = {
     "mifgsm": PerImageOptions(momentum=0.47),
     "di2fgsm": PerImageOptions(diversity_probability=0.5),
     "mdi2fgsm": PerImageOptions(momentum=0.47, diversity_probability=0.5),
-    # Projected gradient descent. PGD and CosPGD have the step length of Madry et al., 2.5 epsilon / number of steps.
-    "pgd": PerImageOptions(path_of_epsilon=2.5, random_start=True, restarts=3),
-    "cospgd": PerImageOptions(path_of_epsilon=2.5, random_start=True, restarts=3, cosine_weights=True),
+    # Projected gradient descent.
+    "pgd": _PGD,
+    "cospgd": replace(_PGD, cosine_weights=True),
     "apgd": PerImageOptions(random_start=True, restarts=3, adaptive=True),
     # An attack without gradients.
     "stripes": PerImageOptions(steps=25, stripes=True),
@@ -221,7 +229,7 @@ def per_image_options(
 
     Args:
         name: the name of the attack.
-        steps: the number of steps. The fewer there are, the longer each one is.
+        steps: the number of steps. Fewer than 40 are longer.
         draws: see :class:`PerImageOptions`.
         norm: see :class:`PerImageOptions`.
     """

@@ -15,7 +15,7 @@ from supcore.attack.apgd import ascend
 from supcore.attack.attacked_networks import check_gradients, frozen
 from supcore.attack.bounds import BOUNDS
 from supcore.attack.objective import Objective
-from supcore.attack.options import Goal, PerImageOptions
+from supcore.attack.options import PGD_STEP, Goal, PerImageOptions
 from supcore.attack.per_image_stripes import PerImageStripes
 from supcore.attack.step_rules import divide_by_l1_norm
 from supcore.inputs import PairCheck, check_maps
@@ -44,18 +44,22 @@ def published_alpha(epsilon: float) -> float:
 def step_length(options: PerImageOptions, epsilon: float) -> float:
     """Length of a step of the iterative attacks, in intensity units.
 
-    It follows from the number of steps: half as many steps are twice as long, so that few of them reach epsilon, too.
-    Only ``alpha_of_epsilon`` fixes it.
+    The attacks of ``PER_IMAGE_ATTACKS`` have their published length with 40 steps or more. Fewer steps are longer, so
+    that they reach epsilon, too. An own ``alpha_of_epsilon`` or ``path_of_epsilon`` is taken as it is.
 
     Examples:
-        >>> step_length(PerImageOptions(steps=40), epsilon=0.02), step_length(PerImageOptions(steps=10), epsilon=0.02)
-        (0.002, 0.008)
+        >>> [step_length(PerImageOptions(steps=steps), epsilon=0.02) for steps in (10, 40, 200)]
+        [0.008, 0.002, 0.002]
     """
-    if options.alpha_of_epsilon is not None:
-        return options.alpha_of_epsilon * epsilon
-    if options.path_of_epsilon is not None:
-        return options.path_of_epsilon / options.steps * epsilon
-    return published_alpha(epsilon) * (PUBLISHED_STEPS / options.steps)
+    share, path = options.alpha_of_epsilon, options.path_of_epsilon
+    steps_up_to_published = min(options.steps, PUBLISHED_STEPS)
+    if share == PGD_STEP and path is not None:
+        return path / steps_up_to_published * epsilon
+    if share is not None:
+        return share * epsilon
+    if path is not None:
+        return path / options.steps * epsilon
+    return published_alpha(epsilon) * (PUBLISHED_STEPS / steps_up_to_published)
 
 
 class PerImageAttack:

@@ -10,6 +10,7 @@ from supcore.attack.attacked_networks import as_networks, frozen, gradients_of, 
 from supcore.attack.crops import RandomCrops, usable_crop_size
 from supcore.attack.options import Goal, StepRule, step_settings
 from supcore.attack.step_rules import STEP_RULES, Rule, divide_by_l1_norm
+from supcore.earlier.adapters import adapted_by
 from supcore.errors import SupError
 from supcore.inputs import PairCheck, check_maps
 from supcore.metrics import valid_pixels
@@ -86,6 +87,7 @@ class UniversalAttack:
 
     crop_size: tuple[int, int] | None = None  # for attacks that an earlier version has pickled
 
+    @adapted_by("attacks.make_earlier_attack")
     def __init__(
         self,
         network: StereoNetwork | Sequence[StereoNetwork],

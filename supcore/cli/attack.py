@@ -181,6 +181,8 @@ def attack(
     )
     if step_rule is None and alpha is None:
         options = default_step_rule(options, sup, output)
+    elif step_rule is None:
+        click.echo("Warning: --alpha without --step-rule is deprecated, and means --step-rule sign", err=True)
     elif step_rule in RULES_WITHOUT_ALPHA:
         options = replace(options, alpha=None)
     attack_by_gradients(models, sup, pairs, options, output, header)

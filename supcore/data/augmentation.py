@@ -11,7 +11,7 @@ from torch import Tensor
 
 from supcore.data.dataset import StereoPair, to_unit_range
 from supcore.errors import SupError
-from supcore.networks.base import IMAGENET_MEAN
+from supcore.inputs import IMAGENET_MEAN
 
 
 @dataclass(frozen=True)

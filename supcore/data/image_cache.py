@@ -16,6 +16,7 @@ import torch
 from supcore.data.dataset import StereoDataset, StereoPair, load, pairs_digest
 from supcore.data.file_hashes import Known, known_contents
 from supcore.data.manifest import StereoSample, read_manifest
+from supcore.earlier.adapters import adapted_by
 from supcore.errors import SupError
 from supcore.files import atomic_path, read_json, sha256, write_json
 
@@ -156,6 +157,7 @@ def _description(samples: Sequence[StereoSample], image_size: tuple[int, int], k
     }
 
 
+@adapted_by("image_caches.find_change_of_earlier_cache")
 def _find_change(
     stored: dict[str, Any], samples: Sequence[StereoSample], image_size: tuple[int, int], known: Known | None
 ) -> str | None:

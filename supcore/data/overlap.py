@@ -9,6 +9,7 @@ from typing import Any
 from supcore.data.image_io import read_image, read_image_size, read_top_rows
 from supcore.data.indexing import choose
 from supcore.data.manifest import StereoSample
+from supcore.earlier.adapters import renamed_arguments
 from supcore.files.package_files import portable_path
 
 COLUMNS = ("role", "reported", "shared", "share", "examples", "method")
@@ -18,6 +19,7 @@ TOP_ROWS = 8
 Fingerprint = Callable[[Path], Hashable]
 
 
+@renamed_arguments(looks="fingerprints")
 def shared_images(
     first: Sequence[StereoSample], second: Sequence[StereoSample], fingerprints: Sequence[Fingerprint] | None = None
 ) -> list[str]:

@@ -17,6 +17,7 @@ from filelock import FileLock
 
 from supcore.download.archives import extract_member
 from supcore.download.registry import Checkpoint, DriveSource, HubSource, PypiSource, RemoteFile, Source
+from supcore.earlier.calls import earlier_call
 from supcore.errors import OldPyTorchError, SupError, file_errors, sanitized, without_password
 from supcore.files import atomic_path, is_sha256, read_json, require_regular, sha256, write_json
 from supcore.files.package_files import resolve_path
@@ -81,6 +82,7 @@ def find_problem(path: Path, expected: Expected) -> str | None:
 
 
 # ---- downloads from each kind of source ------------------------------------------------------------------------------
+@earlier_call("fetch_url", ("url", "session"))
 def fetch(source: Source | str, target: Path, *, expected: Expected = UNKNOWN, retry: Retry = DEFAULT_RETRY) -> None:
     """Download a file and check it.
 

@@ -10,6 +10,7 @@ from urllib.parse import quote, unquote
 from pydantic import BeforeValidator, ConfigDict, Field, StringConstraints, ValidationError
 from pydantic.dataclasses import dataclass
 
+from supcore.earlier.adapters import adapted_by, renamed_arguments
 from supcore.errors import SupError, sanitized
 from supcore.files.package_files import expanded, resolve_path
 from supcore.files.yaml_files import read_yaml
@@ -84,6 +85,7 @@ class HubSource:
 Source = DriveSource | PypiSource | UrlSource | HubSource
 
 
+@renamed_arguments(licence="license")
 @dataclass(frozen=True, config=_STRICT)
 class RemoteFile:
     """A file to download.
@@ -194,6 +196,7 @@ class Registry:
         """The file to download called ``name``."""
         return self._find("files", self.files, name)
 
+    @adapted_by("networks.find_earlier_entry")
     def entry(self, network: str, weights: str) -> WeightsEntry:
         """The entry of ``weights`` for ``network``; an address ``hf://…`` on the Hugging Face Hub needs none."""
         if weights.startswith(HUB):
@@ -219,12 +222,18 @@ def hub_weights(address: str) -> WeightsEntry:
     return WeightsEntry(label=str(source), origins=(Origin(file),))
 
 
+@adapted_by("configurations.read_earlier_registry")
+def _read_content(path: Path) -> Any:
+    """The YAML content of a registry file."""
+    return read_yaml(path)
+
+
 def load_registry(path: str | Path) -> Registry:
     """Read and check a registry file."""
     registry = Registry(Path(path))
     place = "cannot be read"  # for the message of an error: this, and then the key that is being read
     try:
-        content = read_yaml(resolve_path(Path(path)))
+        content = _read_content(resolve_path(Path(path)))
         for name, entry in content.pop("files", {}).items():
             place = f"files.{name}"
             source, properties = _source(**entry)

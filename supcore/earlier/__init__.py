@@ -1,6 +1,6 @@
 """Everything that exists only for earlier releases, so that what worked with them works today.
 
-Nobody needs to read this to use or to change the library. A release adds to it here:
+A function that takes earlier arguments says so by a decorator from here. A release adds to these files:
 
 - ``names.py``: what files, keys, values, targets and rules are called today
 - ``names.json``: where each name of the library is today, written by ``make names``
@@ -9,8 +9,8 @@ Names of the library:
 
 - ``modules.py``: lets Python find them
 - ``functions.py``: functions that are a line of today's
-- ``calls.py``: functions of today that pass calls with earlier arguments on to these
-- ``adapters.py``: functions of today that take earlier names, values and files, by what is in the files below
+- ``calls.py``: a decorator that passes calls with earlier arguments on to these
+- ``adapters.py``: decorators for earlier names, values and files, which the files below translate
 
 What functions were given:
 
@@ -22,6 +22,8 @@ What functions were given:
 The workflow, whose rules for this are in ``rules/earlier.smk``:
 
 - ``configurations.py``: keys, values and weights in configurations and registries
+- ``plans.py``: what own studies have asked their plan
+- ``leaderboards.py``: the order of printed columns
 - ``rule_names.py``: rules in options such as ``--set-resources``
 - ``targets.py``: results that somebody asks for
 - ``results.py``: errors and predictions that were measured before

@@ -1,18 +1,15 @@
-"""Functions that take the arguments of an earlier release beside today's.
+"""A decorator for functions that take the arguments of an earlier release beside today's.
 
-``modules.py`` calls :func:`accept_earlier_calls` after each import, so that these functions do not know of it. A call
-with earlier arguments goes to a function of ``functions.py``, whose documentation says what to write today.
+A call with earlier arguments goes to a function of ``functions.py``, whose documentation says what to write today.
 """
 
 import warnings
 from collections.abc import Callable, Mapping
 from functools import wraps
 from importlib import import_module
-from types import ModuleType
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, cast
 
-if TYPE_CHECKING:
-    import inspect  # a tenth of the time of `import supcore`, so functions import it
+from supcore.earlier.adapters import Function
 
 
 def names_families(*values: Any, **options: Any) -> bool:
@@ -27,88 +24,42 @@ def has_right_view(*values: Any, **options: Any) -> bool:
     return (len(values) > 6 and not isinstance(values[6], str)) or "max_disparity" in options
 
 
-class Call(NamedTuple):
-    """A function that had other arguments.
+def earlier_call(
+    name: str, arguments: tuple[str, ...], is_earlier: Callable[..., bool] | None = None
+) -> Callable[[Function], Function]:
+    """Pass calls with the arguments of an earlier release on to another function, with a warning.
 
-    Attributes:
-        earlier: name in ``functions.py`` of the function that takes them.
-        names: of arguments that only it has.
-        is_earlier: tells such a call by its arguments; None where today's function cannot take them.
+    Args:
+        name: of the function in ``functions.py`` that takes them.
+        arguments: the names that only that function has. The decorated one lists them as ``earlier_arguments``.
+        is_earlier: tells such a call by its arguments. By default, it is one that today's function cannot take.
     """
 
-    earlier: str
-    names: tuple[str, ...]
-    is_earlier: Callable[..., bool] | None = None
+    def decorate(function: Function) -> Function:
+        @wraps(function)
+        def call(*values: Any, **options: Any) -> Any:
+            looks_earlier = is_earlier(*values, **options) if is_earlier else not _takes(function, values, options)
+            if not looks_earlier:
+                return function(*values, **options)
+            earlier = getattr(import_module("supcore.earlier.functions"), name)
+            if not _takes(earlier, values, options):
+                return function(*values, **options)  # wrong in every release, which today's function says
+            called = function.__qualname__.removesuffix(".__init__")
+            warnings.warn(f"{called}: {earlier.__doc__}", DeprecationWarning, stacklevel=2)
+            return earlier(*values, **options)
+
+        call.earlier_arguments = arguments  # type: ignore[attr-defined]
+        return cast(Function, call)
+
+    return decorate
 
 
-# By module, and by name there.
-CALLS = {
-    "supcore.download.obtain": {"fetch": Call("fetch_url", ("url", "session"))},
-    "supcore.networks.layers.residual_features": {
-        "PyramidFeatures": Call(
-            "make_pyramid_features", ("base", "block_counts", "pooling_sizes", "deformable_layers", "align_corners")
-        )
-    },
-    "supcore.reporting.curves": {"line_panels": Call("line_panels_with_looks", ("looks", "x_label"))},
-    "supcore.reporting.leaderboard": {"leaderboard": Call("leaderboard", ("families", "published"), names_families)},
-    "supcore.reporting.pictures": {
-        "chosen_scenes": Call("chosen_scenes_of_one_source", ("size", "epsilon", "seed")),
-        "qualitative_panel": Call(
-            "qualitative_panel", ("left", "right", "sup_left_tiled", "max_disparity"), has_right_view
-        ),
-    },
-    "supcore.training.batches": {"draw_batch": Call("draw_batch_of_share", ("share",))},
-}
+def _takes(function: Callable[..., Any], values: tuple[Any, ...], options: Mapping[str, Any]) -> bool:
+    """Whether the arguments fit the signature of a function."""
+    import inspect  # a tenth of the time of `import supcore`
 
-
-def accept_earlier_calls(module: ModuleType) -> None:
-    """Let the functions of a module in :data:`CALLS` take earlier arguments; a class does so in its ``__init__``."""
-    for name, call in CALLS.get(module.__name__, {}).items():
-        found = getattr(module, name)
-        if isinstance(found, type):
-            found.__init__ = _with_earlier_call(found.__init__, name, call)  # type: ignore[misc]
-        else:
-            setattr(module, name, _with_earlier_call(found, name, call))
-
-
-def _with_earlier_call(function: Callable[..., Any], name: str, call: Call) -> Callable[..., Any]:
-    import inspect
-
-    todays = inspect.signature(function)
-
-    def is_earlier(*values: Any, **options: Any) -> bool:
-        if call.is_earlier is not None:
-            return call.is_earlier(*values, **options)
-        try:
-            todays.bind(*values, **options)
-        except TypeError:
-            return True
+    try:
+        inspect.signature(function).bind(*values, **options)
+    except TypeError:
         return False
-
-    @wraps(function)
-    def either(*values: Any, **options: Any) -> Any:
-        if not is_earlier(*values, **options):
-            return function(*values, **options)
-        earlier = getattr(import_module("supcore.earlier.functions"), call.earlier)
-        try:
-            inspect.signature(earlier).bind(*values, **options)
-        except TypeError:
-            return function(*values, **options)  # wrong in every release, which today's function says
-        warnings.warn(f"{name}: {earlier.__doc__}", DeprecationWarning, stacklevel=2)
-        return earlier(*values, **options)
-
-    either.__signature__ = _with_names(todays, call.names)  # type: ignore[attr-defined]
-    return either
-
-
-def _with_names(todays: "inspect.Signature", names: tuple[str, ...]) -> "inspect.Signature":
-    """A signature that has further names, so that every argument may be absent."""
-    import inspect
-
-    parameters = []
-    for parameter in todays.parameters.values():
-        is_obligatory = parameter.default is parameter.empty and parameter.name != "self"
-        parameters.append(parameter.replace(default=None) if is_obligatory else parameter)
-    for name in names:
-        parameters.append(inspect.Parameter(name, inspect.Parameter.KEYWORD_ONLY, default=None))
-    return todays.replace(parameters=parameters)
+    return True

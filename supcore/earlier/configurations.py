@@ -20,6 +20,15 @@ from supcore.files.package_files import shipped_file
 
 logger = logging.getLogger(__name__)
 
+# Bundled configurations with the rule `spectral`, and what replaces their settings if a user gives the steps a size
+# and no rule. Everywhere else, `supcore.attack.options.step_settings` decides. Add no file here.
+STEPS_WITH_A_SIZE: dict[str, dict[str, Any]] = {
+    "config/config.yaml": {"step_rule": "sign", "steps": 40, "store_clean": True, "checkpoint_every": 20},
+    "config/real.yaml": {"step_rule": "clipped_sign"},
+    "config/released.yaml": {"step_rule": "clipped_sign"},
+    "config/paper_psmnet.yaml": {"step_rule": "clipped_sign", "steps": 32, "checkpoint_every": 8},
+}
+
 
 def complete_earlier_config(todays: Callable[..., None], config: dict[str, Any], *values: Any, **options: Any) -> None:
     """Adapts :func:`supcore.workflow.schema.complete_config`; the log has one line about all changes."""

@@ -24,6 +24,9 @@ from typing import Any
 # What is found here says in its documentation what to write today.
 _DESCRIBED = ("supcore.earlier.functions", "supcore.earlier.saved_networks")
 
+# Modules that own studies import from `supcore.studies.base`, as the bundled studies of 0.3.0 did.
+_MODULES = ("supcore.corruptions", "supcore.reporting", "numpy")
+
 # `make demo` of earlier releases ran Snakemake by these modules.
 _SNAKEMAKE = ("supcore.workflow.forks", "supcore.workflow.fork_server")
 
@@ -53,11 +56,8 @@ class EarlierModules(MetaPathFinder, Loader):
 
     @cached_property
     def changed_modules(self) -> set[str]:
-        """Modules that have lost names or have functions that take what earlier releases were given."""
-        from supcore.earlier.adapters import ADAPTED_MODULES
-        from supcore.earlier.calls import CALLS
-
-        return {*self.names["moved"], *self.names["gone"], *self.packages, *CALLS, *ADAPTED_MODULES}
+        """Modules that have lost names."""
+        return {*self.names["moved"], *self.names["gone"], *self.packages}
 
     def find_spec(self, name: str, path: Any = None, target: Any = None) -> ModuleSpec | None:
         """Find a module that has lost names; None leaves it to Python."""
@@ -100,7 +100,7 @@ class EarlierModules(MetaPathFinder, Loader):
                 return own(name)
             raise AttributeError(f"module {place!r} has no attribute {name!r}")
         todays_place, _, todays_name = today.rpartition(".")
-        found = getattr(import_module(todays_place), todays_name)
+        found = import_module(today) if today in _MODULES else getattr(import_module(todays_place), todays_name)
         said = f"{place}.{name} is now {today}"
         if todays_place in _DESCRIBED:  # some are partial functions
             said = f"{place}.{name}: {getattr(found, 'func', found).__doc__}"
@@ -126,10 +126,5 @@ class _WithEarlierNames(SourceFileLoader):
     finder: EarlierModules
 
     def exec_module(self, module: ModuleType) -> None:
-        from supcore.earlier.adapters import adapt_functions
-        from supcore.earlier.calls import accept_earlier_calls
-
         super().exec_module(module)
-        adapt_functions(module)
-        accept_earlier_calls(module)
         self.finder.exec_module(module)

@@ -49,8 +49,8 @@ NAMES = {
     "supcore.files.package_files.shipped_name": "supcore.files.package_files.portable_path",
     "supcore.files.tensors.refuse_unusual": "supcore.files.tensors.check_tensors",
     "supcore.files.yaml_files.refuse_unwieldy": "supcore.files.yaml_files.check_size",
-    "supcore.networks.aanet.features.ConvNormReLU": "supcore.networks.aanet.conv_norm_relu",
-    "supcore.networks.aanet_blocks.ConvNormReLU": "supcore.networks.aanet.conv_norm_relu",
+    "supcore.networks.aanet.features.ConvNormReLU": "supcore.earlier.saved_networks.ConvNormReLU",
+    "supcore.networks.aanet_blocks.ConvNormReLU": "supcore.earlier.saved_networks.ConvNormReLU",
     "supcore.networks.blocks.initialise_convolution": "supcore.networks.layers.blocks.initialize_convolution",
     "supcore.networks.concatenation_convolution.concatenation_convolution": "supcore.networks.fast.concatenation_convolution.convolve_concatenation_volume",  # noqa: E501
     "supcore.networks.deeppruner.matching_convolution.matching_convolution": "supcore.networks.deeppruner.convolve_matching_volume",  # noqa: E501
@@ -60,10 +60,10 @@ NAMES = {
     "supcore.networks.disparity_samples.warp_right": "supcore.networks.fast.matching_convolution.warp_right",
     "supcore.networks.disparity_samples.whole_samples": "supcore.networks.deeppruner.integer_samples",
     "supcore.networks.fast.concatenation_convolution.concatenation_convolution": "supcore.networks.fast.concatenation_convolution.convolve_concatenation_volume",  # noqa: E501
-    "supcore.networks.igev.features.Conv2d": "supcore.networks.igev.conv_2d",
-    "supcore.networks.igev.geometry_encoding.Conv3d": "supcore.networks.igev.conv_3d",
-    "supcore.networks.igev_layers.Conv2d": "supcore.networks.igev.conv_2d",
-    "supcore.networks.igev_layers.Conv3d": "supcore.networks.igev.conv_3d",
+    "supcore.networks.igev.features.Conv2d": "supcore.earlier.saved_networks.Conv2d",
+    "supcore.networks.igev.geometry_encoding.Conv3d": "supcore.earlier.saved_networks.Conv3d",
+    "supcore.networks.igev_layers.Conv2d": "supcore.earlier.saved_networks.Conv2d",
+    "supcore.networks.igev_layers.Conv3d": "supcore.earlier.saved_networks.Conv3d",
     "supcore.networks.layers.cost_volume.concatenation_convolution": "supcore.networks.fast.concatenation_convolution.convolve_concatenation_volume",  # noqa: E501
     "supcore.networks.patch_match.patch_match": "supcore.networks.deeppruner.patch_match_samples",
     "supcore.networks.pretrained.refuse_damaged": "supcore.networks.pretrained.verify_hash",
@@ -85,6 +85,9 @@ NAMES = {
     "supcore.reporting.summary.summarise": "supcore.reporting.summary.summarize",
     "supcore.reporting.transfer.COLUMNS": "supcore.reporting.summary.TRANSFER_COLUMNS",
     "supcore.studies.Plan": "supcore.workflow.plan.Plan",
+    "supcore.studies.base.corruptions": "supcore.corruptions",
+    "supcore.studies.base.np": "numpy",
+    "supcore.studies.base.reporting": "supcore.reporting",
     "supcore.studies.plan.Plan": "supcore.workflow.plan.Plan",
     "supcore.studies.transfer.Finetuning": "supcore.studies.finetuning.Finetuning",
     "supcore.training.processes.Share": "supcore.training.processes.Shard",
@@ -295,7 +298,6 @@ RULES = {
 # Removed rules, and what does their work.
 GONE_RULES = {
     "cache_images": "the first job that reads a split caches its images, such as train_sup",
-    "predict_training": "the first job of train_sup for a network stores its clean predictions",
     "run_times": "--report results/report.html has the run time of every job",
 }
 

@@ -3,16 +3,17 @@
 import json
 import re
 import shutil
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
+from supcore import __version__
 from supcore.errors import file_errors, sanitized
 from supcore.files import read_json
 from supcore.files.package_files import portable_path
 from supcore.provenance import read_provenance
-from supcore.workflow.plan import Plan
+from supcore.workflow.plan import Plan, Row
 
 # Bundled configurations whose step rule is `spectral` since 45200deb, and the options with which they make the SUPs of
 # f40571a.
@@ -46,7 +47,7 @@ def keep_replaced_sups(plan: Plan, files: Iterable[str | Path], results: str, sh
     changed_files = [name for name in names if name in SETTINGS_OF_F40571A]
     count = _count_replaced(plan, shared) if changed_files else 0
     if not count:
-        return None
+        return _keep_other_steps(plan, results, shared, dry_run)
 
     copies = Path(results, "replaced")
     if not dry_run:
@@ -59,6 +60,32 @@ def keep_replaced_sups(plan: Plan, files: Iterable[str | Path], results: str, sh
         "makes them again, and measures anew. "
         f"Copies of the earlier SUPs, tables and figures {'would be' if dry_run else 'are'} in {copies}. "
         f"To go on with the earlier ones instead, add --config {' '.join(options)}"
+    )
+
+
+def _keep_other_steps(plan: Plan, results: str, shared: str, dry_run: bool) -> str | None:
+    """Copy the results of a folder if an earlier release has made SUPs with other steps than the planned ones.
+
+    In 0.3.0, ``further_steps`` of a bundled configuration won over a user's own ``steps``.
+    """
+    count = 0
+    for sup, provenance in _finished_sups(plan, shared):
+        made = provenance["settings"]["params"]["attack"]
+        planned = plan.source(sup["source"]).options(float(sup["epsilon"]))
+        is_earlier = provenance.get("versions", {}).get("supcore", __version__) != __version__
+        if is_earlier and made.get("steps") != planned.get("steps"):
+            count += 1
+    if not count:
+        return None
+
+    copies = Path(results, f"replaced_by_{__version__}")
+    if not dry_run:
+        _copy([Path(shared, "sups"), Path(results, "tables"), Path(results, "figures")], copies)
+    return (
+        f"{count} finished SUPs of an earlier release in {shared}/sups have other steps than this configuration. A run "
+        "that needs them makes them again, and measures anew. "
+        f"Copies of the earlier SUPs, tables and figures {'would be' if dry_run else 'are'} in {copies}. "
+        "To go on with the earlier ones instead, set sups.steps and sups.further_steps to the steps in their sup.json"
     )
 
 
@@ -89,18 +116,26 @@ def keep_replaced_benchmark(plan: Plan, results: str, shared: str, dry_run: bool
 def _count_replaced(plan: Plan, shared: str) -> int:
     """The number of finished SUPs that a step rule with a size has made, where the plan has ``spectral``."""
     count = 0
+    for sup, provenance in _finished_sups(plan, shared):
+        made = provenance["settings"]["params"]["attack"]["step_rule"]
+        if plan.source(sup["source"]).attack["step_rule"] == "spectral" and made != "spectral":
+            count += 1
+    return count
+
+
+def _finished_sups(plan: Plan, shared: str) -> Iterator[tuple[Row, dict[str, Any]]]:
+    """The planned SUPs by gradients that exist, each with its provenance."""
     for sup in plan.all_sups:
-        source = plan.source(sup["source"])
-        if source.made_by != "gradients" or source.attack["step_rule"] != "spectral":
+        if plan.source(sup["source"]).made_by != "gradients":
             continue
         path = "sups/{source}/{weights}/{size}_eps{epsilon}/seed{seed}/sup.json".format_map(sup)
         try:
-            made = read_provenance(Path(shared, path))["settings"]["params"]["attack"]["step_rule"]
+            provenance = read_provenance(Path(shared, path))
+            has_options = "step_rule" in provenance["settings"]["params"]["attack"]
         except (OSError, ValueError, KeyError, TypeError, AttributeError):  # none, or damaged
             continue
-        if made != "spectral":
-            count += 1
-    return count
+        if has_options:
+            yield sup, provenance
 
 
 def _copy(paths: Iterable[Path], target: Path) -> None:

@@ -4,6 +4,7 @@ Up to f40571a, each source of SUPs had a file of errors of its own.
 """
 
 from collections.abc import Callable, Mapping, Sequence
+from copy import copy
 from itertools import zip_longest
 from pathlib import Path
 from typing import Any
@@ -11,6 +12,9 @@ from typing import Any
 from supcore.data.file_hashes import changed_contents
 from supcore.errors import SupError
 from supcore.files import read_json, sha256, write_text
+
+# The names of errors that 0.4.0 has kept also depend on this hash of its source.
+_SOURCE_OF_0_4_0 = "cebe7dbdc8e54bf87bb338bd2be289f007edda50dc09b678c7e75162d393e6dc"
 
 
 def unfinished_work(shared: str) -> list[Path]:
@@ -57,6 +61,7 @@ def keep_earlier_errors(todays: Callable[..., None], kept: Any, snakemake: Any, 
     Errors that an earlier release has measured are kept like those of today.
     """
     todays(kept, snakemake, running)
+    _keep_errors_of_0_4_0(kept, snakemake)
     folder = Path(snakemake.output.records).parent
     # The workflow writes the file `forgotten` if --forcerun asks to measure everything again.
     if not any(folder.glob("from-*.json")) or Path(snakemake.params.kept, "forgotten").exists():
@@ -72,6 +77,18 @@ def keep_earlier_errors(todays: Callable[..., None], kept: Any, snakemake: Any, 
         if kept.read(perturbation, sup) is not None:
             continue
         errors = earlier_errors(folder, perturbation, (*common_files, sup), params)
+        if errors is not None:
+            kept.keep(perturbation, sup, errors)
+
+
+def _keep_errors_of_0_4_0(kept: Any, snakemake: Any) -> None:
+    """Keep the errors of that release under today's names, which are those of 0.3.0."""
+    earlier = copy(kept)
+    earlier.identity = kept.identity | {"code": _SOURCE_OF_0_4_0}
+    for perturbation, sup in zip_longest(snakemake.params.perturbations, snakemake.input.sups):
+        if kept.read(perturbation, sup) is not None:
+            continue
+        errors = earlier.read(perturbation, sup)
         if errors is not None:
             kept.keep(perturbation, sup, errors)
 

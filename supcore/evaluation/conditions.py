@@ -6,15 +6,18 @@ right views that the network sees.
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
 
 import torch
 from torch import Tensor
 
-from supcore.attack.options import Goal
 from supcore.corruptions import corrupt_pair
 from supcore.perturbation import StereoPerturbation
 from supcore.seeding import torch_generator
 from supcore.sup_names import tile_size
+
+if TYPE_CHECKING:  # attacks import this module, to validate their SUPs
+    from supcore.attack.options import Goal
 
 # The left and the right images of a batch, each N×3×H×W in [0, 1].
 Views = tuple[Tensor, Tensor]
@@ -62,7 +65,7 @@ class Condition:
     seed: str = ""
     perturb: Perturb | None = None
     labels: Mapping[str, str] = field(default_factory=dict)
-    goal: Goal | None = None
+    goal: "Goal | None" = None
 
 
 def unperturbed(batch: Batch) -> Views:

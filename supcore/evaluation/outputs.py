@@ -1,5 +1,6 @@
 """Write perturbed images, and the predictions of a network for them, into files."""
 
+import logging
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -15,6 +16,8 @@ from supcore.errors import SupError
 from supcore.files import atomic_files, atomic_path
 from supcore.networks import StereoNetwork
 from supcore.perturbation import StereoPerturbation
+
+logger = logging.getLogger(__name__)
 
 SIDES = ("left", "right")
 
@@ -69,7 +72,7 @@ def write_perturbed(
     """Write the perturbed images as ``left/<name>.png`` and ``right/<name>.png``, named like the original files.
 
     If several images have the same name, the new names also have the folders of the originals. The files appear when
-    all are finished, so that those of an earlier run are replaced together.
+    all are finished, so that those of an earlier run are replaced together. Other images stay, with a warning.
 
     Args:
         perturbation: must fit the pairs.
@@ -79,7 +82,7 @@ def write_perturbed(
 
     Raises:
         SupError: epsilon is below one gray level, so 8-bit files would not change; an image would be written onto one
-            of the pairs; the folder has other images, of an earlier run; or a file cannot be read.
+            of the pairs; or a file cannot be read.
     """
     if perturbation.epsilon < 1 / 255:
         raise SupError(
@@ -90,7 +93,7 @@ def write_perturbed(
     right_names = [Path("right", name) for name in png_names([sample.right for sample in samples])]
     files = [Path(folder, name) for name in (*left_names, *right_names)]
     _check_originals_stay(samples, files)
-    _check_no_mixture(Path(folder), files)
+    _warn_of_mixture(Path(folder), files)
 
     with atomic_files(folder) as room:
         for sample, left_name, right_name in zip(samples, left_names, right_names, strict=True):
@@ -111,16 +114,17 @@ def _check_originals_stay(samples: Sequence[StereoSample], files: Sequence[Path]
             raise SupError(f"{file}: is one of the images to perturb; choose another output folder")
 
 
-def _check_no_mixture(folder: Path, files: Sequence[Path]) -> None:
-    """Raise if the folder has images of another run. Somebody could measure them together with the new ones."""
+def _warn_of_mixture(folder: Path, files: Sequence[Path]) -> None:
+    """Warn if the folder has images of another run. Somebody could measure them together with the new ones."""
     for side in SIDES:
         others = set(visible_files(folder / side, "**/*")).difference(files)
         others = {file for file in others if file.is_file()}
         if others:
-            raise SupError(
-                f"{min(others)}: is of another run, and would be mixed with the images of this one; choose another "
-                "output folder, or delete that one"
+            logger.warning(
+                f"{min(others)}: is of another run, and stays among the images of this one; if it has another SUP or "
+                "size, delete it before you measure the folder"
             )
+            return
 
 
 def to_8_bits(clean: Tensor, perturbed: Tensor, epsilon: float) -> Tensor:

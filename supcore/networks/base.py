@@ -13,11 +13,11 @@ from torch import Tensor, nn
 
 from supcore.device import at_least_float32, fast_precision
 from supcore.errors import NoGradientError, SupError
+from supcore.inputs import IMAGENET_MEAN as IMAGENET_MEAN
 from supcore.inputs import PairCheck
 from supcore.networks.output_checks import OutputCheck
 from supcore.networks.registry import NETWORKS, ZOO_NETWORKS
 
-IMAGENET_MEAN = (0.485, 0.456, 0.406)
 IMAGENET_STD = (0.229, 0.224, 0.225)
 Precision = Literal["float32", "bfloat16", "auto"]
 Family = Literal["volume", "PatchMatch", "correlation", "iterative", "matching", "classical"]

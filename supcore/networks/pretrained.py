@@ -6,6 +6,7 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from supcore.earlier.adapters import adapted_by
 from supcore.errors import SupError, sanitized
 from supcore.files import is_sha256, read_json, sha256
 from supcore.files.package_files import shipped_file
@@ -23,6 +24,7 @@ REGISTRY = "config/weights.yaml"
 DEMO = "demo"
 
 
+@adapted_by("networks.load_earlier_network")
 def load_pretrained(
     name: str,
     weights: str | Path | None = None,
@@ -154,6 +156,7 @@ def _from_file(name: str, path: Path, options: dict[str, Any], key: str | None, 
     return network
 
 
+@adapted_by("networks.read_earlier_network")
 def _read_network(name: str, path: Path) -> tuple[str, Any]:
     """The name and the options of the network that a file of weights is for; ``name`` if the file does not say it."""
     from supcore.files.tensors import is_safetensors, read_tensors

@@ -9,6 +9,7 @@ from inspect import signature
 from typing import Any, get_type_hints
 
 from supcore.checks import check_options
+from supcore.earlier.adapters import adapted_by
 from supcore.errors import SupError, known_names
 from supcore.imports import is_import_path
 
@@ -116,6 +117,7 @@ def check_onnx_packages(name: str) -> None:
         raise SupError(f"{name}: ONNX files need further packages: pip install 'supcore[onnx]'")
 
 
+@adapted_by("networks.build_earlier_network")
 def build_network(name: str, **options: Any) -> Any:
     """Build a stereo network with freshly initialized weights, in evaluation mode.
 

@@ -12,6 +12,7 @@ from matplotlib.figure import Figure
 from numpy.typing import ArrayLike, NDArray
 from torch import Tensor
 
+from supcore.earlier.calls import earlier_call, has_right_view
 from supcore.errors import SupError
 from supcore.evaluation.predictions import check_positive
 from supcore.metrics import d1_error
@@ -57,6 +58,7 @@ class Scene:
         return f"image {self.image}, D1 {self.clean:.1f}{space}% clean, {attacked} attacked"
 
 
+@earlier_call("chosen_scenes_of_one_source", ("size", "epsilon", "seed"))
 def chosen_scenes(clean: pd.DataFrame, attacked: pd.DataFrame, sup: Mapping[str, Any]) -> dict[str, Scene]:
     """The images with the median D1 (the lower one of two) and with the largest D1 under one perturbation.
 
@@ -179,6 +181,7 @@ def attack_picture(network: StereoNetwork, sup: StereoPerturbation, left: Tensor
     return figure
 
 
+@earlier_call("qualitative_panel", ("left", "right", "sup_left_tiled", "max_disparity"), has_right_view)
 @styled
 def qualitative_panel(
     photograph: ArrayLike,

@@ -7,6 +7,7 @@ from torch.utils.data import Dataset
 
 from supcore.data.augmentation import augment, shrink_and_pad
 from supcore.data.dataset import StereoPair
+from supcore.earlier.calls import earlier_call
 from supcore.errors import SupError
 from supcore.seeding import numpy_generator
 from supcore.training.options import TrainingOptions
@@ -17,6 +18,7 @@ AugmentedPair = tuple[Tensor, Tensor, Tensor]  # without the first dimension
 LEAST_TRUTH = 1e-6  # px; replaces 0 where that is a true disparity, because losses ignore 0
 
 
+@earlier_call("draw_batch_of_share", ("share",))
 def draw_batch(pairs: Dataset[StereoPair], options: TrainingOptions, step: int, shard: Shard = SINGLE_PROCESS) -> Batch:
     """Draw and augment the pairs of one step.
 

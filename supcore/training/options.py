@@ -10,6 +10,7 @@ import torch
 from torch.optim.lr_scheduler import LambdaLR, LRScheduler, OneCycleLR
 
 from supcore.data.augmentation import AugmentationOptions
+from supcore.earlier.adapters import renamed_arguments
 from supcore.errors import SupError
 
 
@@ -19,6 +20,7 @@ class OneCycle:
 
     learning_rate: float
 
+    @renamed_arguments(optimiser="optimizer")
     def scheduler(self, optimizer: torch.optim.Optimizer, steps: int, unit: int) -> LRScheduler:
         """Set the optimizer's rate before each of ``steps`` steps; ``unit`` is not used."""
         warm_up = max(0.1, 2 / max(steps, 3))
@@ -52,6 +54,7 @@ class Piecewise:
         """The first rate."""
         return self.learning_rates[0]
 
+    @renamed_arguments(optimiser="optimizer")
     def scheduler(self, optimizer: torch.optim.Optimizer, steps: int, unit: int) -> LRScheduler:
         """Set the optimizer's rate before each step; an epoch has ``unit`` steps."""
         for group in optimizer.param_groups:

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+from supcore.earlier.configurations import STEPS_WITH_A_SIZE
 from supcore.errors import SupError
 from supcore.files.package_files import portable_path
 from supcore.files.yaml_files import read_yaml
@@ -18,13 +19,6 @@ from supcore.workflow.sources import STEP_SIZE_KEYS
 
 COMMAND_LINE = "--config"
 
-# Bundled configurations with the rule `spectral`, and what replaces their settings if a user gives the steps a size.
-STEPS_WITH_A_SIZE: dict[str, dict[str, Any]] = {
-    "config/config.yaml": {"step_rule": "sign", "steps": 40, "store_clean": True, "checkpoint_every": 20},
-    "config/real.yaml": {"step_rule": "clipped_sign"},
-    "config/released.yaml": {"step_rule": "clipped_sign"},
-    "config/paper_psmnet.yaml": {"step_rule": "clipped_sign", "steps": 32, "checkpoint_every": 8},
-}
 # The step size of `clip` on top of these configurations, as a share of epsilon. Its default is for thousands of steps.
 FEW_STEPS_SHARE = 0.2
 _OTHER_BUNDLED = ("config/benchmark.yaml", "config/paper.yaml", "config/robust_design.yaml")
@@ -186,7 +180,7 @@ def _replace_steps(size: str, prefix: str, settings: dict[str, Any], places: Pla
             replaced.append(f"{key}: {'null' if value is None else value}")
     return (
         f"sups.{size} in {places.own[size]} needs another rule than spectral in {bundled}, whose steps have no size. "
-        f"It counts with {', '.join(replaced)}"
+        f"It counts with {', '.join(replaced)}. This is deprecated; name the step_rule"
     )
 
 

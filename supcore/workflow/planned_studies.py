@@ -86,6 +86,6 @@ class PlannedStudies:
         for name in names:
             paths += self.by_name[name].modules()
 
-        # The library's studies are no code of users. They have version numbers in rules/common.smk.
+        # The library's studies are no code of users. They have version numbers in stage_versions.py.
         own_paths = [path for path in paths if path not in STUDIES.values()]
         return [code_of(path) for path in own_paths]

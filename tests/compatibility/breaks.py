@@ -12,24 +12,19 @@ from pathlib import Path
 
 import griffe
 
-from supcore.earlier.adapters import ARGUMENTS
-from supcore.earlier.calls import CALLS
-
 HERE = Path(__file__).parent
 REPOSITORY = HERE.parents[1]
-RELEASES = ("f40571a", "45200deb")
+RELEASES = ("f40571a", "45200deb", "124fd536")
 
 
 def earlier_names():
-    """Paths of what ``supcore/earlier`` takes care of: modules, names, and functions with other arguments."""
+    """Paths of what ``supcore/earlier`` takes care of: modules and names."""
     table = json.loads((REPOSITORY / "supcore/earlier/names.json").read_text(encoding="utf-8"))
     found = set()
     for names_by_module in table.values():
         for module, names in names_by_module.items():
             found.add(module)
             found.update(f"{module}.{name}" for name in names)
-    for module, calls in CALLS.items():
-        found.update(f"{module}.{name}" for name in calls)
     return found
 
 
@@ -44,12 +39,17 @@ def explained(breakage):
     return re.sub(r"\x1b\[\d+m", "", breakage.explain())
 
 
+def decorators(breakage):
+    """The source of the decorators of today's function."""
+    found = breakage.obj
+    return "" if found.is_alias else " ".join(str(decorator.value) for decorator in getattr(found, "decorators", ()))
+
+
 def is_renamed_argument(breakage):
     """Whether a function has lost an argument that ``supcore/earlier`` passes on under today's name."""
     if breakage.kind is not griffe.BreakageKind.PARAMETER_REMOVED:
         return False
-    module, _, function = breakage.obj.path.rpartition(".")
-    return breakage.old_value.name in ARGUMENTS.get(module, {}).get(function, {})
+    return f"renamed_arguments({breakage.old_value.name}=" in decorators(breakage)
 
 
 def breaks(release):
@@ -61,7 +61,7 @@ def breaks(release):
     for breakage in griffe.find_breaking_changes(before, today):
         path = breakage.obj.path.removesuffix(".__init__")
         is_removed = breakage.kind is griffe.BreakageKind.OBJECT_REMOVED
-        is_call = any(path == f"{module}.{name}" for module, calls in CALLS.items() for name in calls)
+        is_call = "earlier_call(" in decorators(breakage)
         if is_call or is_renamed_argument(breakage) or (is_removed and path in found):
             continue
         if not any(fnmatchcase(path, pattern) for pattern in patterns):

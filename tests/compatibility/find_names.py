@@ -67,6 +67,8 @@ class Package:
             if name in self.names.get(place, ()):
                 return f"{place}.{name}"
             if today := NAMES.get(f"{place}.{name}"):
+                if today in self.names:
+                    return today  # a module
                 place, _, name = today.rpartition(".")
                 return self.find(place, name, siblings) if place in self.names else today
         return f"{self.places[name][0]}.{name}" if len(self.places[name]) == 1 else None

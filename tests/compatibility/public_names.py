@@ -46,7 +46,9 @@ def arguments(function):
         parameters = inspect.signature(function).parameters.values()
     except (TypeError, ValueError):  # not a function, or one of Python's own
         return []
-    return [p.name for p in parameters if p.name != "self" and p.kind not in (p.VAR_KEYWORD, p.VAR_POSITIONAL)]
+    names = [p.name for p in parameters if p.name != "self" and p.kind not in (p.VAR_KEYWORD, p.VAR_POSITIONAL)]
+    called = function.__init__ if isinstance(function, type) else function
+    return [*names, *getattr(called, "earlier_arguments", ())]  # of the decorator earlier_call
 
 
 def main(folder):

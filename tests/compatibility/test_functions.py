@@ -6,6 +6,12 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 import pytest
+import yaml
+from dataclasses import replace
+from supcore.attack import PER_IMAGE_ATTACKS
+from supcore.attack.per_image import step_length
+from supcore.workflow.configuration import read_plan
+from tests.configurations import REPOSITORY
 import torch
 from PIL import Image
 
@@ -164,3 +170,27 @@ def test_functions_of_releases_give_what_they_gave(name, tmp_path, monkeypatch):
     module, _, function = name.rpartition(".")
     found = call(getattr(importlib.import_module(f"supcore.{module}"), function))
     assert found == (expected if isinstance(expected, str) else pytest.approx(expected, rel=1e-5))
+
+
+def test_the_options_of_per_image_attacks_can_be_replaced_as_before():
+    lengths = {}
+    for name in ("ifgsm", "pgd"):
+        lengths[name] = [step_length(replace(PER_IMAGE_ATTACKS[name], steps=steps), 0.02) for steps in (20, 40, 200)]
+    assert lengths == {"ifgsm": [0.004, 0.002, 0.002], "pgd": pytest.approx([0.0025, 0.00125, 0.00125])}
+    pgd = PER_IMAGE_ATTACKS["pgd"]
+    assert step_length(replace(pgd, alpha_of_epsilon=0.01), 0.02) == pytest.approx(0.0002)
+    assert step_length(replace(pgd, path_of_epsilon=4), 0.02) == pytest.approx(0.002)
+    assert replace(pgd, adaptive=True, alpha_of_epsilon=None).adaptive
+    assert all(replace(options, restarts=2).restarts == 2 for options in PER_IMAGE_ATTACKS.values())
+
+
+def test_a_plan_answers_what_own_studies_have_asked():
+    config = yaml.safe_load((REPOSITORY / "tests/workflow/config/smoke.yaml").read_text(encoding="utf-8"))
+    network = next(iter(config["networks"]))
+    config["sups"].setdefault("sources", {"each_network": {}})["each_network_of_mine"] = {"network": network}
+    plan = read_plan(config)
+    assert "each_network_of_mine" in plan.made_sources(released=False)
+    assert (plan.non_occluded, plan.missing_files(), plan.made_sources(released=True)) == ([], {}, [])
+    assert plan.featured()[0] in plan.scenes()
+    assert "transfer" in plan.studies
+    assert plan.study_jobs("per_image")[0]["network"] in plan.networks

@@ -2,6 +2,7 @@
 
 import importlib
 import json
+import pkgutil
 import subprocess
 import sys
 import warnings
@@ -19,7 +20,7 @@ from tests.compatibility.public_names import members
 
 FINDER = EarlierModules()
 MOVED, GONE = FINDER.names["moved"], FINDER.names["gone"]
-RENAMED = {"grey", "scheduler.optimiser"}  # which supcore/earlier/adapters.py accepts
+RENAMED = {"grey", "scheduler.optimiser"}  # which the decorator renamed_arguments accepts
 
 pytestmark = pytest.mark.filterwarnings("ignore:supcore:DeprecationWarning")
 
@@ -70,7 +71,7 @@ def test_arguments_attributes_and_methods_are_still_there(release):
         name, *earlier = line.split()
         module, _, last = name.rpartition(".")
         lost = set(earlier) - members(getattr(importlib.import_module(module), last)) - RENAMED
-        assert lost == set(), f"{name}: bring them back; for an argument, add it to supcore/earlier/adapters.py"
+        assert lost == set(), f"{name}: bring them back; for an argument, use a decorator of supcore/earlier"
 
 
 def test_earlier_names_of_arguments_are_accepted():
@@ -84,11 +85,10 @@ def test_earlier_names_of_arguments_are_accepted():
 def test_names_that_have_moved_are_todays_and_say_so(earlier):
     module, _, name = earlier.rpartition(".")
     today = MOVED[module][name]
-    place, _, todays_name = today.rpartition(".")
     importlib.import_module(module).__dict__.pop(name, None)  # as if this were its first use
     with pytest.warns(DeprecationWarning, match=f"^{earlier}( is now {today}$|: Now ``supcore)"):
         found = getattr(importlib.import_module(module), name)
-    assert found is getattr(importlib.import_module(place), todays_name)
+    assert found is pkgutil.resolve_name(today)
     with warnings.catch_warnings(action="error"):
         assert getattr(importlib.import_module(module), name) is found
 

@@ -32,7 +32,7 @@ NAMES = todays_rules(["draw_transfer", "draw_classes", "draw_sups"], ["transfer"
     [
         (["--forcerun", "all", "draw_figure"], "^forcerun draw_figure, .*; use draw_transfer draw_classes$"),
         (["-n", "--until=draw_sup"], "^until draw_sup, .*; use draw_sups$"),
-        (["-O", "predict_training"], "^omit-from predict_training, .* is gone; the first job of train_sup"),
+        (["-O", "cache_images"], "^omit-from cache_images, .* is gone; the first job that reads"),
     ],
 )
 def test_jobs_are_not_chosen_by_earlier_names(arguments, said):

@@ -2,6 +2,8 @@
 
 import pytest
 import torch
+from torch import nn
+from torch.nn.utils import prune
 
 from supcore.networks import base, load_pretrained
 from tests.unit.networks.small import random_pair
@@ -22,3 +24,22 @@ def test_a_network_with_earlier_layers_gets_todays_and_predicts_the_same(name, t
     assert opened.architecture == name
     assert not opened.training
     assert torch.equal(opened.predict(*pair), expected)
+
+
+def test_what_a_user_has_changed_stays_and_the_optimizer_goes_on(tmp_path, monkeypatch):
+    network = load_pretrained("psmnet", "demo")
+    prune.l1_unstructured(network.dres0[0][0], "weight", 0.3)
+    network.dres0[1] = nn.LeakyReLU(0.2)
+    network.feature_extraction.requires_grad_(False)
+    network.note = "run 7"
+    pair = random_pair(64, 128)
+    expected = network.predict(*pair)
+    monkeypatch.setattr(base, "LAYERS", 0)
+    torch.save((network, torch.optim.Adam(network.parameters())), tmp_path / "training.pt")
+    monkeypatch.undo()
+
+    opened, optimizer = torch.load(tmp_path / "training.pt", weights_only=False)
+    assert torch.equal(opened.predict(*pair), expected)
+    assert opened.note == "run 7"
+    assert not any(weight.requires_grad for weight in opened.feature_extraction.parameters())
+    assert list(map(id, opened.parameters())) == list(map(id, optimizer.param_groups[0]["params"]))

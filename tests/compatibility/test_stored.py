@@ -7,6 +7,7 @@ from collections import Counter
 from pathlib import Path
 
 import cv2
+import numpy as np
 import pytest
 import torch
 
@@ -32,7 +33,7 @@ def finished_jobs(said):
     return Counter(re.findall(r"^Finished jobid: \d+ \(Rule: (\w+)\)", said, re.MULTILINE))
 
 
-@pytest.fixture(params=[*WITH_A_FILE_PER_SOURCE, "45200deb"])
+@pytest.fixture(params=[*WITH_A_FILE_PER_SOURCE, "45200deb", "124fd536"])
 def release(request, tmp_path, monkeypatch):
     """The name of a release; the working directory is one that it has left."""
     with tarfile.open(STORED / f"{request.param}.tar.xz") as archive:
@@ -81,7 +82,7 @@ def test_runs_go_on(release, tmp_path):
 
 
 @pytest.mark.workflow
-@pytest.mark.parametrize("release", ["45200deb"], indirect=True)
+@pytest.mark.parametrize("release", ["45200deb", "124fd536"], indirect=True)
 def test_a_run_with_one_file_for_all_sources_only_finishes_what_it_has_begun(release, tmp_path):
     finished = [f"{SUP}.safetensors", f"{EVALUATION}/clean.csv"]
     workspace = Workspace(tmp_path)
@@ -112,3 +113,15 @@ def test_changed_options_count(release, tmp_path):
     Path("changed.yaml").write_text("sups: {alpha_of_epsilon: 0.2}\n")
     planned = Workspace(tmp_path).plan(f"{SUP}.safetensors", config=["stored.yaml", "changed.yaml"])
     assert planned.rules == {"train_sup": 1}
+
+
+@pytest.mark.workflow
+@pytest.mark.parametrize("release", ["45200deb"], indirect=True)
+def test_clean_predictions_are_a_target_and_sups_with_other_steps_are_kept(release, tmp_path):
+    predictions = "results/clean/streets/train/own/trained.npy"
+    Path("longer.yaml").write_text("sups: {steps: 6, store_clean: true}")
+    said = Workspace(tmp_path).make(predictions, config=["stored.yaml", "longer.yaml"])
+    assert finished_jobs(said) == {"predict_training": 1}
+    assert np.load(predictions).shape == (2, 1, 16, 32)
+    (copy,) = Path("results").glob("replaced_by_*/sups/own/trained/*/seed0/sup.safetensors")
+    assert copy.read_bytes() == Path(f"{SUP}.safetensors").read_bytes()

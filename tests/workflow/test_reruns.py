@@ -52,8 +52,7 @@ def test_an_edit_makes_again_what_depends_on_it(finished, file, edit, rules):
 def test_a_new_version_of_a_stage_makes_its_results_again(finished):
     rules = finished.repository / "rules/common.smk"
     content = rules.read_text()
-    assert '"attack": 1' in content
-    rules.write_text(content.replace('"attack": 1', '"attack": 2'))
+    rules.write_text(content.replace("\ntry:", '\nVERSIONS = VERSIONS | {"attack": 99}\ntry:', 1))
     try:
         assert first(finished) == {"train_sup"}
     finally:

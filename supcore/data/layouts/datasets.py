@@ -18,6 +18,7 @@ from typing import Any, Literal, get_args
 from supcore.data import encodings
 from supcore.data.layouts import own
 from supcore.data.pairing import Paths, match_pairs
+from supcore.earlier.adapters import renamed_arguments
 from supcore.errors import SupError
 
 
@@ -88,6 +89,7 @@ def kitti2015(
     return _kitti(root, "image_2", "image_3", disparity, segmentation, visible)
 
 
+@renamed_arguments(grey="gray")
 def kitti2012(
     root: Path,
     *,

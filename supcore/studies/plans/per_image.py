@@ -99,8 +99,8 @@ class PerImagePlan(StudyPlan):
                 without_gradients.append(network)
         if without_gradients:
             settings["without_gradients"] = without_gradients
-        if "steps" in settings:
-            # Up to version 0.2.0, steps had the published length, whatever their number was. These results are too low.
+        if "steps" in settings and settings["steps"] <= 40:
+            # Up to version 0.3.0, few steps had the published length. These results are too low, and are made again.
             settings["step_length"] = "by number"
         return settings
 

@@ -1,6 +1,6 @@
 """Clean predictions of training pairs, which the first job that needs them makes for all SUPs of a network.
 
-They change no result, so they are no output of a rule. If somebody deletes them, no finished SUP is made again.
+They change no result, so they are no input of a rule. If somebody deletes them, no finished SUP is made again.
 """
 
 import logging

@@ -3,7 +3,6 @@
 import hashlib
 import json
 from collections.abc import Sequence
-from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -13,13 +12,12 @@ import torch
 from supcore.data.dataset import pairs_digest
 from supcore.data.file_hashes import known_contents
 from supcore.data.manifest import read_manifest
+from supcore.earlier.adapters import adapted_by
 from supcore.files import sha256, write_text
 from supcore.provenance import versions
 from supcore.workflow.jobs.job import Job
 from supcore.workflow.jobs.job_provenance import named_params
 
-# Endings of the source files of this package, all of which may decide the errors.
-_SOURCE_ENDINGS = (".py", ".cpp", ".cu", ".h")
 # Other packages whose versions decide the errors.
 _PACKAGES = ("torch", "torchvision", "numpy", "opencv-python-headless", "pillow")
 # Params of the rule that do not decide the errors under one perturbation.
@@ -38,8 +36,10 @@ class KeptRecords:
 
     Attributes:
         params: those params of the rule, by name, that decide the errors under each perturbation.
+        identity: these and all else that decides them.
     """
 
+    @adapted_by("results.keep_earlier_errors")
     def __init__(self, snakemake: Any, running: Job) -> None:
         files = snakemake.input
         self._folder = Path(snakemake.params.kept)
@@ -48,14 +48,14 @@ class KeptRecords:
         for name in _INDECISIVE_PARAMS:
             self.params.pop(name)
 
-        # Any change here, also of a key, makes every kept file unknown, and all errors are measured again.
-        self._identity = {
+        # The code counts by the param `versions`. Any change here, also of a key,
+        # makes every kept file unknown, and all errors are measured again.
+        self.identity = {
             "params": self.params,
             "files": [sha256(files.weights), sha256(files.predictions)],
             "pairs": pairs_digest(read_manifest(files.manifest), known_contents(files.manifest)),
             "device": [running.device, torch.backends.cpu.get_cpu_capability()],
             "versions": versions(_PACKAGES),
-            "code": _package_content(),
         }
 
     def read(self, perturbation: Sequence[Any], sup: str | None) -> str | None:
@@ -87,7 +87,7 @@ class KeptRecords:
     def _path(self, perturbation: Sequence[Any], sup: str | None) -> Path:
         """The file of a perturbation."""
         sup_hash = None if sup is None else sha256(sup)
-        identity = [list(perturbation), sup_hash, self._identity]
+        identity = [list(perturbation), sup_hash, self.identity]
         text = json.dumps(identity, sort_keys=True, default=str)
         return self._folder / f"{_hash(text)}.cell"
 
@@ -100,18 +100,6 @@ def _with_dataset(records: str, name: str) -> str:
         _, _, other_columns = row.partition(",")  # the first column is the data set
         text += f"{name},{other_columns}"
     return text
-
-
-@cache
-def _package_content() -> str:
-    """Hash of the package's source. If a metric or a network changes, kept errors are not used any more."""
-    digest = hashlib.sha256()
-    package = Path(__file__).parents[2]
-    for file in sorted(package.rglob("*")):
-        if file.suffix in _SOURCE_ENDINGS:
-            name = file.relative_to(package).as_posix()
-            digest.update(name.encode() + file.read_bytes())
-    return digest.hexdigest()
 
 
 def _hash(text: str) -> str:

@@ -8,6 +8,7 @@ from typing import Any
 
 import pandas as pd
 
+from supcore.earlier.adapters import adapted_by
 from supcore.files import read_json
 from supcore.provenance import mixed_backends, operator_backends
 from supcore.reporting.published import PublishedResults, load_published
@@ -23,6 +24,7 @@ def published_numbers(snakemake: Any) -> PublishedResults:
     return load_published(published_folder(snakemake.config))
 
 
+@adapted_by("tables.read_earlier_table")
 def read_table(study: Study, path: str | Path) -> pd.DataFrame:
     """The table of a study."""
     return read_csv(path, study.columns(), further=True)

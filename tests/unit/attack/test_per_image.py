@@ -205,7 +205,7 @@ def test_every_pair_needs_an_index(small_network, images):
         ({"path_of_epsilon": -1.0}, "path_of_epsilon"),
         ({"adaptive": True, "momentum": 0.5}, "leave out momentum, alpha_of_epsilon and path_of_epsilon"),
         ({"adaptive": True, "alpha_of_epsilon": 0.1}, "leave out momentum, alpha_of_epsilon and path_of_epsilon"),
-        ({"adaptive": True, "path_of_epsilon": 2.5}, "leave out momentum, alpha_of_epsilon and path_of_epsilon"),
+        ({"adaptive": True, "path_of_epsilon": 3.0}, "leave out momentum, alpha_of_epsilon and path_of_epsilon"),
         ({"stripes": True, "draws": 5, "norm": "l2"}, "stripes follow no gradient; leave out draws, norm"),
     ],
 )

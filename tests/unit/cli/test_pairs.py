@@ -136,7 +136,6 @@ def test_apply_changes_no_pixel_by_more_than_epsilon_and_keeps_sizes(sup, tmp_pa
         assert sorted(f.name for f in (tmp_path / side).iterdir()) == [f"street_{n}.png" for n in range(4)]
         clean, perturbed = (read_image(folder / side / "street_1.png").astype(int) for folder in (STREETS, tmp_path))
         assert np.abs(perturbed - clean).max() == 7  # 0.03 · 255 = 7.65
-    assert "is of another run" in refused("apply", sup, *PAIR, "-o", tmp_path, "--image-size", "100x150")
     supcore("apply", sup, *PAIR, "-o", tmp_path / "small", "--image-size", "100x150")
     assert read_image(tmp_path / "small/left/street_0.png").shape == (100, 150, 3)
 

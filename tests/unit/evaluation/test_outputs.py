@@ -54,13 +54,14 @@ def test_the_images_to_perturb_are_never_overwritten(sup, make_samples, tmp_path
     assert original.read_bytes() == content
 
 
-def test_a_folder_never_has_images_of_two_runs(sup, make_samples, tmp_path):
+def test_images_of_another_run_in_the_folder_get_a_warning(sup, make_samples, tmp_path, caplog):
     """Somebody could measure all images in the folder, and would get the errors of a mixture."""
     first, second = make_samples(2)
     write_perturbed(sup, [first, second], tmp_path)
     write_perturbed(sup, [first, second], tmp_path)  # the same again
-    with pytest.raises(SupError, match=r"left/1_left\.png: is of another run.*choose another output folder"):
-        write_perturbed(sup, [first], tmp_path)
+    assert not caplog.text
+    write_perturbed(sup, [first], tmp_path)
+    assert "left/1_left.png: is of another run" in caplog.text
 
     # An interrupted run leaves what was there.
     old = {file: file.read_bytes() for file in tmp_path.rglob("*.png")}

@@ -1,0 +1,63 @@
+"""What own studies have asked the ``plan`` of releases up to 0.3.0.
+
+The workflow asks functions of other modules for these today. They import the plan, so they are imported late here.
+"""
+
+from functools import cached_property
+from typing import Any
+
+
+class EarlierPlan:
+    """The base class of :class:`supcore.workflow.plan.Plan`."""
+
+    def made_sources(self: Any, *, released: bool) -> list[str]:
+        """Sources whose SUPs are released ones, or are made here; now ``sources_made_by``."""
+        return [name for name in self.sources if bool(self.source(name).released) == released]
+
+    @property
+    def non_occluded(self: Any) -> list[str]:
+        """Now :func:`supcore.workflow.paper.non_occluded`."""
+        from supcore.workflow.paper import non_occluded
+
+        return non_occluded(self)
+
+    def missing_files(self: Any) -> dict[str, str]:
+        """Now :func:`supcore.workflow.checks.missing_files`."""
+        from supcore.workflow.checks import missing_files
+
+        return missing_files(self)
+
+    def scenes(self: Any) -> list[dict[str, Any]]:
+        """Now :func:`supcore.workflow.pictures.scenes`."""
+        from supcore.workflow.pictures import scenes
+
+        return scenes(self)
+
+    def featured(self: Any) -> list[dict[str, Any]]:
+        """Now :func:`supcore.workflow.pictures.featured_scene`."""
+        from supcore.workflow.pictures import featured_scene
+
+        return featured_scene(self)
+
+    @cached_property
+    def _planned_studies(self: Any) -> Any:
+        from supcore.workflow.planned_studies import PlannedStudies
+
+        return PlannedStudies(self)
+
+    @property
+    def studies(self) -> Any:
+        """Now ``by_name`` of :class:`supcore.workflow.planned_studies.PlannedStudies`."""
+        return self._planned_studies.by_name
+
+    def study_jobs(self, study: str) -> Any:
+        """Now ``evaluations`` of that class."""
+        return self._planned_studies.evaluations(study)
+
+    def study_sups(self, study: str, network: str) -> Any:
+        """Now ``sups`` of that class."""
+        return self._planned_studies.sups(study, network)
+
+    def study_epsilons(self, study: str) -> Any:
+        """Now ``epsilons`` of that class."""
+        return self._planned_studies.epsilons(study)

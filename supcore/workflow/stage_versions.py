@@ -1,0 +1,19 @@
+"""The versions of the code, by which rules and kept errors know whether a result is stale.
+
+If a change of the code changes the results of a stage, raise its number. Then the jobs of this stage run again, and all
+jobs that need their results. For other changes, such as faster code, the numbers stay.
+``tests/unit/workflow/test_stage_versions.py`` fails if numbers move and their version does not.
+"""
+
+VERSIONS = {
+    "images": 1,  # rendered scenes; how pairs are read, resized and cropped
+    "networks": 1,  # predictions and gradients
+    "training": 1,
+    "attack": 1,
+    "evaluation": 1,  # errors of every image
+    "studies": 1,  # attacks on single pairs, corruptions and other conditions
+    "tables": 4,
+    "figures": 4,  # pages, too
+}
+# The same for supcore/networks/stereo_matching.py, which only the networks of that package depend on.
+ZOO_VERSION = 3

@@ -1,0 +1,12 @@
+"""Store the clean predictions of training pairs, as the first SUP of a network would."""
+
+from supcore.workflow.jobs.clean_predictions import stored_predictions
+from supcore.workflow.jobs.device import prepare_device
+from supcore.workflow.jobs.job import job
+from supcore.workflow.jobs.pairs import read_pairs
+
+with job(snakemake) as running:
+    device = prepare_device(snakemake, running)
+    image_size = tuple(snakemake.params.settings["image_size"])
+    pairs = read_pairs(snakemake.input.training_manifest, image_size, snakemake.config)
+    stored_predictions(snakemake, pairs, device)
