@@ -22,47 +22,50 @@ theme:
       primary: indigo
       toggle: {icon: material/weather-sunny, name: Light}
 
-# The manual leads from the first minute to own results. All other pages are for looking things up.
+# In the order of what a reader has come for.
 nav:
-  - Manual:
+  - Guide:
       - Start: index.md
       - The demo: tutorial/demo.md
-      - Your own pairs: how-to/own-pairs.md
-      - Test a defense: how-to/defense.md
-  - Reference:
-      - Results:
-          - Reading the tables: explanation/metrics.md
-          - The studies: tutorial/studies.md
-          - Transfer between released networks: tutorial/released.md
-          - Released networks on real images: tutorial/real.md
-          - The paper, measured: explanation/paper-measured.md
-      - Data and networks:
-          - Data sets: how-to/data-sets.md
-          - Networks:
-              - reference/networks.md
-              - PSMNet: reference/networks/psmnet.md
-              - DeepPruner: reference/networks/deeppruner.md
-              - AANet: reference/networks/aanet.md
-              - GwcNet: reference/networks/gwcnet.md
-              - RAFT-Stereo: reference/networks/raft_stereo.md
-              - IGEV-Stereo: reference/networks/igev_stereo.md
-              - MC-CNN: reference/networks/mccnn.md
-              - AnyNet and RTStereoNet: reference/networks/cascades.md
-              - NVTiny and ResNet-18 2D: reference/networks/redtail.md
-              - RAFT small: reference/networks/raft_small.md
-          - Your own network: how-to/own-network.md
-          - Make a network robust: how-to/make-robust.md
-          - Train and fine-tune: how-to/train.md
-          - Extend: how-to/extend.md
-      - The attack and the paper:
-          - The method: explanation/method.md
-          - Stripes: explanation/stripes.md
+      - Released networks:
+          - Transfer between them: tutorial/released.md
+          - On real images: tutorial/real.md
+      - The paper:
           - Reproduce the paper: how-to/reproduce.md
-          - Quirks of the release: explanation/quirks.md
-      - Machines:
+          - Data sets: how-to/data-sets.md
+      - GPUs and clusters:
           - Environments, GPUs and caches: how-to/machines.md
           - Run on a SLURM cluster: how-to/cluster.md
-          - Speed and memory: explanation/performance.md
+      - Your own pairs: how-to/own-pairs.md
+      - Your own network: how-to/own-network.md
+      - Defenses:
+          - Test a defense: how-to/defense.md
+          - Make a network robust: how-to/make-robust.md
+      - Train and fine-tune: how-to/train.md
+      - Extend: how-to/extend.md
+  - Method:
+      - The method: explanation/method.md
+      - Stripes: explanation/stripes.md
+      - Reading the tables: explanation/metrics.md
+      - Differences from the authors' code: explanation/quirks.md
+  - Results:
+      - Results and limits: explanation/results.md
+      - The paper, measured: explanation/paper-measured.md
+      - The studies: tutorial/studies.md
+      - Speed and memory: explanation/performance.md
+  - Reference:
+      - Networks:
+          - reference/networks.md
+          - PSMNet: reference/networks/psmnet.md
+          - DeepPruner: reference/networks/deeppruner.md
+          - AANet: reference/networks/aanet.md
+          - GwcNet: reference/networks/gwcnet.md
+          - RAFT-Stereo: reference/networks/raft_stereo.md
+          - IGEV-Stereo: reference/networks/igev_stereo.md
+          - MC-CNN: reference/networks/mccnn.md
+          - AnyNet and RTStereoNet: reference/networks/cascades.md
+          - NVTiny and ResNet-18 2D: reference/networks/redtail.md
+          - RAFT small: reference/networks/raft_small.md
       - Configuration: reference/configuration.md
       - Commands: reference/commands.md
       - Files and columns: reference/files.md

@@ -220,7 +220,8 @@ properties:
         description: >-
           `spectral`, the default, makes strong SUPs in a few dozen steps. `two_stage` makes the strongest, in 40 steps
           on a tile as tall as the images. `clip` is the published rule, and the
-          default where an `alpha` is given. `sign`, `clipped_sign` and `normalized` are simpler rules for few steps; see
+          default where an `alpha` is given; on top of a bundled file with `spectral`, name the rule.
+          `sign`, `clipped_sign` and `normalized` are simpler rules for few steps; see
           The method for details
         registry: step rules
       alpha:

@@ -5,10 +5,10 @@ A mark in a page says what the table below it shows:
 - ``<!-- results: FILE ROWS COLUMNS KEY=VALUE|VALUE … -->`` names a file in ``reference_results/``, the columns of this
   file whose values become rows and columns of the table, and conditions for its other columns. A cell is the mean over
   seeds ± their standard deviation. If the mark ends with ``intervals``, it is the mean with its interval over images;
-  with several seeds, the ends are means over them.
+  with several seeds, the ends are means over them. With ``strongest``, it is the largest of the seeds.
 - ``<!-- ranking: FOLDER DATASET EPSILON -->`` names a stored leaderboard.
 - ``<!-- crops: FRAMES -->`` shows the rows of ``released/crops.csv`` for these frames.
-- For ``<!-- published: … -->``, see ``paper_tables.py``.
+- For ``<!-- published: … -->``, see ``paper_tables.py``; for ``benchmark`` and ``defended``, ``benchmark_tables.py``.
 """
 
 import re
@@ -16,7 +16,7 @@ from pathlib import Path
 
 import pandas as pd
 
-from docs.extensions import paper_tables
+from docs.extensions import benchmark_tables, paper_tables
 from supcore.evaluation.labels import SORT_KEYS, label, print_run
 from supcore.files.yaml_files import read_yaml
 from supcore.reporting.intervals import FEWEST_IMAGES
@@ -33,7 +33,9 @@ RUNS = [
     REPOSITORY / "config/overlays/real/frames.yaml",
 ]
 # A mark, the table below it, and the line that ends the table.
-TABLE = re.compile(r"(<!-- (results|published|ranking|crops): (.+?) -->\n).*?(<!-- end of results -->\n)", re.DOTALL)
+TABLE = re.compile(
+    r"(<!-- (results|published|ranking|crops|benchmark|defended): (.+?) -->\n).*?(<!-- end of results -->\n)", re.DOTALL
+)
 
 
 def written(page: str) -> str:
@@ -57,8 +59,15 @@ def _name_sources() -> None:
 def _with_current_table(old: re.Match[str]) -> str:
     """A mark with its table, made anew."""
     mark, kind, description, end = old.groups()
-    make_table = {"results": table, "published": paper_tables.table, "ranking": ranking, "crops": crops}[kind]
-    return f"{mark}\n{make_table(description)}\n\n{end}"
+    makers = {
+        "results": table,
+        "published": paper_tables.table,
+        "ranking": ranking,
+        "crops": crops,
+        "benchmark": benchmark_tables.ranking,
+        "defended": benchmark_tables.defended,
+    }
+    return f"{mark}\n{makers[kind](description)}\n\n{end}"
 
 
 # ---- errors of a study -----------------------------------------------------------------------------------------------
@@ -68,7 +77,7 @@ def table(description: str) -> str:
     Raises:
         ValueError: the conditions leave several numbers for a cell that differ in more than their seed.
     """
-    file, rows, columns, *conditions = description.removesuffix(" intervals").split()
+    file, rows, columns, *conditions = description.removesuffix(" intervals").removesuffix(" strongest").split()
     errors = pd.read_csv(REPOSITORY / "reference_results" / file, dtype="str", keep_default_na=False)
     for condition in conditions:
         column, _, values = condition.partition("=")
@@ -81,9 +90,16 @@ def table(description: str) -> str:
         raise ValueError(f"{description}: say more about what the cells are")
 
     cell_text = _with_interval if description.endswith(" intervals") else _over_seeds
-    cells = errors.groupby([rows, columns], sort=False).apply(cell_text).unstack(columns)
+    if description.endswith(" strongest"):
+        cell_text = _strongest
+    cells = errors.groupby([rows, columns], sort=False).apply(cell_text).unstack(columns, fill_value="")
     cells = cells.loc[_sorted(rows, cells.index), _sorted(columns, cells.columns)]
     return str(cells.rename(index=label, columns=label).rename_axis(rows).to_markdown(disable_numparse=True))
+
+
+def _strongest(seeds: pd.DataFrame) -> str:
+    """The largest mean D1 of some seeds."""
+    return f"{seeds['d1_mean'].astype(float).max():.1f}"
 
 
 def _over_seeds(rows: pd.DataFrame) -> str:

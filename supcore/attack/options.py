@@ -121,9 +121,13 @@ class SupOptions:
 SEARCHED_PAIRS = 8
 
 
+class PublishedLength(float):
+    """A step length that no user has chosen, so that fewer steps than the published ones may be longer."""
+
+
 # The length of all 40 steps of PGD (Madry et al., ICLR 2018) and of one of them, as shares of epsilon.
 PGD_PATH = 2.5
-PGD_STEP = PGD_PATH / 40
+PGD_STEP = PublishedLength(PGD_PATH / 40)
 
 
 @dataclass(frozen=True)

@@ -60,7 +60,8 @@ def change_again(network: StereoNetwork, left: Tensor, right: Tensor) -> float:
     network itself, after three changes that should not matter:
 
     - the network draws other random numbers;
-    - the images are brighter by a hundredth of a gray level, because a defense may make random numbers from them;
+    - the images are brighter by a hundredth of a gray level, because a defense may make random numbers from them.
+      A quantized network is spared this: its rounding makes noise of any change, and is no defense;
     - the network has just seen the pairs without stripes, and could remember its answer.
 
     Args:
@@ -74,7 +75,8 @@ def change_again(network: StereoNetwork, left: Tensor, right: Tensor) -> float:
     striped_right = right + right_stripes
     first = predict(_copy(network), striped_left, striped_right, draw=0)
     predict(network, left, right)
-    second = predict(network, striped_left + GRAY_LEVEL / 100, striped_right + GRAY_LEVEL / 100, draw=1)
+    brightening = 0 if network.is_quantized else GRAY_LEVEL / 100
+    second = predict(network, striped_left + brightening, striped_right + brightening, draw=1)
     return float((second - first).abs().mean())
 
 

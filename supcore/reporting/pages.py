@@ -25,7 +25,7 @@ if TYPE_CHECKING:  # the last lines of a run need no matplotlib, whose import ta
 _UNDER = {
     "clean": "clean images",
     "noise": "random noise",
-    "white_box": "SUPs made for the network",
+    "white_box": "the strongest SUP made for the network",
     "transfer": "SUPs made for others, on average",
 }
 

@@ -193,4 +193,4 @@ def test_a_plan_answers_what_own_studies_have_asked():
     assert (plan.non_occluded, plan.missing_files(), plan.made_sources(released=True)) == ([], {}, [])
     assert plan.featured()[0] in plan.scenes()
     assert "transfer" in plan.studies
-    assert plan.study_jobs("per_image")[0]["network"] in plan.networks
+    assert plan.study_jobs("transfer") == plan.study_epsilons("transfer") == []

@@ -13,6 +13,7 @@ import yaml
 from packaging.requirements import Requirement
 from packaging.specifiers import SpecifierSet
 from packaging.utils import canonicalize_name
+from packaging.version import Version
 
 import supcore
 
@@ -29,7 +30,8 @@ def test_the_citation_names_the_latest_release_of_the_changelog():
     citation = yaml.safe_load((REPOSITORY / "CITATION.cff").read_text())
     releases = re.findall(r"^## \[([\d.]+)\] - (\S+)$", (REPOSITORY / "CHANGELOG.md").read_text(), re.MULTILINE)
     assert releases[0] == (citation["version"], citation["date-released"])
-    assert citation["version"] == VERSION
+    is_later = Version(VERSION).is_devrelease and Version(VERSION) > Version(citation["version"])
+    assert citation["version"] == VERSION or is_later
 
 
 OLDEST = PROJECT["project"]["requires-python"].removeprefix(">=")

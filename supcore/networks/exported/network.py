@@ -44,6 +44,7 @@ class OnnxNetwork(StereoNetwork):
     def __init__(self, options: OnnxNetworkOptions) -> None:
         super().__init__()
         self.file = OnnxFile(resolve_path(Path(options.path)), options.memory, options.timeout)
+        self.is_quantized = self.file.is_quantized
         if options.sha256 not in (None, self.file.sha256):
             raise SupError(
                 f"{options.path}: has changed, its SHA-256 is {self.file.sha256}; leave out the option sha256"

@@ -80,8 +80,8 @@ def test_result_does_not_depend_on_the_batch(make_small_network, images, name, o
 
 
 @pytest.mark.parametrize(("name", "path"), [("ifgsm", 4.0), ("mifgsm", 4.0), ("pgd", 2.5), ("cospgd", 2.5)])
-@pytest.mark.parametrize("steps", [5, 40, 100])
-def test_any_number_of_steps_goes_as_far_as_the_published_one(small_network, name, path, steps):
+@pytest.mark.parametrize("steps", [5, 40])
+def test_fewer_steps_go_as_far_as_the_published_ones(small_network, name, path, steps):
     """In units of epsilon; from the configuration and in Python."""
     for options in (per_image_options(name, steps), replace(PER_IMAGE_ATTACKS[name], steps=steps)):
         attack = PerImageAttack(small_network, EPSILON, options)

@@ -38,11 +38,10 @@ def test_errors_are_those_of_each_pair_and_means_leave_out_those_without_ground_
     assert table.loc["SUP", ("ground truth", "EPE (px)")] == pytest.approx(against_truth["epe"].mean())
 
 
-def test_a_network_without_positive_disparities_is_refused(small_network, sup, make_samples):
-    """It may return the optical flow; all of its errors would be 100 %."""
+def test_a_network_whose_disparities_are_not_finite_is_refused(small_network, sup, make_samples):
     with torch.no_grad():
         small_network.dres0[0][0].weight.fill_(float("nan"))
-    with pytest.raises(SupError, match="predicts no positive disparity; check its weights, and return x in the left"):
+    with pytest.raises(SupError, match=r"predicts disparities that are not finite .*; check its weights"):
         evaluate_pairs(small_network, sup, make_samples(1))
 
 

@@ -12,6 +12,7 @@ import torch.nn.functional as F
 from onnx import TensorProto, helper, numpy_helper
 
 from supcore import StereoPerturbation, load_pretrained
+from supcore.benchmark.checks import change_again
 from supcore.errors import SupError
 from supcore.files import sha256
 from supcore.files.package_files import SHIPPED
@@ -131,6 +132,7 @@ def test_a_quantized_file_predicts_as_it_is_deployed_and_has_the_gradient_of_a_s
     assert 0.01 < (exact - PSMNET.predict(*views)).abs().mean() < 1
     torch.testing.assert_close(network(views[0].clone().requires_grad_(), views[1]).disparity, exact)
     assert F.cosine_similarity(gradient(network, *views), gradient(PSMNET, *views), dim=0) > 0.5
+    assert change_again(network, *views) == 0  # its rounding is no randomness
 
 
 def test_options_overrule_what_is_guessed_and_a_hash_pins_the_file(matcher, caplog):

@@ -79,7 +79,7 @@ def test_a_size_brings_steps_that_have_one_and_the_log_says_so(configured, caplo
     (line,) = caplog.messages
     assert "sups.alpha_of_epsilon in " in line
     assert "own0.yaml needs another rule than spectral in config/config.yaml" in line
-    assert line.endswith("It counts with step_rule: sign, steps: 40, store_clean: True, further_steps: null")
+    assert "It counts with step_rule: sign, steps: 40, store_clean: True, further_steps: null. This is deprec" in line
 
 
 def test_a_source_s_own_settings_count_and_the_others_stay(plan):

@@ -73,7 +73,7 @@ def test_other_pairs_are_a_change_and_the_former_ones_are_none(listed):
 def test_a_renamed_data_set_keeps_its_list_and_its_errors(listed):
     def kept(dataset):
         snakemake = SimpleNamespace(
-            input=SimpleNamespace(weights=LIST, predictions=LIST, manifest=LIST),
+            input=SimpleNamespace(weights=LIST, predictions=LIST, manifest=LIST, sups=[]),
             output=SimpleNamespace(records=f"results/evaluations/{dataset}/perturbed.csv"),
             params=Namedlist(fromdict={"kept": "kept", "perturbations": [], "images": []}),
             wildcards=SimpleNamespace(dataset=dataset),
