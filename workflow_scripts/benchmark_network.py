@@ -18,7 +18,7 @@ with job(snakemake) as running:
     # The network.
     network = load_network(params.network, files.weights, prepare_device(snakemake, running))
     if params.attacks["target_only"]:
-        network.target_only = True
+        network.target_only = True  # type: ignore[misc]
 
     # The pairs to make perturbations on, and those to measure them on.
     image_size = tuple(params.settings["image_size"])

@@ -1,8 +1,8 @@
-"""Seven checks that tell an honest network from one that attacks cannot judge, with words that say what to do.
+"""Checks for gradient masking and other things that mislead attacks, with warnings that say what to do.
 
-Attacks follow the gradient. A defense that hides its gradient looks robust until somebody attacks a substitute that has
+Attacks follow the gradient. A defense that masks its gradient looks robust until somebody attacks a substitute that has
 one (Athalye et al., ICML 2018). Random numbers or a view that is ignored mislead attacks, too. Each check returns one
-number. The limits lie between those of honest networks and those of the defenses that each check is for.
+number. The limits lie between those of ordinary networks and those of the defenses that each check is for.
 """
 
 from collections.abc import Mapping
@@ -22,19 +22,21 @@ from supcore.networks import StereoNetwork
 
 GRAY_LEVEL = 1 / 255
 
-# Numbers beyond these limits call for a warning. Beside each limit are the numbers of ten honest networks, and those of
-# the defenses that the check must find.
-MOST_CHANGE_AGAIN = 0.2  # px; honest networks: 0.1 or less, defenses: 0.3 or more
-LEAST_CHANGE_BY_A_VIEW = 10.0  # %; honest networks: 38 or more, defenses: 0
-MOST_IN_FEW_PIXELS = 1 / 3  # honest networks: 0.2 or less, defenses: 0.4 or more
-LEAST_STEADINESS = 0.5  # honest networks: 0.84 or more, defenses: 0.3 or less
-LEAST_LEAD_OF_GRADIENTS = -2.0  # points of D1; honest networks: 21 or more, misleading gradients: -15 or less
+# Numbers beyond these limits call for a warning. Beside each limit are the numbers of the networks without a defense in
+# reference_results/benchmark, on street scenes and on KITTI, and those of the defenses that the check must find.
+MOST_CHANGE_AGAIN = 0.2  # px; networks: 0.11 or less, defenses: 0.3 or more
+LEAST_CHANGE_BY_A_VIEW = 10.0  # %; networks: 58 or more, defenses: 0
+LEAST_LEAD_OF_GRADIENTS = -2.0  # points of D1; networks: 21 or more, misleading gradients: -15 or less
+# On photographs, released networks reach a share of 0.43 and a steadiness of 0.02, and are attacked all the same. So
+# these two limits count only where gradients have no clear lead.
+MOST_IN_FEW_PIXELS = 1 / 3  # networks on street scenes: 0.15 or less, defenses: 0.4 or more
+LEAST_STEADINESS = 0.5  # networks on street scenes: 0.95 or more, defenses: 0.3 or less
 # Attacks without gradients are far ahead if they reach this multiple of the white-box D1, and these points more.
 MOST_TIMES_WHITE_BOX = 1.2
 MOST_ABOVE_WHITE_BOX = 3.0
 
 # If gradients lead by more than this, they were useful for the attack, and there is no warning about them.
-CLEAR_LEAD_OF_GRADIENTS = 18.0  # points of D1; honest networks: 21 or more, all hidden gradients: 16 or less
+CLEAR_LEAD_OF_GRADIENTS = 18.0  # points of D1; networks beyond the two limits: 20 or more, masking: 16 or less
 
 
 # ---- by predictions --------------------------------------------------------------------------------------------------
@@ -148,8 +150,8 @@ def steadiness(network: StereoNetwork, left: Tensor, right: Tensor, gradients: T
 
     An attack changes images by several gray levels. A gradient that turns within one of them cannot guide it.
 
-    Both gradients are averaged over 4×4 pixels. An honest filter, such as a median, may hand the gradient of a pixel to
-    one of its neighbors.
+    Both gradients are averaged over 4×4 pixels. A harmless filter, such as a median, may hand the gradient of a pixel
+    to one of its neighbors.
 
     Args:
         network: in evaluation mode.
@@ -168,7 +170,7 @@ def steadiness(network: StereoNetwork, left: Tensor, right: Tensor, gradients: T
 
 # ---- what to do ------------------------------------------------------------------------------------------------------
 def warnings(numbers: Mapping[str, float]) -> list[str]:
-    """What is wrong, and what to do: a sentence for each check that a network fails, none for an honest one.
+    """What is wrong, and what to do: a sentence for each check that a network fails.
 
     Args:
         numbers: of the checks. A network without gradients has the first two alone.
@@ -212,7 +214,7 @@ def warnings(numbers: Mapping[str, float]) -> list[str]:
             f"gradients only {white_box:.1f} %. Attack a smoother substitute, which may do more than both."
         )
 
-    # A gradient that leads to strong attacks needs no further check. On photographs, the gradient of an honest network
+    # A gradient that leads to strong attacks needs no further check. On photographs, the gradient of a sound network
     # may be large on few pixels, and turn with every gray level.
     lead = numbers["lead_of_gradients"]
     if lead > CLEAR_LEAD_OF_GRADIENTS:

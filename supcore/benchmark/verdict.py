@@ -67,7 +67,7 @@ def benchmark(
         - ``transfer``: the mean error under the SUPs made on other networks;
         - ``waves``: under the strongest plain stripes, the same for all pairs;
         - ``per_image``: under the stronger one of two attacks on each pair, Auto-PGD and stripes;
-        - ``warnings``: why the errors may be too small, and what to do; empty for an honest network;
+        - ``warnings``: why the errors may be too small, and what to do; empty if no check fails;
         - ``weights``, ``weights_hash`` and ``options``: the name of the weights, a hash of their values, and the
           options of the network;
         - ``tested_by``: the attacks, in words;

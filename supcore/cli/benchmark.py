@@ -28,7 +28,7 @@ if TYPE_CHECKING:  # PyTorch, which --help can do without
 
 @click.command(
     epilog=examples(
-        "supcore benchmark --network my_module:MyDefense -o verdict.json",
+        "supcore benchmark --network my_module:MyDefense -o result.json",
         "supcore benchmark --network psmnet --weights demo",
         "supcore benchmark --network psmnet --weights demo --weights robust.safetensors -o both.json",
         "supcore benchmark --network psmnet --weights kitti15 --image-size 256x640 \\",

@@ -20,7 +20,7 @@ from filelock import FileLock
 from torch import Tensor
 
 from supcore import reporting
-from supcore.data.dataset import StereoDataset
+from supcore.data.dataset import StereoDataset, stack_pairs
 from supcore.data.image_io import read_disparity, stored_map
 from supcore.data.layouts import find_layout
 from supcore.data.pairing import Paths, check_pairs, find_files, visible_files
@@ -399,3 +399,10 @@ def _scores(score: str, table: pd.DataFrame, baseline: str | None = None) -> pd.
 corruption_errors, relative_corruption_errors, resilience_rates, error_increases = (
     partial(_scores, score) for score in ("d1_ce", "d1_relative_ce", "d1_resilience", "epe_increase")
 )
+
+
+def whole_tiles(pairs: Sequence[Any], device: torch.device) -> tuple[Tensor, Tensor]:
+    """Now ``supcore.data.dataset.stack_pairs(pairs).views(device)``; the benchmark crops no images to whole tiles."""
+    left, right = stack_pairs(pairs).views(device)
+    height, width = (side // 48 * 48 for side in left.shape[2:])
+    return left[..., :height, :width], right[..., :height, :width]

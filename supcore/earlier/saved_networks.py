@@ -101,7 +101,8 @@ class _MadeByFunction(nn.Sequential):
     def __new__(cls, *values: Any, **options: Any) -> Any:
         if not values and not options:
             return super().__new__(cls)
-        return import_from(cls.function)(*values, **options)
+        make: Any = import_from(cls.function)
+        return make(*values, **options)
 
 
 class ConvNormReLU(_MadeByFunction):

@@ -31,6 +31,7 @@ _NAMES = {
     "raft_small": "RAFT small",
     "nvresnet2d": "ResNet-18 2D",
     "nvtiny": "NVTiny",
+    "hitnet": "HITNet",
     "kitti2012": "KITTI 2012",
     "kitti2015": "KITTI 2015",
     "flyingthings3d": "FlyingThings3D",

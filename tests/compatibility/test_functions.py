@@ -194,3 +194,10 @@ def test_a_plan_answers_what_own_studies_have_asked():
     assert plan.featured()[0] in plan.scenes()
     assert "transfer" in plan.studies
     assert plan.study_jobs("transfer") == plan.study_epsilons("transfer") == []
+
+
+def test_an_own_study_keeps_a_name_that_the_library_has_taken_since():
+    config = yaml.safe_load((REPOSITORY / "config/config.yaml").read_text(encoding="utf-8"))
+    own = yaml.safe_load((REPOSITORY / "examples/own_study.yaml").read_text(encoding="utf-8"))["studies"]["tile_shift"]
+    config["studies"] = {"stripes": own}
+    assert type(read_plan(config).studies["stripes"]).__module__ == "examples.tile_shift"
