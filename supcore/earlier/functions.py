@@ -401,7 +401,7 @@ corruption_errors, relative_corruption_errors, resilience_rates, error_increases
 )
 
 
-def whole_tiles(pairs: Sequence[Any], device: torch.device) -> tuple[Tensor, Tensor]:
+def views_of_whole_tiles(pairs: Sequence[Any], device: torch.device) -> tuple[Tensor, Tensor]:
     """Now ``supcore.data.dataset.stack_pairs(pairs).views(device)``; the benchmark crops no images to whole tiles."""
     left, right = stack_pairs(pairs).views(device)
     height, width = (side // 48 * 48 for side in left.shape[2:])
