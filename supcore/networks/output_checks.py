@@ -4,11 +4,12 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from supcore.correspondence import Image, factor_text, fit_of
+from supcore.correspondence import Image, Map, factor_text, fit_of
 from supcore.device import is_exporting
 from supcore.errors import SupError
 
 FITTED_PREDICTIONS = 3  # of a matcher from outside the library are compared with the views, until one of them fits
+_AHEAD_OF_PLANE = 0.9
 _SMALLEST_MARKER = 255  # of the positive ones, such as 255 and 65535
 # How a class and a program say what their numbers mean.
 _REMEDY = "return pixels, x in the left view minus x in the right one; a program has the options {options}"
@@ -55,18 +56,25 @@ class OutputCheck:
     def _check_unit(self, name: str, left: Tensor, right: Tensor, disparity: Tensor) -> None:
         """Raise if the H×W map of a pair fits its views with another factor only."""
         self._attempts_left -= 1
-        fit = fit_of(_as_image(left), _as_image(right), disparity.float().cpu().numpy())
-        # One number for all pixels fits a flat scene by chance.
-        is_constant = float(disparity.std()) <= 0.01 * float(disparity.abs().mean())
-        if fit is None or is_constant:
+        views = _as_image(left), _as_image(right)
+        values = disparity.float().cpu().numpy()
+        fit = fit_of(*views, values)
+        if fit is None:
             return
-        if fit.better_factor is not None:
+        if fit.better_factor is not None and _beats_a_plane(*views, fit.better_factor * values):
             remedy = _REMEDY.format(options="disparity_scale and sign")
             raise SupError(
                 f"{name}: its output fits the images only if it is {factor_text(fit.better_factor)}; {remedy}"
             )
         if fit.fits:
             self._attempts_left = 0
+
+
+def _beats_a_plane(left: Image, right: Image, disparity: Map) -> bool:
+    """Whether an H×W map fits better than its median alone. Any nearly constant map fits a flat scene."""
+    of_map = fit_of(left, right, disparity)
+    of_plane = fit_of(left, right, np.full_like(disparity, np.nanmedian(disparity[disparity != 0])))
+    return of_map is not None and of_plane is not None and of_map.mismatch < _AHEAD_OF_PLANE * of_plane.mismatch
 
 
 def find_marker(disparity: Tensor) -> float | None:

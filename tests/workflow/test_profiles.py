@@ -94,6 +94,6 @@ def test_jobs_on_gpus_go_to_their_partitions_and_a_training_on_several_is_one_ta
     assert re.search(" -p gpu -t 180 --mem 8000 .*--cpus-per-task=2 .*--gpus=1", calls["train_sup"][0])
     for rule, partition in (("train_stereo", "gpu_long"), ("finetune_stereo", "gpu")):
         first, second = calls[rule]
-        assert re.search(rf" -p {partition} .* --mem 32000 --nodes=1 --cpus-per-task=8 .*--gpus=4$", first)
-        assert re.search(rf" -p {partition} .* --mem 64000 --nodes=1 --cpus-per-task=8 .*--gpus=4$", second)
+        assert re.search(rf" -p {partition} .* --mem 32000 --nodes=1 --requeue --cpus-per-task=8 .*--gpus=4$", first)
+        assert re.search(rf" -p {partition} .* --mem 64000 --nodes=1 --requeue --cpus-per-task=8 .*--gpus=4$", second)
         assert "ntasks" not in first  # with --ntasks-per-gpu the script would start once a GPU

@@ -191,7 +191,7 @@ def test_a_gradient_of_zero_is_an_error(small_network, run):
 def test_network_that_predicts_nan_is_an_error(small_network, run):
     with torch.no_grad():
         small_network.dres0[0][0].weight.fill_(float("nan"))
-    with pytest.raises(SupError, match=r"predicts no positive disparity; check its weights"):
+    with pytest.raises(SupError, match=r"predicts disparities that are not finite .*; check its weights"):
         run()
     with pytest.raises(SupError, match=r"is nan at step 1; check weights and images"):
         run(validation=StereoDataset([]))

@@ -68,7 +68,7 @@ def tile_change(velocity, step_rule, alpha):
 
 # ---- the tests -------------------------------------------------------------------------------------------------------
 def test_every_rule_of_the_options_is_there():
-    assert tuple(STEP_RULES) == get_args(StepRule)
+    assert (*STEP_RULES, "two_stage") == get_args(StepRule)  # which is an attack of its own
 
 
 @pytest.mark.parametrize(

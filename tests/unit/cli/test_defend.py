@@ -98,6 +98,7 @@ def test_the_clean_error_of_held_out_pairs_is_printed_and_a_ruin_is_named(tmp_pa
 
 def test_a_training_that_has_begun_with_all_pairs_goes_on_with_them(tmp_path, monkeypatch):
     made = tmp_path / "made.safetensors"
+    signal.signal(signal.SIGINT, signal.default_int_handler)  # which a shell sets to ignore for jobs in the background
     with monkeypatch.context() as patch:
         patch.setattr(StepProgress, "__call__", lambda *_: signal.raise_signal(signal.SIGINT))
         run(*DEFEND, "--held-out", 0, "-o", made)
