@@ -61,7 +61,7 @@ class OutputCheck:
         fit = fit_of(*views, values)
         if fit is None:
             return
-        if fit.better_factor is not None and _beats_a_plane(*views, fit.better_factor * values):
+        if fit.better_factor is not None and _beats_a_plane(*views, np.float32(fit.better_factor) * values):
             remedy = _REMEDY.format(options="disparity_scale and sign")
             raise SupError(
                 f"{name}: its output fits the images only if it is {factor_text(fit.better_factor)}; {remedy}"

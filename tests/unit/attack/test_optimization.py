@@ -193,5 +193,5 @@ def test_network_that_predicts_nan_is_an_error(small_network, run):
         small_network.dres0[0][0].weight.fill_(float("nan"))
     with pytest.raises(SupError, match=r"predicts disparities that are not finite .*; check its weights"):
         run()
-    with pytest.raises(SupError, match=r"is nan at step 1; check weights and images"):
+    with pytest.raises(SupError, match=r"predicts disparities that are not finite .*; check its weights"):
         run(validation=StereoDataset([]))
