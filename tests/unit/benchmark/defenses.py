@@ -144,9 +144,9 @@ class Detector(Comb):
     """Filters only images that have a strong wave of that period."""
 
     def defend(self, image):
-        filtered = super().defend(image)
-        strongest = torch.fft.fft2(image - filtered).abs().amax(dim=(1, 2, 3), keepdim=True) / image[0, 0].numel()
-        return torch.where(strongest > 0.003, filtered, image)
+        fine = waves_of(image, lambda down, across: has_period_48(down, across) & (down > 1 / 17))
+        strongest = torch.fft.fft2(fine).abs().amax(dim=(1, 2, 3), keepdim=True) / image[0, 0].numel()
+        return torch.where(strongest > 0.008, super().defend(image), image)  # few clean street scenes have more
 
 
 class Farther(Rounded):
