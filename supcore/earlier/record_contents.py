@@ -27,8 +27,8 @@ _LATER = re.compile(r"\[\]|'[0-9a-f]{64}'|'[^']*/checkpoints/\w+/.*")
 # Caches and files of the configuration are no inputs any more, nor are clean predictions of training pairs.
 _NO_INPUT = re.compile(r"^(?:config|resources)/|/cache/[^/]+/[^/]+$|/clean/[^/]+/[^/]+/[^/]+/[^/]+\.npy$")
 _ATTACK = ("batch", "steps", "step_rule", "momentum", "checkpoint_every", "alpha", "selection", "snapshot_steps")
-# The versions of the code, as releases since 45200deb have recorded them.
-_VERSIONS = re.compile(r"\['\w+ \d+'(?:, '\w+ \d+')*\]")
+# The versions of the code, as releases since 45200deb have recorded them. The key `names` may follow them.
+_VERSIONS = re.compile(r"""\['\w+ \d+'(?:, '\w+ \d+')*(?:, ["']names .*)?\]""")
 # The entries of today's param `settings`. Up to 45200deb, each was a param of its own, which Snakemake recorded without
 # its name.
 _SETTINGS = ("device", "deterministic", "threads", "seed", "image_size", "batch", "metrics")

@@ -93,3 +93,10 @@ def test_a_forced_evaluation_measures_every_perturbation_again(smoke, tmp_path):
     run.make("results/evaluations/synthetic_things/psmnet/demo/perturbed.csv", "--forcerun", "evaluate_perturbed")
     log = run.read("logs/evaluate_perturbed/synthetic_things/psmnet/demo.log").decode()
     assert re.findall(r"(\d+) of them measured before", log) == ["0", "0", "0"]
+
+
+def test_a_table_with_printed_names_is_made_once(smoke, tmp_path):
+    run = smoke.copy(tmp_path)
+    named = run.changed_config(names={"psmnet": "Chang's network"})
+    run.make("results/tables/overlap.csv", config=named)
+    assert run.plan("results/tables/overlap.csv", config=named).rules == {}
