@@ -3,6 +3,7 @@
 import warnings
 
 from snakemake.exceptions import WorkflowError
+from snakemake.logging import logger
 from snakemake.utils import min_version
 
 min_version("9.22")
@@ -15,11 +16,20 @@ conda: "envs/planning.yaml"
 try:
     import supcore.workflow.configuration
     from supcore.files.package_files import SHIPPED, resolve_path
+    from supcore.workflow.snakemake_internals import Invocation, untested_version
 except ModuleNotFoundError as error:
     raise WorkflowError(
         f"the workflow needs supcore with its dependencies, but {error.name} is missing; in the repository, "
         "add `--sdm conda`, or run `pip install '.[workflow]'`, or `make demo`, which installs into .venv"
     ) from None
+
+# All that the rules need to know about this call of Snakemake.
+CALL = Invocation(workflow)
+if CALL.is_main and untested_version():
+    logger.warning(
+        f"This workflow is not tested with Snakemake {untested_version()}; "
+        "if it plans finished jobs again, use the version that supcore[workflow] installs"
+    )
 
 # Snakemake 9.27 never awaits the sizes of inputs when it writes a report after a run; Python would warn about it.
 warnings.filterwarnings(
@@ -31,7 +41,7 @@ warnings.filterwarnings(
 # The folder of this file. Snakemake 9.27 finds no files at the top of a local git repository (git+file://); there, the
 # installed package has them.
 TOP = "."
-if workflow.current_basedir.get_path_or_uri(True).startswith("git+file:"):
+if CALL.is_from_local_git:
     TOP = str(SHIPPED)
 
 
@@ -41,7 +51,7 @@ pathvars:
 
 
 # A configuration given with --configfile replaces the demo's; the two are not merged.
-if not workflow.overwrite_configfiles:
+if not CALL.has_configfile_option:
 
     configfile: resolve_path("config/config.yaml")
 
@@ -84,12 +94,11 @@ rule all:
 
 
 include: f"{TOP}/rules/earlier.smk"
+include: f"{TOP}/rules/preparation.smk"
+
+
+CALL.before_planning(before_planning)
 
 
 onstart:
-    jobs = list(workflow.dag.needrun_jobs())
-    refuse_missing_files(jobs)
-    tell_of_idle_gpus()
-    if not workflow.touch:
-        fetch_released_files(jobs)
-        forget_kept_errors(forced_evaluations(jobs))
+    before_jobs()

@@ -1,12 +1,9 @@
 # Files and targets that have another name today or lie elsewhere in this configuration, and results of earlier releases.
 
-import sys
-
 from supcore.earlier.records import ORIGINALS, convert_records, plan_with_copies
 from supcore.earlier.replaced_sups import keep_replaced_benchmark, keep_replaced_sups
 from supcore.earlier.results import unfinished_work
 from supcore.earlier.rule_names import (
-    chosen_jobs,
     refuse_choices,
     set_resources,
     todays_rules,
@@ -84,12 +81,10 @@ rule predict_training:
         "../workflow_scripts/predict_training.py"
 
 
-# Snakemake does not pass the targets of the command line to a Snakefile.
+# A target below results/ gets a rule of its own if this configuration has it in another folder.
 try:
     TARGETS_ELSEWHERE = find_targets(
-        sys.argv[1:],
-        folders=(RESULTS, SHARED),
-        is_made=lambda path: any(rule.is_producer(path) for rule in workflow.rules),
+        CALL.arguments, folders=(RESULTS, SHARED), is_made=CALL.has_rule_for
     )
 except SupError as error:
     raise WorkflowError(str(error)) from None
@@ -106,63 +101,50 @@ for asked, place in TARGETS_ELSEWHERE.items():
 
 
 # Options such as --forcerun and --set-resources may have earlier names of rules.
-RULE_NAMES = todays_rules([rule.name for rule in workflow.rules], list(STUDIES.by_name))
-if workflow.is_main_process:
+RULE_NAMES = todays_rules(CALL.rule_names(), list(STUDIES.by_name))
+if CALL.is_main:
     try:
-        refuse_choices(chosen_jobs(sys.argv[1:]), RULE_NAMES)
+        refuse_choices(CALL.options.chosen_jobs, RULE_NAMES)
     except SupError as error:
         raise WorkflowError(str(error)) from None
-for line in set_resources(workflow, RULE_NAMES):
-    if workflow.is_main_process:
+for line in set_resources(CALL, RULE_NAMES):
+    if CALL.is_main:
         logger.warning(line)
-
-
-# Say so before results are replaced because a bundled configuration has changed, and keep them.
-if workflow.is_main_process:
-    try:
-        replaced_sups = keep_replaced_sups(
-            PLAN,
-            files=workflow.configfiles,
-            results=RESULTS,
-            shared=SHARED,
-            dry_run=not MAKES_RESULTS,
-        )
-        replaced_benchmark = keep_replaced_benchmark(
-            PLAN, results=RESULTS, shared=SHARED, dry_run=not MAKES_RESULTS
-        )
-    except SupError as error:
-        raise WorkflowError(str(error)) from None
-    for replaced in (replaced_sups, replaced_benchmark):
-        if replaced:
-            logger.warning(replaced)
 
 
 # By rule: the params that Snakemake has recorded in another form for results of earlier releases.
 RECORDED = {}
-for rule_ in workflow.rules:
-    RECORDED[rule_.name] = {
-        name: rule_.params.get(name) for name in ("versions", "settings")
+for rule_name in CALL.rule_names():
+    RECORDED[rule_name] = {
+        name: CALL.param(rule_name, name) for name in ("versions", "settings")
     }
-if MAKES_RESULTS:
-    try:
-        earlier_records = convert_records(RECORDED)
-    except SupError as error:
-        raise WorkflowError(str(error)) from None
-    if earlier_records:
-        logger.info(
-            f"{earlier_records} records of an earlier release: converted, with the originals in {ORIGINALS}"
-        )
-elif workflow.is_main_process:
-    earlier_records = plan_with_copies(workflow, RECORDED)
+if CALL.is_main and CALL.will_only_look:
+    earlier_records = plan_with_copies(CALL, RECORDED)
     if earlier_records:
         logger.info(
             f"{earlier_records} records of an earlier release: read as converted copies, a run converts them"
         )
 
-for unfinished in unfinished_work(SHARED) if workflow.is_main_process else ():
-    logger.warning(
-        f"{unfinished}: belongs to an earlier release; its job begins anew, and you can delete the file"
-    )
+
+def take_over_earlier_results():
+    """Convert the records of an earlier release, and keep copies of its results that this run replaces."""
+    folders = dict(results=RESULTS, shared=SHARED, dry_run=not CALL.makes_results)
+    replaced_sups = keep_replaced_sups(PLAN, files=CALL.config_files, **folders)
+    replaced_benchmark = keep_replaced_benchmark(PLAN, **folders)
+    for replaced in (replaced_sups, replaced_benchmark):
+        if replaced:
+            logger.warning(replaced)
+
+    converted = convert_records(RECORDED) if CALL.makes_results else 0
+    if converted:
+        logger.info(
+            f"{converted} records of an earlier release: converted, with the originals in {ORIGINALS}"
+        )
+
+    for unfinished in unfinished_work(SHARED):
+        logger.warning(
+            f"{unfinished}: belongs to an earlier release; its job begins anew, and you can delete the file"
+        )
 
 
 # The default target of releases up to 45200deb.

@@ -33,7 +33,13 @@ jobs:
       # The numbers of other processors.
       - run: make test-cpus
         if: always()
-      # Weaknesses become known after a commit, and their data base may be out of reach: a report, no verdict.
+      # Whether the newest Snakemake can be admitted.
+      - run: |
+          .venv/bin/python -m pip install --quiet --no-deps --upgrade --target newest snakemake
+          PYTHONPATH=newest .venv/bin/python -m pytest tests/workflow/test_snakemake_internals.py
+        if: always()
+        continue-on-error: true
+      # Vulnerabilities become known after a commit, and their database may be out of reach, so this only reports.
       - run: make audit
         if: always()
         continue-on-error: true

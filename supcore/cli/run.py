@@ -28,8 +28,6 @@ _QUIET = dict.fromkeys(("--quiet", "-q"), re.compile("all|host|progress|reason|r
 _CHOOSES_CORES = re.compile(r"--(cores|jobs|executor|profile|workflow-profile)(=.*)?|-[cje].*")
 # Options with which no job runs, beside those that only look at results.
 _RUNS_NOTHING = ("dryrun", "touch", "unlock")
-# Snakemake logs such a line for every file that a report contains.
-_LINE_OF_REPORT = re.compile("Adding |Loading script code ")
 
 
 @click.command(
@@ -53,16 +51,15 @@ def run(arguments: tuple[str, ...]) -> None:
     --unlock after a run was killed, and others. Bundled configurations such as paper.yaml need no folder.
     """
     require_workflow("supcore run", "snakemake", "matplotlib", "seaborn", "skimage", "tabulate")
-    from snakemake.cli import get_argument_parser
-
     from supcore.files.package_files import shipped_file
     from supcore.workflow.command_line import only_looks
     from supcore.workflow.planned_jobs import PlannedJobs
     from supcore.workflow.schema import check_config_files
+    from supcore.workflow.snakemake_internals import LOGGER, argument_parser
 
     # The options and targets of the command line.
     options, targets = _sorted_arguments(arguments)
-    parser = get_argument_parser()
+    parser = argument_parser()
     parser.prog = "supcore run"
     parser.usage = "supcore run [TARGET]... [SNAKEMAKE'S OPTIONS]"  # Snakemake's own has a hundred lines
     snakemake_options = parser.parse_args(options)
@@ -96,7 +93,7 @@ def run(arguments: tuple[str, ...]) -> None:
             options += ["--logger", "rich"]
             keep_lines_whole()
             if not sys.stderr.isatty() and _QUIET.keys().isdisjoint(options):
-                logging.getLogger("snakemake.logging").addFilter(_count_finished_jobs)
+                LOGGER.addFilter(_count_finished_jobs)
         click.echo(f"Results go to {results}", err=True)
 
     command = ["--snakefile", str(shipped_file("Snakefile")), *options]
@@ -108,7 +105,7 @@ def run(arguments: tuple[str, ...]) -> None:
     planned = None
     if snakemake_options.dryrun and not snakemake_options.verbose and _QUIET.keys().isdisjoint(options):
         planned = PlannedJobs()
-        logging.getLogger("snakemake.logging").addFilter(planned)
+        LOGGER.addFilter(planned)
     status = _run_snakemake(command)
     if planned and planned.counts:
         click.echo(f"{planned.table()}. Add --quiet host to see the files and resources of each.")
@@ -149,21 +146,18 @@ def _may_be_value(word: str, option: str, *, is_first: bool) -> bool:
 
 def _run_snakemake(command: list[str]) -> Any:
     """Run Snakemake in this process, and return its exit status."""
-    from snakemake.cli import main
-
     from supcore.workflow.jobs.job_log import FOLLOWED
+    from supcore.workflow.snakemake_internals import LOGGER, names_file_of_report, run_command
 
     let_jobs_print_any_letter()
-    sys.argv = ["snakemake", *command]  # the Snakefile reads the targets from it
-    for change in (_is_worth_logging, _create_missing_logs):
-        logging.getLogger("snakemake.logging").addFilter(change)
+    LOGGER.addFilter(lambda record: not names_file_of_report(record))
+    LOGGER.addFilter(_create_missing_logs)
     try:
         with TemporaryDirectory() as folder, continuable():
             os.environ[FOLLOWED] = str(Path(folder) / "warnings.txt")
-            main(command)
-    except SystemExit as end:
+            return run_command(command)
+    except SystemExit as end:  # after Ctrl-C
         return end.code
-    return 0
 
 
 def _create_missing_logs(record: logging.LogRecord) -> bool:
@@ -193,11 +187,6 @@ def _count_finished_jobs(record: logging.LogRecord) -> bool:
     if details.get("event") == LogEvent.PROGRESS:
         click.echo(f"{time.strftime('%H:%M:%S')} {details['done']} of {details['total']} jobs done", err=True)
     return True
-
-
-def _is_worth_logging(record: logging.LogRecord) -> bool:
-    """False for the lines about each file of a report."""
-    return _LINE_OF_REPORT.match(record.getMessage()) is None
 
 
 def config_file(name: str | Path) -> str:

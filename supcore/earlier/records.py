@@ -7,7 +7,6 @@ file: Snakemake then reads converted copies from a database in its temporary fol
 
 import json
 import shutil
-from base64 import urlsafe_b64decode
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
@@ -17,12 +16,9 @@ from typing import Any
 from supcore.earlier.record_contents import todays_record
 from supcore.errors import file_errors
 from supcore.files import publish
+from supcore.workflow.snakemake_internals import FOLDER, RECORDS, Invocation, recorded_outputs
 
-SNAKEMAKE = Path(".snakemake")
-RECORDS = SNAKEMAKE / "metadata"
-# The folder of jobs that have begun and not ended.
-INCOMPLETE = SNAKEMAKE / "incomplete"
-ORIGINALS = SNAKEMAKE / "records_of_earlier_releases"
+ORIGINALS = FOLDER / "records_of_earlier_releases"
 
 # For each rule, today's values of its params `versions` and `settings`, if it has them.
 Params = Mapping[str, Mapping[str, Any]]
@@ -72,51 +68,25 @@ def convert_records(params: Params) -> int:
     return count
 
 
-def plan_with_copies(workflow: Any, params: Params) -> int:
+def plan_with_copies(workflow: Invocation, params: Params) -> int:
     """Let a workflow that makes no results read converted copies if there are records of earlier releases.
-
-    It does what Snakemake's options ``--persistence-backend db`` and ``--persistence-backend-db-url`` do.
 
     Returns:
         The number of records of earlier releases.
     """
     records = list(_read_records(params))
     count = sum(record.is_earlier for record in records)
-    if not count:
-        return 0
-
-    from snakemake.persistence import MetadataRecord
-    from snakemake.persistence.db import DbPersistence, MetadataRecordORM
-    from snakemake.settings.enums import PersistenceBackend
-    from sqlalchemy.orm import Session
-
-    settings = workflow.workflow_settings
-    settings.persistence_backend = PersistenceBackend.DB
-    settings.persistence_backend_db_url = f"sqlite:///{workflow.snakemake_tmp_dir / 'records.db'}"
-    database = DbPersistence(path=SNAKEMAKE.absolute(), db_url=settings.persistence_backend_db_url)
-
-    incomplete = {_output(file.relative_to(INCOMPLETE)) for file in _files(INCOMPLETE)}
-    rows = []
-    for record in records:
-        content = MetadataRecord.model_validate(record.today).model_dump()
-        content["incomplete"] = record.output in incomplete
-        incomplete.discard(record.output)
-        rows.append(MetadataRecordORM(namespace=database.namespace, target=record.output, **content))
-    for output in incomplete:
-        rows.append(MetadataRecordORM(namespace=database.namespace, target=output, incomplete=True))
-    with Session(database.engine) as session:
-        session.add_all(rows)
-        session.commit()
+    if count:
+        workflow.plan_with({record.output: record.today for record in records})
     return count
 
 
 def _read_records(params: Params) -> Iterator[Record]:
     """All records of the working directory. Damaged ones are left out, since Snakemake ignores them, too."""
-    for file in _files(RECORDS):
+    for file, output in recorded_outputs(RECORDS):
         try:
             text = file.read_text(encoding="utf-8")
             content = json.loads(text)
-            output = _output(file.relative_to(RECORDS))
         except (OSError, ValueError):
             continue
         changes = {}
@@ -125,27 +95,12 @@ def _read_records(params: Params) -> Iterator[Record]:
         yield Record(file, output, text, content | changes, bool(changes))
 
 
-def _files(folder: Path) -> list[Path]:
-    return sorted(path for path in folder.rglob("*") if path.is_file())
-
-
-def _output(file: Path) -> str:
-    """The path of a result, which is encoded in the name of its record. Long names are divided into folders.
-
-    Examples:
-        >>> _output(Path("@cmVzdWx0cy9h/LmNzdg=="))
-        'results/a.csv'
-    """
-    parts = [part.removeprefix("@") for part in file.parts]
-    return urlsafe_b64decode("".join(parts)).decode()
-
-
 def _write(text: str, path: Path, like: Path) -> None:
     """Write a record at once, with the permissions of another one.
 
     The unfinished file has a short name of its own. Names of records may be as long as the file system allows.
     """
-    with TemporaryDirectory(prefix="records.", dir=SNAKEMAKE) as folder:
+    with TemporaryDirectory(prefix="records.", dir=FOLDER) as folder:
         unfinished = Path(folder, "record")
         unfinished.write_text(text, encoding="utf-8")
         shutil.copymode(like, unfinished)

@@ -1,15 +1,10 @@
 """Options of Snakemake that name rules of earlier releases, on the command line or in a profile."""
 
 from collections.abc import Iterable, Mapping, Sequence
-from contextlib import redirect_stderr, suppress
-from io import StringIO
-from typing import Any
 
 from supcore.earlier.names import GONE_RULES, RULES
 from supcore.errors import SupError
-
-# Options that choose jobs by rules or files.
-_CHOICES = ("forcerun", "until", "omit-from", "prioritize")
+from supcore.workflow.snakemake_internals import Invocation
 
 
 def todays_rules(rules: Iterable[str], studies: Sequence[str]) -> dict[str, list[str]]:
@@ -27,31 +22,11 @@ def todays_rules(rules: Iterable[str], studies: Sequence[str]) -> dict[str, list
     return names_by_earlier
 
 
-def chosen_jobs(arguments: Sequence[str]) -> dict[str, set[str]]:
-    """What the command line and its profiles give to the options that choose jobs, by option.
-
-    Snakemake does not tell a Snakefile, so its parser reads both again.
-
-    Args:
-        arguments: of the command line. Those of another program, which runs Snakemake from Python, choose nothing.
-    """
-    from snakemake.cli import get_argument_parser, parse_args
-
-    options = None
-    with redirect_stderr(StringIO()), suppress(SystemExit):  # its messages have been printed already
-        options = get_argument_parser().parse_args(arguments)
-        # With --directory, this ends where the path of a profile is relative, since the working directory has changed.
-        _, options = parse_args(arguments)
-    if options is None:
-        return {}
-    return {option: getattr(options, option.replace("-", "_")) for option in _CHOICES}
-
-
 def refuse_choices(choices: Mapping[str, Iterable[str]], names_by_earlier: Mapping[str, Sequence[str]]) -> None:
     """Stop if an option chooses jobs by an earlier rule. A Snakefile cannot change these options.
 
     Args:
-        choices: see :func:`chosen_jobs`.
+        choices: the rules and files of each option.
         names_by_earlier: see :func:`todays_rules`.
 
     Raises:
@@ -67,22 +42,20 @@ def refuse_choices(choices: Mapping[str, Iterable[str]], names_by_earlier: Mappi
                 raise SupError(f"{place}: this rule is gone; {GONE_RULES[name]}")
 
 
-def set_resources(workflow: Any, names_by_earlier: Mapping[str, Sequence[str]]) -> list[str]:
+def set_resources(workflow: Invocation, names_by_earlier: Mapping[str, Sequence[str]]) -> list[str]:
     """Give rules the resources and threads that are set for their earlier names.
 
     What is set for today's name counts more.
 
     Args:
-        workflow: Snakemake's, with all rules.
+        workflow: after its last rule.
         names_by_earlier: see :func:`todays_rules`.
 
     Returns:
         A line for each earlier name.
     """
-    resources = workflow.resource_settings.overwrite_resources
-    threads = workflow.resource_settings.overwrite_threads
     lines = []
-    for earlier_name in sorted({*resources, *threads}):
+    for earlier_name in sorted(workflow.rules_with_options()):
         if earlier_name in GONE_RULES:
             lines.append(f"resources of the rule {earlier_name}, which is gone: {GONE_RULES[earlier_name]}")
         if earlier_name not in names_by_earlier:
@@ -90,9 +63,5 @@ def set_resources(workflow: Any, names_by_earlier: Mapping[str, Sequence[str]]) 
         names = names_by_earlier[earlier_name]
         lines.append(f"resources of the rule {earlier_name} count for {', '.join(names)}, as it is called now")
         for name in names:
-            rule = workflow.get_rule(name)
-            rule.resources.update(resources.get(earlier_name, {}))
-            rule.resources.update(resources.get(name, {}))
-            if earlier_name in threads and name not in threads:
-                rule.resources["_cores"] = threads[earlier_name]
+            workflow.apply_options(earlier_name, name)
     return lines

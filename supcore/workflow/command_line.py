@@ -1,18 +1,12 @@
-"""Options of Snakemake's command line that Snakemake does not pass on to a Snakefile."""
+"""What a command line asks of Snakemake."""
 
-import re
 from collections.abc import Iterable
 
-# Options with which Snakemake only reads results and their records. `--dry-run` is not here, since Snakemake passes it
-# on.
-_LOOKING = re.compile(
-    r"--(detailed-)?summary|--report(er)?|--lint|--list(-.+)?|--l[tcipu]|--print-compilation|"
-    r"--(d3)?dag|--(rule|file)graph|-[SDl]"
-)
+from supcore.workflow.snakemake_internals import argument_parser, options_of
 
 
 def only_looks(arguments: Iterable[str]) -> bool:
-    """Whether a command line of Snakemake reads results without making any.
+    """Whether a command line of Snakemake reads results without making any. A dry run does not count.
 
     Examples:
         >>> only_looks(["--summary", "results/tables/transfer.csv"])
@@ -20,5 +14,5 @@ def only_looks(arguments: Iterable[str]) -> bool:
         >>> only_looks(["--cores", "2", "--report=report.html", "--report-after-run"])
         False
     """
-    options = {argument.partition("=")[0] for argument in arguments}
-    return "--report-after-run" not in options and any(_LOOKING.fullmatch(option) for option in options)
+    parsed, _ = argument_parser().parse_known_args(list(arguments))
+    return options_of(parsed).only_looks

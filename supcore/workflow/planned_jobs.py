@@ -1,30 +1,27 @@
 """Print the jobs of a dry run by their rules, and why they run, for ``supcore run -n``."""
 
 import logging
-import re
-from ast import literal_eval
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
 from tabulate import tabulate  # type: ignore[import-untyped]
 
+from supcore.workflow import snakemake_internals as internals
+
 # The reasons that Snakemake gives for a job, and the words of this table. If a job has several reasons, the first one
 # here counts.
 REASONS = {
-    "Forced execution": "asked for",
-    "Params have changed": "settings or images have changed",
-    "Set of input files has changed": "is made of other files than before",
-    "Updated input files": "files have changed",
-    "Incomplete output files": "was interrupted",
-    "Missing output files": "not made yet",
-    "Input files updated by another job": "is made of results that change",
+    internals.FORCED: "asked for, or interrupted",
+    internals.OTHER_PARAMS: "settings or images have changed",
+    internals.OTHER_INPUTS: "is made of other files than before",
+    internals.NEWER_INPUTS: "files have changed",
+    internals.MISSING_OUTPUTS: "not made yet",
+    internals.INPUTS_OF_OTHER_JOBS: "is made of results that change",
 }
 MOST_DETAILS = 3
 # A longer value is a hash or a list, which tells a reader nothing.
 LONGEST_VALUE = 30
-
-_PARAMS = re.compile(r"before: (.*) now: (.*)", re.DOTALL)
 
 
 @dataclass
@@ -46,12 +43,14 @@ class PlannedJobs:
 
         Warnings, and what the workflow itself says, are printed.
         """
-        if hasattr(record, "rule_name") and hasattr(record, "reason"):
-            if record.rule_name != "all":
-                self.add(record.rule_name, record.reason, getattr(record, "resources", {}))
+        job = internals.logged_job(record)
+        if job is not None:
+            rule, reason, resources = job
+            if rule != "all":
+                self.add(rule, reason, resources)
             return False
         is_own = record.pathname.endswith(".smk")
-        return is_own or record.levelno > logging.INFO or record.getMessage().startswith("Nothing to be done")
+        return is_own or record.levelno > logging.INFO or internals.says_nothing_to_do(record)
 
     def add(self, rule: str, reason: str, resources: Mapping[str, Any]) -> None:
         """Add a job with Snakemake's reason for it."""
@@ -92,26 +91,17 @@ def explain_reason(reason: str) -> tuple[str, list[str]]:
     for beginning, words in REASONS.items():
         if beginning not in reason:
             continue
-        if beginning == "Params have changed":
+        if beginning == internals.OTHER_PARAMS:
             return words, _changed_settings(reason)
-        if beginning == "Updated input files":
-            _, _, files = reason.partition(f"{beginning}: ")
-            return words, files.partition(";")[0].split(", ")
+        if beginning == internals.NEWER_INPUTS:
+            return words, internals.newer_inputs(reason)
         return words, []
     return reason, []
 
 
 def _changed_settings(reason: str) -> list[str]:
-    """The settings that differ. Snakemake prints the params before and after the change in Python's notation."""
-    params = _PARAMS.search(reason)
-    if params is None:
-        return []
-    text_before, text_now = params.groups()
-    try:
-        values_before = literal_eval(f"[{text_before}]")
-        values_now = literal_eval(f"[{text_now}]")
-    except (ValueError, SyntaxError):  # one of the two lists is empty
-        return []
+    """The settings that differ, in a reason that names the params before and after a change."""
+    values_before, values_now = internals.changed_params(reason)
     changes: list[str] = []
     for old in values_before:
         for new in values_now:

@@ -3,7 +3,8 @@
 import pytest
 
 from supcore.earlier.names import GONE_RULES, RULES
-from supcore.earlier.rule_names import chosen_jobs, refuse_choices, todays_rules
+from supcore.earlier.rule_names import refuse_choices, todays_rules
+from supcore.workflow.snakemake_internals import read_options
 from supcore.errors import SupError
 from tests.workflow.conftest import Workspace
 
@@ -37,15 +38,15 @@ NAMES = todays_rules(["draw_transfer", "draw_classes", "draw_sups"], ["transfer"
 )
 def test_jobs_are_not_chosen_by_earlier_names(arguments, said):
     with pytest.raises(SupError, match=said):
-        refuse_choices(chosen_jobs(arguments), NAMES)
+        refuse_choices(read_options(arguments).chosen_jobs, NAMES)
 
 
 def test_other_arguments_may_have_such_names():
-    refuse_choices(chosen_jobs(["--forcerun", "draw_sups", "--directory", "draw_sup"]), NAMES)
+    refuse_choices(read_options(["--forcerun", "draw_sups", "--directory", "draw_sup"]).chosen_jobs, NAMES)
 
 
 def test_arguments_of_another_program_choose_nothing():
-    assert chosen_jobs(["--draw", "draw_sup"]) == {}
+    assert read_options(["--draw", "draw_sup"]).chosen_jobs == {}
 
 
 @pytest.mark.parametrize("option", ["--profile", "--workflow-profile"])

@@ -1,0 +1,153 @@
+# What a call of Snakemake does beside its jobs: checks, downloads, and the care of files that are no outputs.
+#
+# Reading the workflow writes and deletes nothing. The Snakefile has `before_planning` and `before_jobs` called later.
+
+import shutil
+from pathlib import Path
+
+from snakemake.exceptions import WorkflowError
+from snakemake.logging import logger
+
+from supcore.errors import SupError
+from supcore.workflow.checks import missing_files
+from supcore.workflow.gpu_slots import count_gpus
+from supcore.workflow.needed_files import (
+    DOWNLOADING_RULES,
+    Need,
+    fetch_all,
+    needed_checkpoint,
+)
+
+MISSING_FILES = missing_files(PLAN)
+
+
+def before_planning():
+    """Bring the folder up to date, so that Snakemake plans no job in vain. A dry run only says what a run would do."""
+    if MISSING_FILES:
+        logger.warning(f"Warning: {missing_files_message(MISSING_FILES)}")
+    tell_of_renamed_datasets()
+    try:
+        take_over_earlier_results()
+    except SupError as error:
+        raise WorkflowError(str(error)) from None
+    if CALL.makes_results:
+        CHANGED.relist_moved(versions("images"))
+
+    # Snakemake deletes outputs only, and the evaluation cache is none.
+    if CALL.options.deletes_outputs:
+        for dataset in PLAN.transfer_datasets:
+            forget_kept_errors(PLAN.evaluations(dataset))
+
+
+def before_jobs():
+    """Stop a run that cannot finish before its first job, and fetch what its jobs need."""
+    jobs = CALL.jobs()
+    refuse_missing_files(jobs)
+    tell_of_idle_gpus()
+    if not CALL.only_touches:
+        fetch_released_files(jobs)
+        forget_kept_errors(forced_evaluations(jobs))
+
+
+# ---- data sets, weights and downloads ----
+
+
+def tell_of_renamed_datasets():
+    """Warn that a renamed data set is evaluated again, until there are results with its new name."""
+    for dataset in PLAN.evaluated:
+        first_name = as_first_listed(reported(dataset))["dataset"]
+        if first_name == dataset or Path(RESULTS, "evaluations", dataset).exists():
+            continue
+        logger.warning(
+            f"Data set {dataset} was called {first_name}. SUPs and trained weights are kept; evaluations and tables "
+            f"contain the name and are made again. To keep them, too, call it {first_name}"
+        )
+
+
+def refuse_missing_files(jobs):
+    """Stop before the first job if one of the jobs reads a data set or weights that are not there."""
+    # The key of the configuration that names what a job of these rules reads.
+    key_of_rule = {
+        "index_dataset": "datasets.{dataset}.root",
+        "bundled_weights": "networks.{network}.weights.{weights}.bundled",
+    }
+    needed_keys = set()
+    for job in jobs:
+        if job.rule in key_of_rule:
+            key = key_of_rule[job.rule]
+            needed_keys.add(key.format(**job.wildcards))
+
+    needed = {key: path for key, path in MISSING_FILES.items() if key in needed_keys}
+    if needed:
+        raise WorkflowError(missing_files_message(needed))
+
+
+def fetch_released_files(jobs):
+    """Download what the jobs need before the first one starts, or stop and name everything that cannot be had."""
+    needs = []
+    for job in jobs:
+        if job.rule in DOWNLOADING_RULES:
+            released = needed_checkpoint(PLAN, job.rule, job.wildcards)
+            needs.append(Need(released, dependent_results(job)))
+    if needs:
+        logger.info(f"Fetching released files into {config['downloads']}")
+    try:
+        fetch_all(needs, Path(config["downloads"]))
+    except SupError as error:
+        raise WorkflowError(str(error)) from None
+
+
+def dependent_results(job):
+    """The tables that cannot be made without a job, the transfer table first; if there are none, its own output."""
+    tables = []
+    for later_job in job.dependents():
+        if later_job.rule == "study_table":
+            tables.append(f"{later_job.wildcards['study']}.csv")
+    tables.sort(key=lambda name: (name != "transfer.csv", name))
+    return tables or job.outputs[:1]
+
+
+def missing_files_message(missing):
+    """A message with a line for each missing file or folder, by the keys that name them."""
+    lines = [f"  {key}: {path or '(not set)'}" for key, path in missing.items()]
+    return (
+        "not found or not readable; correct the configuration or put links there:\n"
+        + "\n".join(lines)
+    )
+
+
+# ---- the evaluation cache ----
+
+
+def forget_kept_errors(evaluations):
+    """Delete the cached errors of evaluations, so that they measure everything again."""
+    for row in evaluations:
+        folder = Path(kept_errors(**row))
+        shutil.rmtree(folder, ignore_errors=True)
+        # This file tells the job to take no errors from files of earlier releases, either.
+        folder.mkdir(parents=True, exist_ok=True)
+        Path(folder, "forgotten").touch()
+
+
+def forced_evaluations(jobs):
+    """The evaluations that --forcerun, --force or --forceall asks for, each with its wildcards."""
+    forced = []
+    for job in jobs:
+        if job.rule == "evaluate_perturbed" and job.is_forced:
+            forced.append(job.wildcards)
+    return forced
+
+
+# ---- GPUs ----
+
+
+def tell_of_idle_gpus():
+    """Say so if this machine has more GPUs than Snakemake hands out."""
+    limit = CALL.local_limit("gpu")
+    if not GPUS or limit is None:
+        return
+    gpus = count_gpus()
+    if gpus > limit:
+        logger.warning(
+            f"Jobs use {limit} of {gpus} GPUs at the same time; --resources gpu={gpus} lets them use all"
+        )

@@ -1,0 +1,266 @@
+"""Each assumption about Snakemake, on a workflow of two rules. Run this file with every version that is admitted."""
+
+import json
+import logging
+import os
+import re
+import subprocess
+import tomllib
+from pathlib import Path
+
+import pytest
+from snakemake import cli
+
+from supcore.workflow import snakemake_internals as internals
+from tests.configurations import REPOSITORY
+from tests.workflow.conftest import forked_snakemake
+
+pytestmark = pytest.mark.workflow
+
+SNAKEFILE = """
+import json
+from pathlib import Path
+from supcore.workflow.snakemake_internals import Invocation
+
+CALL = Invocation(workflow)
+
+def note(**facts):
+    with open("facts.jsonl", "a") as file:
+        print(json.dumps(facts, default=str), file=file)
+
+pathvars:
+    kept="<results>/kept",
+
+rule last:
+    input: "<kept>/a.txt"
+    output: "last.txt"
+    run:
+        note(job_is_main=CALL.is_main)
+        Path(output[0]).touch()
+
+rule first:
+    input: config.get("source", "source.txt")
+    output: "<kept>/{name}.txt"
+    threads: 1
+    resources: gpu=1
+    params: settings={"steps": config.get("steps", 2)}, versions=["attack 1"]
+    shell: "cp {input} {output}; echo {threads} {resources.gpu} > given.txt"
+
+if CALL.is_main:
+    note(
+        place=CALL.place("<kept>"), rules=CALL.rule_names(), param=CALL.param("first", "versions"),
+        no_param=CALL.param("last", "versions"), has_rules=[CALL.has_rule_for(path) for path in ("last.txt", "no.txt")],
+        arguments=CALL.arguments, has_configfile=CALL.has_configfile_option, files=CALL.config_files,
+        option=CALL.config_option, will_only_look=CALL.will_only_look, is_from_git=CALL.is_from_local_git,
+    )
+    for name in CALL.rules_with_options():
+        CALL.apply_options(name, "first")
+    if "records" in config:
+        CALL.plan_with(json.loads(Path(config["records"]).read_text()))
+
+def prepare():
+    note(makes_results=CALL.makes_results, touches=CALL.only_touches)
+    if "forget" in config:
+        for file in Path(".snakemake/metadata").iterdir():
+            file.unlink()
+
+CALL.before_planning(prepare)
+
+onstart:
+    note(gpus=CALL.local_limit("gpu"), jobs={
+        job.rule: [job.wildcards, job.outputs, job.is_forced, [later.rule for later in job.dependents()]]
+        for job in CALL.jobs()
+    })
+"""
+FIRST = "results/kept/a.txt"
+
+
+class Folder:
+    def __init__(self, path):
+        self.path = path
+        (path / "Snakefile").write_text(SNAKEFILE)
+        (path / "source.txt").write_text("one")
+
+    def call(self, *arguments, main=cli.main):
+        """What the Snakefile has noted; `said` is the output."""
+        facts = self.path / "facts.jsonl"
+        facts.write_text("")
+        finished = forked_snakemake(self.path, ["--cores", "2", *arguments], main=main)
+        assert finished.returncode == 0, finished.stdout
+        noted = {"said": finished.stdout}
+        for line in facts.read_text().splitlines():
+            assert noted.keys().isdisjoint(json.loads(line)), "noted twice"
+            noted |= json.loads(line)
+        return noted
+
+    def logged(self, *arguments):
+        """The jobs of a dry run as its log has them, and whether it says that there are none."""
+
+        def main(arguments):
+            def note(record):
+                job = internals.logged_job(record)
+                if job is not None:
+                    print("\nJOB", json.dumps([job[0], job[1], job[2].get("gpu")]))
+                if internals.says_nothing_to_do(record):
+                    print("\nJOB", json.dumps(["nothing", "", None]))
+                return True
+
+            internals.LOGGER.addFilter(note)
+            raise SystemExit(internals.run_command(arguments))
+
+        said = self.call("--dry-run", *arguments, main=main)["said"]
+        return {rule: (reason, gpu) for rule, reason, gpu in map(json.loads, re.findall("^JOB (.*)", said, re.M))}
+
+    def records(self, folder=internals.RECORDS):
+        return {output: file for file, output in internals.recorded_outputs(self.path / folder)}
+
+
+@pytest.fixture
+def folder(tmp_path):
+    return Folder(tmp_path)
+
+
+@pytest.fixture
+def finished(folder):
+    folder.call(FIRST)
+    return folder
+
+
+def test_no_newer_version_is_admitted_than_the_tested_one():
+    project = tomllib.loads((REPOSITORY / "pyproject.toml").read_text())["project"]
+    major, minor = internals.NEWEST_TESTED
+    assert project["optional-dependencies"]["workflow"][0].endswith(f",<{major}.{minor + 1}")
+
+
+def test_no_other_file_reaches_into_snakemake():
+    reaching = r"sys\.argv|(?<![\w./])workflow\.(?!rst|include)\w|snakemake\.(cli|persistence|settings)\b(?!\.main\")"
+    search = ["git", "grep", "--untracked", "-lP", reaching, "--"]
+    places = ["Snakefile", "rules", "workflow_scripts", "supcore/workflow", "supcore/cli/run.py"]
+    found = subprocess.run([*search, *places], cwd=REPOSITORY, capture_output=True, text=True).stdout.split()
+    assert found == ["supcore/workflow/snakemake_internals.py"]
+
+
+# ---- the command line ------------------------------------------------------------------------------------------------
+@pytest.mark.parametrize(
+    "option", ["--summary", "--summ", "-D", "--report=a.html", "--lint", "--list", "--lc", "--dag", "--filegraph"]
+)
+def test_options_that_only_look(option):
+    parsed = internals.argument_parser().parse_args([option, "code"] if option == "--lc" else [option])
+    assert internals.options_of(parsed).only_looks
+
+
+def test_options_come_from_profiles_too(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    Path("Snakefile").touch()
+    Path("mine").mkdir()
+    Path("mine/config.yaml").write_text("delete-all-output: true\nuntil: [first]")
+    options = internals.read_options(["--profile", "mine", "--report", "a.html", "--report-after-run"])
+    assert (options.only_looks, options.deletes_outputs, options.chosen_jobs["until"]) == (False, True, {"first"})
+    assert not internals.read_options(["--profile", "mine", "-n"]).deletes_outputs
+    assert internals.read_options(["--of-another-program"]) == internals.Options()
+
+
+# ---- the object `workflow` -------------------------------------------------------------------------------------------
+def test_what_a_run_knows(folder):
+    (folder.path / "mine.yaml").write_text("pathvars: {results: out}")
+    options = ["--forcerun", "last", "--resources", "gpu=3", "--config", "steps=5", "--configfile", "mine.yaml"]
+    facts = folder.call(*options, "--set-threads", "earlier=2", "--set-resources", "earlier:gpu=2")
+    assert facts["arguments"][2:4] == ["--forcerun", "last"]
+    assert (facts["has_configfile"], [Path(file).name for file in facts["files"]]) == (True, ["mine.yaml"])
+    assert (facts["option"], facts["gpus"], facts["is_from_git"]) == ({"steps": 5}, 3, False)
+    assert (facts["place"], facts["rules"], facts["has_rules"]) == ("out/kept", ["last", "first"], [True, False])
+    assert (facts["param"], facts["no_param"]) == (["attack 1"], None)
+    assert (facts["will_only_look"], facts["makes_results"], facts["touches"]) == (False, True, False)
+    assert facts["jobs"] == {
+        "first": [{"name": "a"}, ["out/kept/a.txt"], False, ["first", "last"]],
+        "last": [{}, ["last.txt"], True, ["last"]],
+    }
+    assert facts["job_is_main"] is False
+    assert (folder.path / "given.txt").read_text().split() == ["2", "2"]
+
+
+def test_only_a_run_makes_results(finished):
+    for looking in ("--dry-run", "--summary"):
+        facts = finished.call(looking)
+        assert (facts["will_only_look"], facts["makes_results"], facts["has_configfile"]) == (True, False, False)
+    assert "makes_results" not in finished.call("--list"), "nothing is planned"
+    facts = finished.call("--touch", "--quiet", "all", "--force", FIRST)
+    assert (facts["makes_results"], facts["touches"], facts["gpus"]) == (True, True, None)
+
+
+def test_a_module_has_its_prefix_and_is_prepared(folder):
+    (folder.path / "Snakefile").write_text(
+        'module inner:\n    snakefile: "inner.smk"\n    prefix: "there"\nuse rule * from inner\n'
+    )
+    rules, _, _ = SNAKEFILE.partition("if CALL.is_main")
+    preparation = 'PLACE = CALL.place("<kept>")\nCALL.before_planning(lambda: note(place=PLACE))\n'
+    (folder.path / "inner.smk").write_text(rules + preparation)
+    (folder.path / "there").mkdir()
+    (folder.path / "there/source.txt").touch()
+    assert folder.call("--dry-run", "there/last.txt")["place"] == "there/results/kept"
+
+
+def test_records_are_read_after_the_preparation(finished):
+    assert "first" in finished.logged(FIRST, "--config", "steps=3")
+    assert "nothing" in finished.logged(FIRST, "--config", "steps=3", "forget=1")
+
+
+# ---- records ---------------------------------------------------------------------------------------------------------
+def test_a_record_has_the_text_of_params_and_null_is_not_compared(finished):
+    long_name = f"results/kept/{''.join(map(str, range(110)))}.txt"
+    finished.call(long_name)
+    assert finished.records().keys() == {FIRST, long_name}
+
+    file = finished.records()[FIRST]
+    record = json.loads(file.read_text())
+    assert (record["rule"], record["input"], list(record["input_checksums"])) == (
+        "first",
+        ["source.txt"],
+        ["source.txt"],
+    )
+    assert record["params"] == ["['attack 1']", "{'steps': 2}"]
+
+    file.write_text(json.dumps(record | {"params": None, "input": None, "code": None}))
+    assert "nothing" in finished.logged(FIRST, "--config", "steps=3")
+
+
+def test_a_dry_run_reads_other_records_and_sees_interrupted_jobs(finished):
+    file = finished.records()[FIRST]
+    before = file.read_bytes()
+    other = json.loads(before) | {"params": ["['attack 1']", "{'steps': 3}"]}
+    (finished.path / "other.json").write_text(json.dumps({FIRST: other}))
+    options = [FIRST, "--rerun-incomplete", "--config", "steps=3", "records=other.json"]
+    assert "nothing" in finished.logged(*options)
+    assert file.read_bytes() == before
+
+    (finished.path / internals.INCOMPLETE / file.name).write_text('{"external_jobid": null}')
+    assert internals.FORCED in finished.logged(FIRST, "--rerun-incomplete")["first"][0]
+    assert internals.FORCED in finished.logged(*options)["first"][0]
+
+
+# ---- the log ---------------------------------------------------------------------------------------------------------
+def test_the_reasons_for_jobs(finished):
+    jobs = finished.logged("--config", "steps=3")
+    reason, gpu = jobs["first"]
+    assert internals.OTHER_PARAMS in reason
+    assert (internals.changed_params(reason), gpu) == (([{"steps": 2}], [{"steps": 3}]), 1)
+    assert internals.MISSING_OUTPUTS in finished.logged(FIRST.replace("a.txt", "b.txt"))["first"][0]
+    assert internals.INPUTS_OF_OTHER_JOBS in jobs["last"][0]
+    assert internals.FORCED in finished.logged("--forcerun", "first")["first"][0]
+
+    source = finished.path / "source.txt"
+    (finished.path / "other.txt").write_text("one")
+    os.utime(finished.path / "other.txt", (0, 0))
+    assert internals.OTHER_INPUTS in finished.logged("--config", "source=other.txt")["first"][0]
+    source.write_text("two")
+    os.utime(source, (2**32, 2**32))
+    assert internals.newer_inputs(finished.logged()["first"][0]) == ["source.txt"]
+
+
+def test_the_lines_about_the_files_of_a_report(folder):
+    snakefile = folder.path / "Snakefile"
+    snakefile.write_text(SNAKEFILE.replace('output: "<kept>/{name}.txt"', 'output: report("<kept>/{name}.txt")'))
+    folder.call(FIRST)
+    said = folder.call(FIRST, "--report", "report.html")["said"]
+    (line,) = [line for line in said.splitlines() if "a.txt" in line]
+    assert internals.names_file_of_report(logging.makeLogRecord({"msg": line}))
