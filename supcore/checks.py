@@ -1,9 +1,12 @@
 """Check the names and types of options; messages say what to write."""
 
+import json
 import types
 from collections.abc import Iterable, Mapping, Sequence
 from numbers import Integral, Real
 from typing import Any, Literal, Union, get_args, get_origin
+
+from pydantic import TypeAdapter, ValidationError
 
 from supcore.errors import SupError, known_names
 
@@ -25,57 +28,52 @@ def check_options(owner: str, known: Mapping[str, Any], options: Mapping[str, An
     if unknown:
         raise SupError(f"{owner}: unknown option {', '.join(unknown)}; {known_names(unknown[0], known)}")
     for name, value in options.items():
-        if _fits(value, known[name]):
+        words = _words(known[name])
+        if words is None or _fits(value, known[name]):
             continue
-        message = f"{owner}: {name} must be {_words(known[name])}, got {value!r}"
+        message = f"{owner}: {name} must be {words}, got {value!r}"
         if isinstance(value, str) and value.lstrip().startswith(("[", "(")):
             message += f"""; write lists in JSON, and keep the shell from removing its quotes: '{name}=["a", "b"]'"""
         raise SupError(message)
 
 
 def _fits(value: Any, annotation: Any) -> bool:
-    """Whether a value fits an annotation; true for annotations of other kinds than those below."""
-    kind = get_origin(annotation)
-    parts = get_args(annotation)
-    if kind is Literal:
-        return value in parts
-    if kind in (Union, types.UnionType):
-        return any(_fits(value, part) for part in parts)
-    if kind in (tuple, list, Sequence):
-        if not isinstance(value, list | tuple):
-            return False
-        if _has_fixed_length(annotation):
-            return len(value) == len(parts) and all(map(_fits, value, parts))
-        return all(_fits(item, parts[0]) for item in value)
-
-    # To Python, true and false are whole numbers, and a whole number is no float.
-    if annotation is int:
-        return isinstance(value, Integral) and not isinstance(value, bool)
-    if annotation is float:
-        return isinstance(value, Real) and not isinstance(value, bool)
-    if annotation in _WORDS:
-        return isinstance(value, annotation)
+    """Whether a value fits an annotation, without converting it."""
+    # Strict validation of JSON takes a list for a tuple and 3 for a float, but neither "3" nor true for a number.
+    text = json.dumps(value, default=_plain, skipkeys=True)
+    try:
+        TypeAdapter(annotation).validate_json(text, strict=True)
+    except ValidationError:
+        return False
     return True
 
 
-def _words(annotation: Any) -> str:
-    """What fits an annotation, in words."""
+def _plain(value: Any) -> Any:
+    """A number of NumPy as one of Python; for any other object, something that no checked annotation takes."""
+    if isinstance(value, Integral):
+        return int(value)
+    return float(value) if isinstance(value, Real) else {}
+
+
+def _words(annotation: Any) -> str | None:
+    """What fits an annotation, in words. None for annotations that are not checked: their owner says what it takes."""
     kind = get_origin(annotation)
     parts = get_args(annotation)
     if kind is Literal:
         return f"one of {', '.join(map(str, parts))}"
+    if kind is None:
+        return _WORDS.get(annotation) if isinstance(annotation, type) else None
+
+    items = [_words(part) for part in parts if part is not Ellipsis]
+    if not items or None in items:
+        return None
     if kind in (Union, types.UnionType):
-        return " or ".join(map(_words, parts))
-    if _has_fixed_length(annotation):
-        return f"a list of {len(parts)}, each {_words(parts[0])}"
+        return " or ".join(map(str, items))
+    if kind is tuple and Ellipsis not in parts:
+        return f"a list of {len(parts)}, each {items[0]}"
     if kind in (tuple, list, Sequence):
-        return f"a list, each item {_words(parts[0])}"
-    return _WORDS.get(annotation, str(annotation))
-
-
-def _has_fixed_length(annotation: Any) -> bool:
-    """Whether an annotation is a tuple such as ``tuple[int, int]``, and not ``tuple[int, ...]``."""
-    return get_origin(annotation) is tuple and Ellipsis not in get_args(annotation)
+        return f"a list, each item {items[0]}"
+    return None
 
 
 def check_names(key: str, what: str, names: Iterable[str], known: Sequence[str]) -> None:

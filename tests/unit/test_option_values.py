@@ -13,8 +13,8 @@ from supcore.errors import SupError
 @pytest.mark.parametrize(
     ("annotation", "right", "wrong", "words"),
     [
-        (int, [3, np.int64(3)], [3.0, "3", True, None], "a whole number"),
-        (float, [3, 0.5, np.float32(1)], ["0.5", False, None], "a number"),
+        (int, [3, np.int64(3)], [3.0, "3", True, None, object()], "a whole number"),
+        (float, [3, 0.5, np.float32(1), float("inf")], ["0.5", False, None], "a number"),
         (bool, [True], [1, "yes"], "true or false"),
         (str, ["a", ""], [1, None, ["a"]], "text"),
         (str | None, ["a", None], [1], "text or null"),
@@ -33,7 +33,7 @@ def test_values_have_the_annotated_type(annotation, right, wrong, words):
         assert str(caught.value) == f"network n: option must be {words}, got {value!r}"
 
 
-@pytest.mark.parametrize("annotation", [Any, "int", dict[str, int]])
+@pytest.mark.parametrize("annotation", [Any, "int", dict[str, int], int | np.ndarray, list[np.ndarray]])
 def test_other_annotations_accept_any_value(annotation):
     """Those of a network of one's own may be any; it says itself what it cannot take."""
     check_options("network n", {"option": annotation}, {"option": object()})
