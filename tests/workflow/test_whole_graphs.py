@@ -1,8 +1,7 @@
 """Graphs that take minutes: every study, a fixed collection of SUPs, and the demo."""
 
 import csv
-from collections import defaultdict
-from statistics import fmean, stdev
+from statistics import fmean
 
 import pytest
 import yaml
@@ -96,19 +95,8 @@ def rows(path):
         return list(csv.DictReader(file))
 
 
-def stored_interval():
-    """Where a fresh run of the demo may lie, by epsilon and reference.
-
-    What rounding amplifies to on another processor is at most another SUP: the range of the stored runs, with one
-    standard deviation over the seeds around it.
-    """
-    runs, seeds = defaultdict(list), defaultdict(list)
-    for row in rows(STORED / "spread.csv"):
-        cell, d1 = (row["epsilon"], row["reference"]), float(row["d1_mean"])
-        runs[cell].append(d1)
-        if row["run"].startswith("AVX2"):
-            seeds[cell].append(d1)
-    return {cell: (min(d1) - stdev(seeds[cell]), max(d1) + stdev(seeds[cell])) for cell, d1 in runs.items()}
+# Points of D1. Without AVX, the stored run differs by 0.14 at most; with another seed by 7 or more at epsilon 0.02.
+OTHER_PROCESSOR = 1.0
 
 
 @pytest.mark.promise
@@ -122,9 +110,11 @@ def test_the_demo_agrees_with_its_stored_results(workspace):
     }
     (workspace.folder / "only.yaml").write_text(yaml.safe_dump(only))
     workspace.make(path, config=[DEMO, "only.yaml"])
-    records, interval = rows(workspace.folder / path), stored_interval()
-    assert len(interval) == 4
-    for (epsilon, reference), (low, high) in interval.items():
-        same = [r for r in records if (r["source"], r["epsilon"], r["reference"]) == ("psmnet", epsilon, reference)]
-        assert len(same) == 16
-        assert low < fmean(float(r["d1"]) for r in same) < high
+    records = rows(workspace.folder / path)
+    stored = [row for row in rows(STORED / "spread.csv") if row["run"] == "AVX2, seed 0"]
+    assert len(stored) == 4
+    for row in stored:
+        cell = ("psmnet", row["epsilon"], row["reference"])
+        errors = [float(r["d1"]) for r in records if (r["source"], r["epsilon"], r["reference"]) == cell]
+        assert len(errors) == 16
+        assert fmean(errors) == pytest.approx(float(row["d1_mean"]), abs=OTHER_PROCESSOR)
