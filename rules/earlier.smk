@@ -10,7 +10,7 @@ from supcore.earlier.rule_names import (
 )
 from supcore.earlier.targets import find_targets
 
-# The records of two studies by the names that 2a12016 had for them.
+# The records of two studies by the names that 0.1.0 had for them.
 RENAMED_RECORDS = {"corrupted": "corruptions", "snapshots": "sampling_efficiency"}
 
 
@@ -19,7 +19,7 @@ localrules:
     select_source,
 
 
-# The errors under one source of SUPs, which releases up to f40571a had in files of their own.
+# The errors under one source of SUPs, which releases up to 0.2.0 had in files of their own.
 rule select_source:
     input:
         "<results>/evaluations/{dataset}/{network}/{weights}/perturbed.csv",
@@ -147,7 +147,7 @@ def take_over_earlier_results():
         )
 
 
-# The default target of releases up to 45200deb.
+# The default target of releases up to 0.3.0.
 rule:
     name:
         "everything"

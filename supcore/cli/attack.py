@@ -1,7 +1,7 @@
 """``supcore attack``: optimize a SUP on your own pairs."""
 
 from collections.abc import Sequence
-from dataclasses import asdict, replace
+from dataclasses import asdict
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, get_args
 
@@ -23,6 +23,7 @@ from supcore.cli.options import (
     unfinished_work,
 )
 from supcore.cli.streams import counted, log_line, say_written
+from supcore.earlier.attacks import continued_options, rule_of_alpha_option
 
 if TYPE_CHECKING:  # PyTorch, which --help can do without
     from supcore.data.dataset import StereoDataset
@@ -167,11 +168,15 @@ def attack(
         attack_by_stripes(models, sup, pairs, stripes, seed, output, header, crop_size)
         return
 
-    # All other networks are attacked by gradients. These options are for `sign` and the other rules with a step size;
-    # `spectral`, the default, has none.
+    # All other networks are attacked by gradients. `spectral`, the default, has no step size.
+    has_default_rule = step_rule is None and alpha is None
+    if step_rule is None and alpha is not None:
+        step_rule = rule_of_alpha_option()
+    if step_rule is not None and step_rule not in RULES_WITHOUT_ALPHA:
+        alpha = alpha or epsilon / 5
     options = SupOptions(
-        alpha=alpha or epsilon / 5,
-        step_rule=step_rule or "sign",
+        alpha=alpha,
+        step_rule=step_rule or "spectral",
         batch=batch,
         steps=steps,
         seed=seed,
@@ -179,12 +184,8 @@ def attack(
         target=goal,
         crop_size=crop_size,
     )
-    if step_rule is None and alpha is None:
-        options = default_step_rule(options, sup, output)
-    elif step_rule is None:
-        click.echo("Warning: --alpha without --step-rule is deprecated, and means --step-rule sign", err=True)
-    elif step_rule in RULES_WITHOUT_ALPHA:
-        options = replace(options, alpha=None)
+    if has_default_rule:
+        options = continued_options(options, sup, unfinished_work(output))
     attack_by_gradients(models, sup, pairs, options, output, header)
 
 
@@ -214,15 +215,6 @@ def networks_header(attacked: Sequence[tuple[str, str | None]], models: Sequence
 
 
 # ---- by gradients ----------------------------------------------------------------------------------------------------
-def default_step_rule(options: SupOptions, sup: "StereoPerturbation", output: Path) -> SupOptions:
-    """The options with the rule ``spectral``, unless there is unfinished work with ``sign``, the default of 0.2.0."""
-    from supcore.attack.optimization_state import has_begun
-
-    if has_begun(unfinished_work(output), sup, options):
-        return options
-    return replace(options, alpha=None, step_rule="spectral")
-
-
 def attack_by_gradients(
     model: "StereoNetwork | Sequence[StereoNetwork]",
     sup: "StereoPerturbation",

@@ -1,6 +1,10 @@
-"""Attacks with the names that earlier releases had for step rules."""
+"""Attacks with the names and the defaults that earlier releases had for step rules."""
 
-from typing import Any
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, Literal
+
+import click
 
 from supcore.earlier.names import todays_value
 
@@ -20,3 +24,23 @@ def make_earlier_attack(
     if step_rule is not None:
         step_rule = todays_value("sups.step_rule", step_rule)
     todays(attack, network, perturbation, alpha, generator, step_rule, *values, **options)
+
+
+def rule_of_alpha_option() -> Literal["sign"]:
+    """The step rule of ``supcore attack --alpha`` without ``--step-rule``, with a warning. In Python it is ``clip``."""
+    click.echo("Warning: --alpha without --step-rule is deprecated, and means --step-rule sign", err=True)
+    return "sign"
+
+
+def continued_options(options: Any, sup: Any, checkpoint: Path) -> Any:
+    """The default options of ``supcore attack``, or those of 0.2.0 if that release has begun this attack.
+
+    Args:
+        options: today's :class:`~supcore.attack.options.SupOptions`.
+        sup: the :class:`~supcore.perturbation.StereoPerturbation` to optimize.
+        checkpoint: where the command keeps its state.
+    """
+    from supcore.attack.optimization_state import has_begun
+
+    earlier = replace(options, alpha=sup.epsilon / 5, step_rule="sign", momentum=None)
+    return earlier if has_begun(checkpoint, sup, earlier) else options

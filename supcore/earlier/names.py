@@ -277,7 +277,7 @@ RULES = {
     "draw_figure": "draw_{study}",
     "draw_sup": "draw_sups",
     "scene_panel": "draw_scenes",
-    # Of 2a12016.
+    # Of 0.1.0.
     "corruption_scores": "study_table",
     "error_against_epsilon": "draw_transfer",
     "evaluate_classes": "evaluate_study",

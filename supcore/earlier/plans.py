@@ -6,6 +6,8 @@ The workflow asks functions of other modules for these today. They import the pl
 from functools import cached_property
 from typing import Any
 
+from supcore.imports import code_of, is_import_path
+
 
 class EarlierPlan:
     """The base class of :class:`supcore.workflow.plan.Plan`."""
@@ -61,3 +63,42 @@ class EarlierPlan:
     def study_epsilons(self, study: str) -> Any:
         """Now ``epsilons`` of that class."""
         return self._planned_studies.epsilons(study)
+
+    @property
+    def figures(self) -> Any:
+        """Now ``figures`` of that class."""
+        return self._planned_studies.figures
+
+    def own_code(self, *studies: str) -> Any:
+        """Now ``own_code`` of that class."""
+        return self._planned_studies.own_code(*studies)
+
+    def resisting(self) -> dict[str, tuple[str, str]]:
+        """Now :func:`supcore.workflow.pictures.resisting_figures`."""
+        from supcore.workflow.pictures import resisting_figures
+
+        return resisting_figures(self._planned_studies)
+
+    def paper_cells(self) -> list[list[str]]:
+        """Now :func:`supcore.workflow.paper.paper_cells`."""
+        from supcore.workflow.paper import paper_cells
+
+        return paper_cells(self._planned_studies)
+
+    def benchmark_conditions(self: Any) -> Any:
+        """Now :func:`supcore.workflow.benchmark.benchmark_conditions`."""
+        from supcore.workflow.benchmark import benchmark_conditions
+
+        return benchmark_conditions(self)
+
+    def layout_code(self: Any, dataset: str) -> str:
+        """Hash of the code of a user's own layout; empty for the library's."""
+        layout = self.config["datasets"][dataset]["layout"]
+        return code_of(layout) if is_import_path(layout) else ""
+
+    @staticmethod
+    def of(config: Any) -> Any:
+        """Now :func:`supcore.workflow.configuration.checked_plan`."""
+        from supcore.workflow.configuration import checked_plan
+
+        return checked_plan(config)

@@ -27,9 +27,9 @@ _LATER = re.compile(r"\[\]|'[0-9a-f]{64}'|'[^']*/checkpoints/\w+/.*")
 # Caches and files of the configuration are no inputs any more, nor are clean predictions of training pairs.
 _NO_INPUT = re.compile(r"^(?:config|resources)/|/cache/[^/]+/[^/]+$|/clean/[^/]+/[^/]+/[^/]+/[^/]+\.npy$")
 _ATTACK = ("batch", "steps", "step_rule", "momentum", "checkpoint_every", "alpha", "selection", "snapshot_steps")
-# The versions of the code, as releases since 45200deb have recorded them. The key `names` may follow them.
+# The versions of the code, as releases since 0.3.0 have recorded them. The key `names` may follow them.
 _VERSIONS = re.compile(r"""\['\w+ \d+'(?:, '\w+ \d+')*(?:, ["']names .*)?\]""")
-# The entries of today's param `settings`. Up to 45200deb, each was a param of its own, which Snakemake recorded without
+# The entries of today's param `settings`. Up to 0.3.0, each was a param of its own, which Snakemake recorded without
 # its name.
 _SETTINGS = ("device", "deterministic", "threads", "seed", "image_size", "batch", "metrics")
 _CHECKPOINTS = re.compile(r", 'checkpoint_every': \d+|'checkpoint_every': \d+, ")
@@ -90,7 +90,7 @@ def _changes(output: Path, rule: str, params: list[str], inputs: list[str], toda
 def _with_versions(
     rule: str, output: Path, params: list[str], inputs: list[str], versions: Sequence[str]
 ) -> dict[str, Any]:
-    """The record of a release up to f40571a, with versions of the code in place of its hashes."""
+    """The record of a release up to 0.2.0, with versions of the code in place of its hashes."""
     kept_inputs: list[str] | None = [path for path in inputs if not _NO_INPUT.search(path)]
     if any("/from-" in path for path in inputs):  # the inputs of the transfer table, which has other inputs today
         kept_inputs = None

@@ -15,9 +15,9 @@ from supcore.files.package_files import portable_path
 from supcore.provenance import read_provenance
 from supcore.workflow.plan import Plan, Row
 
-# Bundled configurations whose step rule is `spectral` since 45200deb, and the options with which they make the SUPs of
-# f40571a.
-SETTINGS_OF_F40571A: dict[str, dict[str, Any]] = {
+# Bundled configurations whose step rule is `spectral` since 0.3.0, and the options with which they make the SUPs of
+# 0.2.0.
+SETTINGS_OF_0_2: dict[str, dict[str, Any]] = {
     "config/config.yaml": {
         "sups": {"alpha_of_epsilon": 0.2},
         "datasets": {"synthetic_driving": {"splits": {"sups": 80}}},
@@ -44,7 +44,7 @@ def keep_replaced_sups(plan: Plan, files: Iterable[str | Path], results: str, sh
         SupError: a file cannot be copied.
     """
     names = [portable_path(str(Path(file).resolve())) for file in files]
-    changed_files = [name for name in names if name in SETTINGS_OF_F40571A]
+    changed_files = [name for name in names if name in SETTINGS_OF_0_2]
     count = _count_replaced(plan, shared) if changed_files else 0
     if not count:
         return _keep_other_steps(plan, results, shared, dry_run)
@@ -54,7 +54,7 @@ def keep_replaced_sups(plan: Plan, files: Iterable[str | Path], results: str, sh
         _copy([Path(shared, "sups"), Path(results, "tables"), Path(results, "figures")], copies)
 
     file = changed_files[0]
-    options = [f"'{key}={json.dumps(value)}'" for key, value in SETTINGS_OF_F40571A[file].items()]
+    options = [f"'{key}={json.dumps(value)}'" for key, value in SETTINGS_OF_0_2[file].items()]
     return (
         f"{count} finished SUPs in {shared}/sups have another step rule than {file} has today. A run that needs them "
         "makes them again, and measures anew. "

@@ -1,6 +1,6 @@
 """Results of earlier releases: take over what they have measured and predicted, and make the files that they had.
 
-Up to f40571a, each source of SUPs had a file of errors of its own.
+Up to 0.2.0, each source of SUPs had a file of errors of its own.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -27,7 +27,7 @@ def unfinished_work(shared: str) -> list[Path]:
 
 
 def write_one_source(source: str, perturbed: Sequence[str], files: Sequence[str]) -> None:
-    """Write the errors under the perturbations of one source, as releases up to f40571a had them.
+    """Write the errors under the perturbations of one source, as releases up to 0.2.0 had them.
 
     Args:
         source: name of the source; ``noise`` for the control.
@@ -115,7 +115,7 @@ def earlier_errors(
     # The rule select_source copies such files from today's, whose errors are kept with the code that measured them.
     if "perturbations" in before:
         return None
-    before.setdefault("images", [])  # 2a12016 lacks it
+    before.setdefault("images", [])  # 0.1.0 lacks it
     same_files = all(hashes.get(path) == sha256(path) for path in files if path)
     same_params = all(_is_same(before.get(name, value), value) for name, value in params.items())
     own = [row for row in rows if row.split(",")[3:6] == list(map(str, name))]
@@ -125,7 +125,7 @@ def earlier_errors(
 def are_earlier_predictions(predictions: str, origin: Mapping[str, Any], manifest: str) -> bool:
     """Whether clean predictions have this origin, and were made by the rule ``predict_training``.
 
-    Releases up to 45200deb had it.
+    Releases up to 0.3.0 had it.
 
     Args:
         predictions: their file, which may be missing.

@@ -47,9 +47,11 @@ def decorators(breakage):
 
 def is_renamed_argument(breakage):
     """Whether a function has lost an argument that ``supcore/earlier`` passes on under today's name."""
-    if breakage.kind is not griffe.BreakageKind.PARAMETER_REMOVED:
-        return False
-    return f"renamed_arguments({breakage.old_value.name}=" in decorators(breakage)
+    if breakage.kind is griffe.BreakageKind.PARAMETER_ADDED_REQUIRED:
+        return re.search(rf"renamed_arguments\(\w+='{breakage.new_value.name}'", decorators(breakage)) is not None
+    if breakage.kind is griffe.BreakageKind.PARAMETER_REMOVED:
+        return f"renamed_arguments({breakage.old_value.name}=" in decorators(breakage)
+    return False
 
 
 def breaks(release):
@@ -62,7 +64,9 @@ def breaks(release):
         path = breakage.obj.path.removesuffix(".__init__")
         is_removed = breakage.kind is griffe.BreakageKind.OBJECT_REMOVED
         is_call = "earlier_call(" in decorators(breakage)
-        if is_call or is_renamed_argument(breakage) or (is_removed and path in found):
+        # A shell gives the arguments of a command by name, and the tests of the commands have the earlier ones.
+        is_command = "click.command(" in decorators(breakage)
+        if is_call or is_command or is_renamed_argument(breakage) or (is_removed and path in found):
             continue
         if not any(fnmatchcase(path, pattern) for pattern in patterns):
             lines.append(f"{release}: {path}: {explained(breakage)}")

@@ -194,6 +194,13 @@ def test_a_plan_answers_what_own_studies_have_asked():
     assert plan.featured()[0] in plan.scenes()
     assert "transfer" in plan.studies
     assert plan.study_jobs("transfer") == plan.study_epsilons("transfer") == []
+    assert type(plan).of(plan.config).figures.keys() == plan.studies.keys()
+    assert [study for study, _ in plan.resisting().values()] == ["transfer"]
+    assert (plan.own_code("transfer"), plan.benchmark_conditions()) == ([], {})
+    assert plan.layout_code("synthetic_driving") == ""
+    assert any("psmnet" in cell for cell in plan.paper_cells())
+    with pytest.warns(DeprecationWarning, match="wanted is now names"):
+        assert plan.weights(network, wanted=["demo"], key="mine") == "demo"
 
 
 def test_an_own_study_keeps_a_name_that_the_library_has_taken_since():

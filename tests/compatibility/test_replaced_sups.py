@@ -7,7 +7,7 @@ import pytest
 import yaml
 from snakemake.utils import update_config
 
-from supcore.earlier.replaced_sups import SETTINGS_OF_F40571A, keep_replaced_sups
+from supcore.earlier.replaced_sups import SETTINGS_OF_0_2, keep_replaced_sups
 from supcore.workflow.configuration import read_plan
 from tests.configurations import REPOSITORY
 from tests.workflow.conftest import Workspace
@@ -28,11 +28,11 @@ def options(plan):
     return found
 
 
-@pytest.mark.parametrize("name", SETTINGS_OF_F40571A)
+@pytest.mark.parametrize("name", SETTINGS_OF_0_2)
 def test_the_options_in_the_message_make_the_sups_of_the_release(name):
     before = yaml.safe_load((HERE / "f40571a" / Path(name).name).read_text(encoding="utf-8"))
     today = yaml.safe_load((REPOSITORY / name).read_text(encoding="utf-8"))
-    update_config(today, SETTINGS_OF_F40571A[name])
+    update_config(today, SETTINGS_OF_0_2[name])
     assert options(read_plan(today, [REPOSITORY / name])) == options(read_plan(before))
 
 

@@ -85,7 +85,7 @@ def _is_made(predictions: str, origin: dict[str, Any], manifest: str) -> bool:
     if stored == origin:
         return Path(predictions).is_file()
 
-    # Up to 45200deb, a rule made them and left another record. It is compared here, where the list of pairs is known.
+    # Up to 0.3.0, a rule made them and left another record. It is compared here, where the list of pairs is known.
     from supcore.earlier.results import are_earlier_predictions
 
     return are_earlier_predictions(predictions, origin, manifest)

@@ -4,6 +4,7 @@ from typing import Any
 
 import torch
 
+from supcore.earlier.adapters import renamed_arguments
 from supcore.imports import make_own_code_importable
 from supcore.networks import StereoNetwork, build_network, load_weights
 from supcore.networks.acceleration import accelerate
@@ -22,6 +23,7 @@ def new_network(description: dict[str, Any], device: str | torch.device) -> Ster
     return network
 
 
+@renamed_arguments(wanted="description")
 def load_network(description: dict[str, Any], weights: str, device: str | torch.device) -> StereoNetwork:
     """A network with the weights in a file, accelerated, to attack it or to predict with."""
     network = new_network(description, device)
