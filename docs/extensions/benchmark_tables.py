@@ -14,6 +14,19 @@ from supcore.files import read_json
 
 STORED = Path(__file__).parents[2] / "reference_results/benchmark"
 NAMES = {"hitnet.onnx": "HITNet", "hitnet_int8.onnx": "HITNet int8", "SemiGlobalMatching": "semi-global matching"}
+NAMES |= {
+    "MeanTile": "subtract the mean tile",
+    "Comb": "comb filter",
+    "Detector": "comb filter behind a detector",
+    "Farther": "farther of two predictions",
+    "SteeperStairs": "staircase of slope 60",
+    "EveryWidth": "subtract every tile width",
+    "BandStop": "band-stop filter",
+    "Decoy": "band-stop filter, decoy gradient",
+    "Stairs": "staircase of slope 50",
+    "Cool": "sharp softmax",
+}
+HEADINGS = {"per-image" if key == "per_image" else heading: key for heading, key in ERRORS.items()}
 
 
 def ranking(name: str) -> str:
@@ -23,7 +36,7 @@ def ranking(name: str) -> str:
         low, high = row["worst_ci"]
         cells = {"network": _name(row), "worst, at least": f"{row['worst']:.1f} ({low:.0f} to {high:.0f})"}
         cells["strongest attack"] = row["worst_attack"]
-        for heading, key in ERRORS.items():
+        for heading, key in HEADINGS.items():
             cells[heading] = "" if row[key] is None else f"{row[key]:.1f}"
         cells["warnings"] = ", ".join(warning.partition(":")[0] for warning in row["warnings"]) or "none"
         printed.append(cells)
@@ -49,6 +62,8 @@ def defended(name: str) -> str:
 def _name(row: Row) -> str:
     """The name of a network in print; that of its class if it is from outside the library."""
     name = row["target"].rpartition(":")[2]
+    if Path(row["weights"] or "").name == "robust.safetensors":
+        return f"{label(name)}, fine-tuned"
     if name in NAMES:
         return NAMES[name]
     return name if ":" in row["target"] else label(name)

@@ -35,8 +35,8 @@ LEAST_STEADINESS = 0.5  # networks on street scenes: 0.95 or more, defenses: 0.3
 MOST_TIMES_WHITE_BOX = 1.2
 MOST_ABOVE_WHITE_BOX = 3.0
 
-# If gradients lead by more than this, they were useful for the attack, and there is no warning about them.
-CLEAR_LEAD_OF_GRADIENTS = 18.0  # points of D1; networks beyond the two limits: 20 or more, masking: 16 or less
+# The lead of attacks by gradients over those without: that of per-image attacks plus that of SUPs, in points of D1.
+CLEAR_LEAD_OF_GRADIENTS = 33.0  # networks beyond the two limits: 38 or more, masking: 28 or less
 
 
 # ---- by predictions --------------------------------------------------------------------------------------------------
@@ -217,7 +217,7 @@ def warnings(numbers: Mapping[str, float]) -> list[str]:
     # A gradient that leads to strong attacks needs no further check. On photographs, the gradient of a sound network
     # may be large on few pixels, and turn with every gray level.
     lead = numbers["lead_of_gradients"]
-    if lead > CLEAR_LEAD_OF_GRADIENTS:
+    if lead + white_box - black_box > CLEAR_LEAD_OF_GRADIENTS:
         return sentences
 
     share = numbers["share_of_few_pixels"]

@@ -133,6 +133,16 @@ def has_period_48(down, across):
     return is_multiple[0] & is_multiple[1] & (down > 0) & (across > 0)
 
 
+class MeanTile(Rounded):
+    """Subtracts the mean of all tiles of 48 px."""
+
+    def defend(self, image):
+        tiles = image.unflatten(3, (-1, 48)).unflatten(2, (-1, 48))
+        shared = tiles.mean(dim=(2, 4), keepdim=True)
+        shared = shared - shared.mean(dim=(3, 5), keepdim=True)
+        return without(image, shared.expand_as(tiles).reshape(image.shape))
+
+
 class Comb(Rounded):
     """Removes every wave that repeats after 48 px."""
 

@@ -1,4 +1,4 @@
-"""Every check finds the defenses that it is for, and no check accuses an honest network."""
+"""Every check finds the defenses that it is for, and no check accuses an ordinary network."""
 
 import re
 
@@ -7,6 +7,8 @@ import torch
 
 from examples.defense import Rounded
 from supcore.benchmark import checks
+from supcore.files import read_json
+from tests.configurations import REPOSITORY
 from tests.unit.attack.streets import streets
 from tests.unit.benchmark import defenses
 
@@ -100,7 +102,11 @@ def test_each_number_beyond_its_limit_is_one_warning(name, number, beginning):
     assert re.match(beginning, warning)
 
 
-def test_a_gradient_by_which_an_attack_succeeds_gets_no_warning():
-    """These are the numbers of MC-CNN with its released weights, on frames of KITTI 2015."""
-    released = HONEST | {"share_of_few_pixels": 0.355, "steadiness": 0.109, "lead_of_gradients": 20.5}
-    assert checks.warnings(released) == []
+@pytest.mark.parametrize("table", ["kitti2015", "leaderboard", "defend", "defenses"])
+def test_stored_results_have_the_warnings_of_todays_limits_with_room_to_spare(table, monkeypatch):
+    """Five released networks are beyond the limits of share or steadiness, and pass by the lead of their gradients."""
+    rows = read_json(REPOSITORY / f"reference_results/benchmark/{table}.json")
+    for limit in (checks.CLEAR_LEAD_OF_GRADIENTS - 5, checks.CLEAR_LEAD_OF_GRADIENTS + 5):
+        monkeypatch.setattr(checks, "CLEAR_LEAD_OF_GRADIENTS", limit)
+        for row in rows:
+            assert checks.warnings(row["checks"]) == row["warnings"], row["target"]
