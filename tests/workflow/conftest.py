@@ -21,6 +21,7 @@ from snakemake import cli
 
 from supcore.cli.main import main as supcore
 from tests.configurations import REPOSITORY
+from tests.workflow import warm_python
 
 SMOKE, SMOKE_STUDIES = (REPOSITORY / f"tests/workflow/config/{name}.yaml" for name in ("smoke", "smoke_studies"))
 # Of a training and of a fine-tuning.
@@ -50,6 +51,12 @@ def warm_up():
     sys.path[:] = path
 
 
+@cache
+def warm_interpreter():
+    """The interpreter of jobs; one server for each process of the tests."""
+    return warm_python.start()
+
+
 def _main(arguments, main=cli.main):
     """A command line, by default Snakemake's own; returns its exit status."""
     sys.argv = ["snakemake", *arguments]
@@ -62,7 +69,7 @@ def _main(arguments, main=cli.main):
     return 1
 
 
-def forked_snakemake(folder, arguments, log=None, repository=REPOSITORY, main=cli.main):
+def forked_snakemake(folder, arguments, log=None, repository=REPOSITORY, main=cli.main, warm=True):
     """Run ``snakemake`` in a fork of this process; returns the finished process with all its output in ``stdout``.
 
     Args:
@@ -71,7 +78,9 @@ def forked_snakemake(folder, arguments, log=None, repository=REPOSITORY, main=cl
         log: path of a file for the output, to read while it runs.
         repository: another copy, whose package is imported anew.
         main: takes the command line: that of the command ``supcore`` runs Snakemake, too.
+        warm: whether jobs start from ``warm_python.py``, instead of importing everything as they do for users.
     """
+    interpreter = warm_interpreter() if warm else sys.executable
     warm_up()
     with log.open("w+") if log else tempfile.TemporaryFile("w+") as output:
         child = os.fork()
@@ -85,6 +94,7 @@ def forked_snakemake(folder, arguments, log=None, repository=REPOSITORY, main=cl
                 for name in [name for name in sys.modules if name.partition(".")[0] == "supcore"]:
                     del sys.modules[name]
             os.chdir(folder)
+            sys.executable = interpreter
             status = _main(arguments, main)
             sys.stdout.flush()
             os._exit(status)
@@ -218,7 +228,7 @@ def smoke(tmp_path_factory):
         workspace = Workspace(workspace_folder)
         if not finished.exists():
             command = ["run", "--cores", "2", "--configfile", str(SMOKE)]
-            done = forked_snakemake(workspace.folder, command, workspace.output, main=supcore)
+            done = forked_snakemake(workspace.folder, command, workspace.output, main=supcore, warm=False)
             assert done.returncode == 0, done.stdout[-4000:]
             workspace.make("results/bundle.zip")
             finished.touch()

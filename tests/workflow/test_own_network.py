@@ -85,7 +85,8 @@ def test_every_network_stands_in_the_tables_of_studies(run):
     assert "| haze" in run.read("results/tables/corruptions.md").decode()
 
 
-def test_the_shipped_examples_run_as_they_are(workspace):
+def test_the_shipped_examples_run_as_they_are(smoke, tmp_path):
+    workspace = smoke.copy(tmp_path)
     configs = [SMOKE, *(REPOSITORY / f"examples/own_{name}.yaml" for name in ("corruption", "study"))]
     workspace.make(CORRUPTIONS, TILE_SHIFT, config=configs)
     assert {row["corruption"] for row in rows(workspace, CORRUPTIONS)} == {"none", "jpeg", "examples.haze:HAZE"}

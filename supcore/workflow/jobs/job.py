@@ -1,5 +1,6 @@
 """Run the work of a script with a log, a lock and provenance: ``with job(snakemake) as running``."""
 
+import gc
 import logging
 import sys
 import time
@@ -59,6 +60,7 @@ def job(snakemake: Any) -> Iterator[Job]:
     If an earlier process of the job was killed, the files that it had half written are deleted first. A job with a
     checkpoint waits while another process runs the same job. If that process has finished the job, this one ends.
     """
+    gc.freeze()  # the imported libraries stay; otherwise Python searches them for garbage, above all when it ends
     log_file = Path(snakemake.log[0])
     resources = getattr(snakemake, "resources", {})
     error_before = lasting_error(log_file, resources.get("attempt", 1))
