@@ -69,7 +69,7 @@ nav:
       - Configuration: reference/configuration.md
       - Commands: reference/commands.md
       - Files and columns: reference/files.md
-      - Earlier versions: reference/earlier-names.md
+      - Upgrading: reference/earlier-names.md
       - The library:
           - reference/api/index.md
           - Networks and training: reference/api/networks.md

@@ -9,7 +9,7 @@ required: [mode, image_size, datasets, networks, sups, evaluation]
 properties:
   mode:
     description: >-
-      `as_published` reproduces the authors' release with its quirks. `corrected` fixes what the release gets wrong: the
+      `as_published` reproduces the authors' code with its quirks. `corrected` fixes what that code gets wrong: the
       options of each checkpoint, see `weights.yaml`, and the selection of SUPs and fine-tuned weights, see
       `sups.selection`. Recorded with every result
     enum: [as_published, corrected]

@@ -104,7 +104,7 @@ studies:
   classes: {datasets: [kitti2015_classes], sources: [psmnet, deeppruner, aanet], as_published: true}
   sampling_efficiency: {datasets: [kitti2015], sources: [psmnet, deeppruner, aanet]}
   per_image: {datasets: [kitti2015], networks: *other_domains, sources: [aanet], attacks: [ifgsm, mifgsm, di2fgsm, fgsm, pgd]}
-  # The release has one training run of each design.
+  # The authors released one training run of each design.
   robust_design:
     designs:
       PSMNet: [psmnet]

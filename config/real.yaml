@@ -4,7 +4,7 @@
 # gray values, has no gradients and is attacked by plain stripes. Takes minutes on a laptop.
 # config/overlays/real/frames.yaml adds real KITTI and FlyingThings3D frames, if they are on disk.
 
-mode: as_published  # PSMNet's up-sampling as the release executes it, align_corners False
+mode: as_published  # PSMNet's up-sampling as the authors' code executes it, align_corners False
 seed: 0
 device: cpu
 threads: 1
@@ -20,7 +20,7 @@ datasets:
   synthetic_driving:
     layout: synthetic
     scene: driving
-    max_disparity: 60  # like the release's images, KITTI at 640 px
+    max_disparity: 60  # like the paper's images, KITTI at 640 px
     splits: {train: 10, validation: 1, test: 2}
   motorcycle:
     layout: motorcycle

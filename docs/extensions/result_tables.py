@@ -6,7 +6,6 @@ A mark in a page says what the table below it shows:
   file whose values become rows and columns of the table, and conditions for its other columns. A cell is the mean over
   seeds ± their standard deviation. If the mark ends with ``intervals``, it is the mean with its interval over images;
   with several seeds, the ends are means over them. With ``strongest``, it is the largest of the seeds.
-- ``<!-- ranking: FOLDER DATASET EPSILON -->`` names a stored leaderboard.
 - ``<!-- crops: FRAMES -->`` shows the rows of ``released/crops.csv`` for these frames.
 - For ``<!-- published: … -->``, see ``paper_tables.py``; for ``benchmark`` and ``defended``, ``benchmark_tables.py``.
 """
@@ -20,9 +19,6 @@ from docs.extensions import benchmark_tables, paper_tables
 from supcore.evaluation.labels import SORT_KEYS, label, print_run
 from supcore.files.yaml_files import read_yaml
 from supcore.reporting.intervals import FEWEST_IMAGES
-from supcore.reporting.leaderboard import ERRORS, Row, boards, standing
-from supcore.reporting.merged_leaderboards import read_leaderboard
-from supcore.reporting.printed_leaderboard import rank_text
 
 REPOSITORY = Path(__file__).parents[2]
 PAGES = [REPOSITORY / "README.md", *sorted((REPOSITORY / "docs").rglob("*.md"))]
@@ -34,7 +30,7 @@ RUNS = [
 ]
 # A mark, the table below it, and the line that ends the table.
 TABLE = re.compile(
-    r"(<!-- (results|published|ranking|crops|benchmark|defended): (.+?) -->\n).*?(<!-- end of results -->\n)", re.DOTALL
+    r"(<!-- (results|published|crops|benchmark|defended): (.+?) -->\n).*?(<!-- end of results -->\n)", re.DOTALL
 )
 
 
@@ -62,7 +58,6 @@ def _with_current_table(old: re.Match[str]) -> str:
     makers = {
         "results": table,
         "published": paper_tables.table,
-        "ranking": ranking,
         "crops": crops,
         "benchmark": benchmark_tables.ranking,
         "defended": benchmark_tables.defended,
@@ -137,51 +132,6 @@ def crops(frames: str) -> str:
         cells["D1"] = _over_seeds(seeds)
         printed.append(cells)
     return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))
-
-
-# ---- leaderboards ----------------------------------------------------------------------------------------------------
-def ranking(description: str) -> str:
-    """The table for a mark ``ranking``: the stored leaderboard of a data set and an epsilon."""
-    folder, dataset, epsilon = description.split()
-    rows = []
-    for row in read_leaderboard(REPOSITORY / "reference_results" / folder / "leaderboard.json"):
-        if row["dataset"] == dataset and row["epsilon"] == epsilon:
-            rows.append(row)
-
-    errors = dict(ERRORS)
-    if all(row["waves"] is None for row in rows):
-        del errors["waves"]
-    printed = []
-    for board in boards(rows):
-        for row in board:
-            printed.append(_ranking_cells(row, errors))
-    return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))
-
-
-def _ranking_cells(row: Row, errors: dict[str, str]) -> dict[str, str]:
-    """One printed row of a leaderboard, by the headings of its columns.
-
-    Args:
-        row: a row of the leaderboard.
-        errors: the errors to print beside the worst one, with their headings.
-    """
-    worst = f"{row['worst']:.1f}"
-    if row["worst_ci"]:
-        low, high = row["worst_ci"]
-        worst += f" ({low:.1f} to {high:.1f})"
-    origin = label(row["worst_source"])
-    if row["worst_seed"] is not None:
-        origin += f", seed {row['worst_seed']}"
-
-    cells = {
-        "rank": standing(row) or rank_text(row),
-        "network": label(row["target"]),
-        "worst SUP": worst,
-        "from": origin,
-    }
-    for error, heading in errors.items():
-        cells[heading] = "" if row[error] is None else f"{row[error]:.1f}"
-    return cells
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""The two bounds of attacks on single pairs, L∞ and L2: the direction of a step, and how to stay within the bound.
+"""The two bounds of per-image attacks, L∞ and L2: the direction of a step, and how to stay within the bound.
 
 All tensors are N×2×3×H×W: the left and the right views of N pairs. Each view has its own bound.
 """

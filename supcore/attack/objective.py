@@ -1,4 +1,4 @@
-"""What the attacks on single pairs maximize: the network's loss, with input diversity and pixel weights.
+"""What the per-image attacks maximize: the network's loss, with input diversity and pixel weights.
 
 Attacks that lead to a target maximize minus the loss.
 """

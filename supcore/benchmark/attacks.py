@@ -187,7 +187,7 @@ def stripes(network: StereoNetwork, patterns: int = PATTERNS) -> Perturb:
 
 
 def _for_each_pair(attack: PerImageAttack | PerImageStripes) -> Perturb:
-    """An attack on single pairs as a function of a batch, which an evaluation takes."""
+    """A per-image attack as a function of a batch, which an evaluation takes."""
 
     def perturb(batch: Batch) -> tuple[Tensor, Tensor]:
         return attack(batch.left, batch.right, batch.images)

@@ -23,7 +23,7 @@ STRIPES = "stripes"
 APGD = "apgd"
 
 SIZE = size_text(TILE, IMAGE_SIZE)
-SINGLE_PAIRS = 8  # number of pairs that attacks on single pairs are measured on
+SINGLE_PAIRS = 8  # number of pairs that per-image attacks are measured on
 PIXELS_AT_ONCE = 8 * 96 * 192  # of one view in a batch: eight scenes of the demo
 
 
@@ -68,7 +68,7 @@ def errors_under_universal_attacks(network: StereoNetwork, pairs: BenchmarkPairs
 def errors_under_single_attacks(
     network: StereoNetwork, pairs: Sequence[StereoPair], has_gradient: bool, is_random: bool
 ) -> pd.DataFrame:
-    """D1 in percent under attacks on single pairs: a row for each of a few pairs, a column for each attack.
+    """D1 in percent under per-image attacks: a row for each of a few pairs, a column for each attack.
 
     Args:
         network: in evaluation mode.

@@ -44,7 +44,7 @@ def benchmark(
     """Attack a stereo network, or a defense around one, and check whether the attacks can be trusted.
 
     Every network is tested by SUPs made on other networks and by plain stripes. One with gradients is also attacked by
-    SUPs made on itself, and by Auto-PGD on single pairs. All of them change a pixel by up to 0.02;
+    SUPs made on itself, and by per-image Auto-PGD. All of them change a pixel by up to 0.02;
     :mod:`supcore.benchmark.attacks` has the protocol.
 
     Args:
@@ -86,9 +86,9 @@ def benchmark(
         numbers = _check(network, chosen)
         has_gradient = numbers.get("largest_gradient", 0.0) > 0
         is_random = numbers["change_again"] > checks.MOST_CHANGE_AGAIN
-        progress("perturbations for all pairs")
+        progress("universal attacks")
         universal = errors_under_universal_attacks(network, chosen, has_gradient)
-        progress("perturbations for single pairs")
+        progress("per-image attacks")
         single = errors_under_single_attacks(network, chosen.tested, has_gradient, is_random)
     if has_gradient:
         numbers["lead_of_gradients"] = float(single[APGD].mean() - single[STRIPES].mean())

@@ -58,7 +58,7 @@ def benchmark(
 ) -> None:
     """Test how robust a network or a defense is.
 
-    The network faces SUPs made on it and on other networks, plain stripes, and Auto-PGD on single pairs. The worst
+    The network faces SUPs made on it and on other networks, plain stripes, and per-image Auto-PGD. The worst
     error that these find is a lower bound. Warnings name what makes a network look more robust than it is, such as
     gradient masking, and say what to do.
 

@@ -245,7 +245,7 @@ def chosen_dataset(
 image_size_option = click.option(
     "--image-size",
     type=Size(),
-    help="Resize the pairs, for example to the paper's 256x640; by default they keep their size.",
+    help="Resize the pairs, for example to the paper's 256x640. Only a --dataset is resized by default, to that size.",
 )
 
 

@@ -1,4 +1,4 @@
-"""The evaluation, tables and figures of the study of attacks on single pairs."""
+"""The evaluation, tables and figures of the study of per-image attacks."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
@@ -22,7 +22,7 @@ from supcore.sup_names import epsilon_text
 
 
 class PerImage(PerImagePlan, Study):
-    """Attacks on every single pair through one network, evaluated on all networks.
+    """Per-image attacks through one network, evaluated on all networks.
 
     With snapshots, its records and table also have the column ``steps``. With a target, they are errors against it, and
     have the share of pixels that reach it.

@@ -183,7 +183,7 @@ class CostEstimate:
                 yield from self._study(study)
 
     def _study(self, study: StudyPlan) -> Iterator[Cost]:
-        """One study: its attacks on single pairs, if it has any, and its predictions."""
+        """One study: its per-image attacks, if it has any, and its predictions."""
         # These numbers are by network.
         jobs = Counter[str]()
         gradients = Counter[str]()

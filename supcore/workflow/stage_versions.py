@@ -11,7 +11,7 @@ VERSIONS = {
     "training": 1,
     "attack": 1,
     "evaluation": 1,  # errors of every image
-    "studies": 1,  # attacks on single pairs, corruptions and other conditions
+    "studies": 1,  # per-image attacks, corruptions and other conditions
     "tables": 4,
     "figures": 4,  # pages, too
 }

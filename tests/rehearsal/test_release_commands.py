@@ -34,7 +34,7 @@ EXPECTED = {
 def rows():
     """For each row the release's command, the configurations on top, and the files to make as a shell reads them."""
     text = (REPOSITORY / PAGE).read_text(encoding="utf-8")
-    table = re.search(r"^\| the release \| on top \| file \|\n\|[-|]+\n((?:\|.*\n)+)", text, re.MULTILINE)
+    table = re.search(r"^\| their script \| on top \| file \|\n\|[-|]+\n((?:\|.*\n)+)", text, re.MULTILINE)
     for line in table[1].splitlines():
         name, on_top, files = re.split(r" *\| *", line.strip("| "))
         spread = subprocess.run(["bash", "-c", f"echo {files.strip('`')}"], capture_output=True, text=True, check=True)

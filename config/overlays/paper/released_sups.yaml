@@ -1,7 +1,7 @@
 # Adds to config/paper.yaml: the authors' own SUPs instead of ours. Needs neither KITTI raw nor optimization.
 #   snakemake --configfile config/paper.yaml config/overlays/paper/released_sups.yaml
 # The sources have the names of the networks, so the tables can compare them with the published numbers. The contents of
-# the archive are not documented; these are the SUPs that the release's scripts name. Remove any that are missing there.
+# the archive are not documented; these are the SUPs that the authors' scripts name. Remove any that are missing there.
 
 pathvars:
   results: results/released_sups

@@ -93,7 +93,7 @@ training:
     augmentation: *crop_only
     max_target: 192
     zero_is_truth: true
-    epochs: 65  # the release continues from sceneflow_64.tar and numbers epochs from 0
+    epochs: 65  # the authors' code continues from sceneflow_64.tar and numbers epochs from 0
     batch: 16
     batch_norm_groups: 4
     schedule: piecewise

@@ -1,4 +1,4 @@
-# Adds to config/overlays/paper_psmnet/defense.yaml: attacks on single pairs, on the fine-tuned PSMNet. It takes the frames of
+# Adds to config/overlays/paper_psmnet/defense.yaml: per-image attacks, on the fine-tuned PSMNet. It takes the frames of
 # frames.yaml. A pair takes minutes without a GPU, so there are only three: 000038 to 000040.
 
 datasets:

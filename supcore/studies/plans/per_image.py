@@ -1,4 +1,4 @@
-"""The settings, jobs and figures of the study of attacks on single pairs."""
+"""The settings, jobs and figures of the study of per-image attacks."""
 
 import math
 from collections.abc import Iterable, Mapping
@@ -26,7 +26,7 @@ _STEPS = (
 
 
 class PerImagePlan(StudyPlan):
-    """Attacks on every single pair through one network, evaluated on all networks."""
+    """Per-image attacks through one network, evaluated on all networks."""
 
     keys = {
         **COMMON_KEYS,
