@@ -16,11 +16,11 @@ datasets:
     splits: {train: ":"}
   kitti2015:
     layout: kitti2015
-    root: data/kitti_scene_flow
+    root: &kitti2015 data/kitti_scene_flow
     splits: {train: ":160", validation: "160:"}
   kitti2015_classes:  # all 200 pairs, with the authors' class maps, which are downloaded
     layout: kitti2015
-    root: data/kitti_scene_flow
+    root: *kitti2015
     layout_options:
       segmentation: ./downloads/kitti_segmentation/pred_{frame}.npy
     splits: {all: ":"}

@@ -30,3 +30,6 @@ dependencies:
       - seaborn>=0.13.2
       - scikit-image>=0.23
       - tabulate>=0.9
+      - onnxruntime>=1.20
+      - onnx>=1.17
+      - onnx2pytorch>=0.6

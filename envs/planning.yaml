@@ -12,6 +12,7 @@ dependencies:
       - pydantic>=2.10
       - matplotlib>=3.8
       - seaborn>=0.13.2
+      - onnx>=1.17  # for the hash of an ONNX file
       # Released files are fetched before the first job.
       - gdown>=6.5
       - pypi-simple>=1.6

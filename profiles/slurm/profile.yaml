@@ -7,7 +7,7 @@ default-resources:  # for the many small jobs
   mem_mb: 2000 * attempt
   runtime: 10 * attempt
   disk_mb: 1000  # not limited; by default Snakemake sums up the sizes of all inputs, a fifth of its planning
-#   slurm_account: myaccount
+  # slurm_account: myaccount
 
 jobs: 100  # submitted at the same time
 retries: 2  # not in the rules, which would retry inside the same allocation

@@ -21,6 +21,7 @@ from supcore.cli.options import (
     unfinished_work,
 )
 from supcore.cli.streams import counted, log_line, say_written
+from supcore.errors import SupError
 
 CROP_SIZE = (256, 320)  # height and width in pixels, where the images are not smaller
 MOST_HELD_OUT = 10
@@ -108,9 +109,13 @@ def defend(
     from supcore.data.augmentation import AugmentationOptions
     from supcore.data.dataset import StereoDataset, find_pairs, whole_tiles
     from supcore.networks import save_weights
+    from supcore.networks.registry import is_onnx_file
     from supcore.progress import StepProgress
     from supcore.training import StripeFinetuning, TrainingOptions, train_stereo
     from supcore.training.result_check import ResultCheck
+
+    if is_onnx_file(network_arguments["network"]):
+        raise SupError(f"{network_arguments['network']}: cannot be fine-tuned; fine-tune its PyTorch model instead")
 
     # The pairs, and crops that fit into all of them.
     samples = find_pairs(

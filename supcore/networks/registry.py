@@ -111,9 +111,9 @@ def is_onnx_file(name: str) -> bool:
     return name.lower().endswith(".onnx")
 
 
-def check_onnx_packages(name: str) -> None:
+def check_onnx_packages(name: str, packages: tuple[str, ...] = _ONNX_PACKAGES) -> None:
     """Raise unless the packages are installed that the ONNX file of this name needs."""
-    if not all(map(find_spec, _ONNX_PACKAGES)):
+    if not all(map(find_spec, packages)):
         raise SupError(f"{name}: ONNX files need further packages: pip install 'supcore[onnx]'")
 
 

@@ -31,7 +31,7 @@ def onnx_content(path: str) -> str:
     Raises:
         SupError: it is missing or damaged.
     """
-    check_onnx_packages(path)
+    check_onnx_packages(path, ("onnx",))  # with --sdm conda, only the jobs have the others
     from supcore.networks.exported.onnx_content import content_hash, read_graph
 
     file = Path(resolve_path(path))

@@ -21,7 +21,11 @@ def from_pip(environment):
 
 
 def test_the_environments_have_the_ranges_of_the_package():
-    needed = {*PROJECT["dependencies"], *PROJECT["optional-dependencies"]["workflow"]}
+    needed = {
+        *PROJECT["dependencies"],
+        *PROJECT["optional-dependencies"]["workflow"],
+        *PROJECT["optional-dependencies"]["onnx"],
+    }
     from_elsewhere = {name for name in needed if name.startswith(("torch", "snakemake"))}
     assert from_pip("jobs") >= needed - from_elsewhere
     assert from_pip("planning") <= needed
