@@ -4,7 +4,8 @@ from pathlib import Path
 
 from supcore.evaluation.labels import print_run
 from supcore.files import write_text
-from supcore.reporting.printed_tables import document, to_latex, to_markdown
+from supcore.reporting.latex_tables import to_latex
+from supcore.reporting.printed_tables import document, to_markdown
 from supcore.reporting.summary import write_csv
 from supcore.studies import make_study
 from supcore.workflow.jobs.job import job

@@ -61,7 +61,8 @@ def print_tables(
     from supcore.evaluation.columns import CLEAN, NOISE
     from supcore.evaluation.labels import print_names
     from supcore.files import write_text
-    from supcore.reporting.printed_tables import document, to_latex, to_markdown
+    from supcore.reporting.latex_tables import to_latex
+    from supcore.reporting.printed_tables import document, to_markdown
     from supcore.reporting.selection import only_named
 
     # The rows that the user asks for. Clean images and noise stay, since errors under SUPs say little without them.
