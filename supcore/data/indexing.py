@@ -104,7 +104,7 @@ def index_pairs(
         row = _manifest_row(pair, dataset_layout)
         if encoding:
             row["encoding"] = encoding
-        if options.get("bits"):
+        if layout == "pairs" and options.get("bits"):  # in a layout of the user's, the name may mean anything
             row["bits"] = str(options["bits"])
         rows.append(row)
     return IndexedPairs(

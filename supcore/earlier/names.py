@@ -86,6 +86,7 @@ NAMES = {
     "supcore.reporting.summary.summarise": "supcore.reporting.summary.summarize",
     "supcore.reporting.transfer.COLUMNS": "supcore.reporting.summary.TRANSFER_COLUMNS",
     "supcore.studies.Plan": "supcore.workflow.plan.Plan",
+    "supcore.studies.base.Plan": "supcore.workflow.plan.Plan",
     "supcore.studies.base.corruptions": "supcore.corruptions",
     "supcore.studies.base.np": "numpy",
     "supcore.studies.base.reporting": "supcore.reporting",

@@ -8,6 +8,7 @@ import pandas as pd
 import pytest
 import yaml
 from dataclasses import replace
+from supcore.data.indexing import index_pairs
 from supcore.attack import PER_IMAGE_ATTACKS
 from supcore.attack.per_image import step_length
 from supcore.workflow.configuration import read_plan
@@ -208,3 +209,14 @@ def test_an_own_study_keeps_a_name_that_the_library_has_taken_since():
     own = yaml.safe_load((REPOSITORY / "examples/own_study.yaml").read_text(encoding="utf-8"))["studies"]["tile_shift"]
     config["studies"] = {"stripes": own}
     assert type(read_plan(config).studies["stripes"]).__module__ == "examples.tile_shift"
+
+
+def test_an_option_of_an_own_layout_keeps_its_meaning(tmp_path, monkeypatch):
+    """The layout `pairs` has had an option of the same name since 0.4.0."""
+    source = (REPOSITORY / "examples/two_cameras.py").read_text(encoding="utf-8")
+    (tmp_path / "by_bits.py").write_text(
+        source.replace('*, left: str = "left",', '*, bits: int = 8, left: str = "left",')
+    )
+    monkeypatch.syspath_prepend(tmp_path)
+    pairs = index_pairs("by_bits:TWO_CAMERAS", REPOSITORY / "resources/streets", bits=32, disparity=None)
+    assert [row.get("bits") for row in pairs.rows] == [None] * 4
