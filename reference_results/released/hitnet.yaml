@@ -9,8 +9,6 @@ networks:
     architecture: data/hitnet_int8.onnx
     weights: {fixed: {untrained: true}}
 
-names: {hitnet: HITNet, hitnet_int8: HITNet int8}
-
 sups:
   sources:
     hitnet_int8: {seeds: [0]}

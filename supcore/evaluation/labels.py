@@ -32,6 +32,7 @@ _NAMES = {
     "nvresnet2d": "ResNet-18 2D",
     "nvtiny": "NVTiny",
     "hitnet": "HITNet",
+    "hitnet_int8": "HITNet int8",
     "kitti2012": "KITTI 2012",
     "kitti2015": "KITTI 2015",
     "flyingthings3d": "FlyingThings3D",

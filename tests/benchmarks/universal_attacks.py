@@ -7,12 +7,14 @@ loss, with an alpha of a fifth of epsilon.
 
 import argparse
 from collections.abc import Iterator
+from functools import partial
 from statistics import mean
 
 import torch
 from torch import Tensor
 
 from supcore import StereoPerturbation, UniversalAttack, load_pretrained
+from supcore.attack.step_rules import Rule, SignRule
 from supcore.data import StereoDataset, StereoSample
 from supcore.data.indexing import index_pairs
 from supcore.metrics import d1_error
@@ -21,32 +23,51 @@ from supcore.networks.acceleration import accelerate
 SIZE, TILE, EPSILON = (256, 640), (64, 64), 0.02
 
 
-class Aggregated(UniversalAttack):
+class AggregatedRule(SignRule):
     """SGA (Liu et al., ICCV 2023): a step follows the sum of gradients from a short walk of small batches."""
 
     walk = 4
 
-    def _follow(self, velocity: Tensor, tiles: Tensor) -> Tensor:
-        if not (seen := self.__dict__.setdefault("seen", [])):
-            self.outer = tiles
-        seen.append(velocity)
-        if len(seen) < self.walk:
+    def __init__(self, *settings) -> None:
+        super().__init__(*settings)
+        self.gradients = []
+
+    def next_tiles(self, tiles: Tensor, velocity: Tensor) -> Tensor:
+        """A step of the walk, or after its last one a step from where it began."""
+        if not self.gradients:
+            self.start = tiles
+        self.gradients.append(velocity)
+        if len(self.gradients) < self.walk:
             return tiles + self.alpha * velocity.sign()
-        total = sum(seen)
-        seen.clear()
-        return self.outer + self.alpha * total.sign()
+        total = sum(self.gradients)
+        self.gradients.clear()
+        return self.start + self.alpha * total.sign()
 
 
-class Adam(UniversalAttack):
+class AdamRule(SignRule):
     """The optimizer of DF-UAP (Zhang et al., CVPR 2020) and Cosine-UAP (ICCV 2021)."""
 
-    def _follow(self, velocity: Tensor, tiles: Tensor) -> Tensor:
-        state = self.__dict__.setdefault("state", [torch.zeros_like(tiles), torch.zeros_like(tiles), 0])
-        state[0] = 0.9 * state[0] + 0.1 * velocity
-        state[1] = 0.999 * state[1] + 0.001 * velocity.square()
-        state[2] += 1
-        first, second = state[0] / (1 - 0.9 ** state[2]), state[1] / (1 - 0.999 ** state[2])
+    steps = mean = square = 0
+
+    def next_tiles(self, tiles: Tensor, velocity: Tensor) -> Tensor:
+        """A step of Adam with its usual decays."""
+        self.steps += 1
+        self.mean = 0.9 * self.mean + 0.1 * velocity
+        self.square = 0.999 * self.square + 0.001 * velocity.square()
+        first = self.mean / (1 - 0.9**self.steps)
+        second = self.square / (1 - 0.999**self.steps)
         return tiles + self.alpha * first / second.sqrt().clamp(min=1e-12)
+
+
+class WithOwnRule(UniversalAttack):
+    """An attack whose rule keeps a state between steps."""
+
+    def __init__(self, rule: type[Rule], *arguments) -> None:
+        super().__init__(*arguments)
+        self.own_rule = rule(self.alpha, EPSILON, TILE)
+
+    def _rule(self) -> Rule:
+        return self.own_rule
 
 
 # Class, step rule and momentum.
@@ -54,8 +75,8 @@ ATTACKS = {
     "spectral (ours)": (UniversalAttack, "spectral", None),
     "signs (UAP-PGD)": (UniversalAttack, "sign", None),
     "signs with momentum": (UniversalAttack, "sign", 0.9),
-    "aggregation (SGA)": (Aggregated, "sign", None),
-    "Adam (DF-UAP)": (Adam, "sign", None),
+    "aggregation (SGA)": (partial(WithOwnRule, AggregatedRule), "sign", None),
+    "Adam (DF-UAP)": (partial(WithOwnRule, AdamRule), "sign", None),
     "clip (the paper)": (UniversalAttack, "clip", None),
 }
 
@@ -89,6 +110,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("folder")
     parser.add_argument("--networks", nargs="+", default=["anynet", "rtstereonet"], help="with weights `kitti15`")
+    parser.add_argument("--attacks", nargs="+", choices=ATTACKS, default=list(ATTACKS))
     parser.add_argument("--gradients", type=int, nargs="+", default=[4, 8, 16, 32], help="after which to measure")
     parser.add_argument("--seeds", type=int, default=3)
     options = parser.parse_args()
@@ -97,7 +119,7 @@ def main() -> None:
     print("target,attack,seed,gradients,d1_mean")
     for name in options.networks:
         network = accelerate(load_pretrained(name, "kitti15"))
-        for attack in ATTACKS:
+        for attack in options.attacks:
             for seed in range(options.seeds):
                 for count, d1 in errors(network, attack, seed, options.gradients, frames):
                     print(f"{name},{attack},{seed},{count},{d1:.3f}", flush=True)
