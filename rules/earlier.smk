@@ -1,8 +1,6 @@
 # Files and targets that have another name today or lie elsewhere in this configuration, and results of earlier releases.
 
-from supcore.earlier.records import ORIGINALS, convert_records, plan_with_copies
-from supcore.earlier.replaced_sups import keep_replaced_benchmark, keep_replaced_sups
-from supcore.earlier.results import unfinished_work
+from supcore.earlier.records import plan_with_copies
 from supcore.earlier.rule_names import (
     refuse_choices,
     set_resources,
@@ -123,27 +121,6 @@ if CALL.is_main and CALL.will_only_look:
     if earlier_records:
         logger.info(
             f"{earlier_records} records of an earlier release: read as converted copies, a run converts them"
-        )
-
-
-def take_over_earlier_results():
-    """Convert the records of an earlier release, and keep copies of its results that this run replaces."""
-    folders = dict(results=RESULTS, shared=SHARED, dry_run=not CALL.makes_results)
-    replaced_sups = keep_replaced_sups(PLAN, files=CALL.config_files, **folders)
-    replaced_benchmark = keep_replaced_benchmark(PLAN, **folders)
-    for replaced in (replaced_sups, replaced_benchmark):
-        if replaced:
-            logger.warning(replaced)
-
-    converted = convert_records(RECORDED) if CALL.makes_results else 0
-    if converted:
-        logger.info(
-            f"{converted} records of an earlier release: converted, with the originals in {ORIGINALS}"
-        )
-
-    for unfinished in unfinished_work(SHARED):
-        logger.warning(
-            f"{unfinished}: belongs to an earlier release; its job begins anew, and you can delete the file"
         )
 
 

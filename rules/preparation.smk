@@ -8,6 +8,9 @@ from pathlib import Path
 from snakemake.exceptions import WorkflowError
 from snakemake.logging import logger
 
+from supcore.earlier.records import ORIGINALS, convert_records
+from supcore.earlier.replaced_sups import keep_replaced_benchmark, keep_replaced_sups
+from supcore.earlier.results import unfinished_work
 from supcore.errors import SupError
 from supcore.workflow.checks import missing_files
 from supcore.workflow.gpu_slots import count_gpus
@@ -49,6 +52,30 @@ def before_jobs():
         forget_kept_errors(forced_evaluations(jobs))
 
 
+# ---- results of earlier releases ----
+
+
+def take_over_earlier_results():
+    """Convert the records of an earlier release, and keep copies of its results that this run replaces."""
+    folders = dict(results=RESULTS, shared=SHARED, dry_run=not CALL.makes_results)
+    replaced_sups = keep_replaced_sups(PLAN, files=CALL.config_files, **folders)
+    replaced_benchmark = keep_replaced_benchmark(PLAN, **folders)
+    for replaced in (replaced_sups, replaced_benchmark):
+        if replaced:
+            logger.warning(replaced)
+
+    converted = convert_records(RECORDED) if CALL.makes_results else 0
+    if converted:
+        logger.info(
+            f"{converted} records of an earlier release: converted, with the originals in {ORIGINALS}"
+        )
+
+    for unfinished in unfinished_work(SHARED):
+        logger.warning(
+            f"{unfinished}: belongs to an earlier release; its job begins anew, and you can delete the file"
+        )
+
+
 # ---- data sets, weights and downloads ----
 
 
@@ -73,8 +100,8 @@ def refuse_missing_files(jobs):
     }
     needed_keys = set()
     for job in jobs:
-        if job.rule in key_of_rule:
-            key = key_of_rule[job.rule]
+        if job.rule_name in key_of_rule:
+            key = key_of_rule[job.rule_name]
             needed_keys.add(key.format(**job.wildcards))
 
     needed = {key: path for key, path in MISSING_FILES.items() if key in needed_keys}
@@ -86,8 +113,8 @@ def fetch_released_files(jobs):
     """Download what the jobs need before the first one starts, or stop and name everything that cannot be had."""
     needs = []
     for job in jobs:
-        if job.rule in DOWNLOADING_RULES:
-            released = needed_checkpoint(PLAN, job.rule, job.wildcards)
+        if job.rule_name in DOWNLOADING_RULES:
+            released = needed_checkpoint(PLAN, job.rule_name, job.wildcards)
             needs.append(Need(released, dependent_results(job)))
     if needs:
         logger.info(f"Fetching released files into {config['downloads']}")
@@ -101,7 +128,7 @@ def dependent_results(job):
     """The tables that cannot be made without a job, the transfer table first; if there are none, its own output."""
     tables = []
     for later_job in job.dependents():
-        if later_job.rule == "study_table":
+        if later_job.rule_name == "study_table":
             tables.append(f"{later_job.wildcards['study']}.csv")
     tables.sort(key=lambda name: (name != "transfer.csv", name))
     return tables or job.outputs[:1]
@@ -133,7 +160,7 @@ def forced_evaluations(jobs):
     """The evaluations that --forcerun, --force or --forceall asks for, each with its wildcards."""
     forced = []
     for job in jobs:
-        if job.rule == "evaluate_perturbed" and job.is_forced:
+        if job.rule_name == "evaluate_perturbed" and job.is_forced:
             forced.append(job.wildcards)
     return forced
 

@@ -332,7 +332,7 @@ class PlannedJob:
     """A job in Snakemake's plan.
 
     Attributes:
-        rule: the name of its rule.
+        rule_name: the name of its rule.
         wildcards: their values by name.
         outputs: their paths.
     """
@@ -340,7 +340,7 @@ class PlannedJob:
     def __init__(self, job: Any, dag: Any) -> None:
         self._job = job
         self._dag = dag
-        self.rule: str = job.rule.name
+        self.rule_name: str = job.rule.name
         self.wildcards: dict[str, str] = dict(job.wildcards_dict or {})
         self.outputs = [str(path) for path in job.output]
 

@@ -27,6 +27,7 @@ def test_reading_changes_no_record_and_a_run_keeps_the_originals(tmp_path, monke
     assert workspace.plan(SUP, config="stored.yaml").rules == {}
     assert "\tok\tno update" in workspace.make(SUP, "--summary", config="stored.yaml")
     workspace.make(SUP, "--report", "report.html", config="stored.yaml")
+    workspace.make(SUP, "--unlock", config="stored.yaml")
     assert records("metadata") == before
 
     assert "Nothing to be done" in workspace.make(SUP, config="stored.yaml")

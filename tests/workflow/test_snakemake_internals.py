@@ -67,7 +67,7 @@ CALL.before_planning(prepare)
 
 onstart:
     note(gpus=CALL.local_limit("gpu"), jobs={
-        job.rule: [job.wildcards, job.outputs, job.is_forced, [later.rule for later in job.dependents()]]
+        job.rule_name: [job.wildcards, job.outputs, job.is_forced, [later.rule_name for later in job.dependents()]]
         for job in CALL.jobs()
     })
 """
