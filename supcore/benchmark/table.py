@@ -11,6 +11,7 @@ import pandas as pd
 from supcore.evaluation.labels import label
 from supcore.files import read_json
 from supcore.files.package_files import shipped_file
+from supcore.networks.registry import is_onnx_file
 
 # What the command wrote for the demo's networks on street scenes, and for released ones on KITTI. Make both again with
 # a new version of the benchmark; reference_results/README.md has the commands.
@@ -63,7 +64,9 @@ def is_lower_bound(row: Row) -> bool:
 
 
 def _name(row: Row) -> str:
-    """The printed name of a network; for one from outside the library, the name of its class."""
+    """The printed name of a network; for one from outside the library, the name of its class, or its path."""
+    if is_onnx_file(row["target"]):
+        return str(row["target"])
     _, _, class_name = row["target"].partition(":")
     return class_name or label(row["target"])
 

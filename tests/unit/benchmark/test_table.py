@@ -1,6 +1,8 @@
 """The printed table: what could not be attacked like the others stands below them."""
 
-from supcore.benchmark.table import printed, stored_rows
+from supcore.benchmark.table import STORED, printed, stored_rows
+from supcore.files import read_json
+from supcore.files.package_files import shipped_file
 from supcore.benchmark.verdict import VERSION
 from supcore.evaluation.labels import label
 
@@ -38,3 +40,8 @@ def test_only_stored_verdicts_from_the_same_test_are_printed_for_comparison():
     rows = stored_rows({"conditions": {"benchmark": VERSION, "pairs": "synthetic_driving"}})
     assert {label(row["target"]) for row in rows} >= {"PSMNet", "AANet", "RAFT-Stereo"}
     assert stored_rows({"conditions": {"benchmark": VERSION, "pairs": "others"}}) == []
+
+
+def test_the_path_of_a_file_is_printed_as_it_was_given():
+    row = read_json(shipped_file(STORED))[0] | {"target": "my_models/hit_net.onnx"}
+    assert printed([row])["network"].tolist() == ["* my_models/hit_net.onnx"]
