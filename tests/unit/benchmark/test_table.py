@@ -1,10 +1,10 @@
 """The printed table: what could not be attacked like the others stands below them."""
 
 from supcore.benchmark.table import STORED, printed, stored_rows
-from supcore.files import read_json
-from supcore.files.package_files import shipped_file
 from supcore.benchmark.verdict import VERSION
 from supcore.evaluation.labels import label
+from supcore.files import read_json
+from supcore.files.package_files import shipped_file
 
 ROW = {
     "target": "my_module:MyDefense",
