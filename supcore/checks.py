@@ -39,7 +39,7 @@ def check_options(owner: str, known: Mapping[str, Any], options: Mapping[str, An
 
 def _fits(value: Any, annotation: Any) -> bool:
     """Whether a value fits an annotation, without converting it."""
-    # Strict validation of JSON takes a list for a tuple and 3 for a float, but neither "3" nor true for a number.
+    # In JSON, a list may stand for a tuple, and 3 for a float. The strict mode refuses "3" and true as numbers.
     text = json.dumps(value, default=_plain, skipkeys=True)
     try:
         TypeAdapter(annotation).validate_json(text, strict=True)

@@ -68,7 +68,7 @@ def errors_under_universal_attacks(network: StereoNetwork, pairs: BenchmarkPairs
 def errors_under_single_attacks(
     network: StereoNetwork, pairs: Sequence[StereoPair], has_gradient: bool, is_random: bool
 ) -> pd.DataFrame:
-    """D1 in percent under per-image attacks: a row for each of a few pairs, a column for each attack.
+    """D1 in percent under per-image attacks. Rows are pairs, and columns are attacks.
 
     Args:
         network: in evaluation mode.

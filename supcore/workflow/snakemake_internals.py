@@ -270,7 +270,7 @@ class Invocation:
         return {*settings.overwrite_resources, *settings.overwrite_threads}
 
     def apply_options(self, name: str, rule: str) -> None:
-        """Give a rule the resources and threads that are set for another name. Those for its own name count more."""
+        """Apply the resources and threads that are set for ``name`` to ``rule``. The rule's own settings win."""
         resources = self._workflow.resource_settings.overwrite_resources
         threads = self._workflow.resource_settings.overwrite_threads
         own = self._workflow.get_rule(rule).resources
@@ -283,8 +283,8 @@ class Invocation:
     def before_planning(self, prepare: Callable[[], None]) -> None:
         """Have a function called once, after the Snakefile is read and before Snakemake reads any record.
 
-        ``onstart`` is too late for whatever decides which jobs run, and is not called for a module. Snakemake has no
-        earlier handler, so this one waits for a line of its log. The process of a single job calls nothing.
+        Snakemake's first handler, ``onstart``, runs after the jobs are planned, and never in a module. So this method
+        waits for a line of the log instead. In the process of a single job, the function is not called.
         """
         waiting = [prepare] if self.is_main else []
 
