@@ -70,9 +70,12 @@ def _keep_other_steps(plan: Plan, results: str, shared: str, dry_run: bool) -> s
     """
     count = 0
     for sup, provenance in _finished_sups(plan, shared):
-        made = provenance["settings"]["params"]["attack"]
+        params = provenance["settings"]["params"]
+        made = params["attack"]
         planned = plan.source(sup["source"]).options(float(sup["epsilon"]))
-        is_earlier = provenance.get("versions", {}).get("supcore", __version__) != __version__
+        # 0.3.0 recorded the installed version, which may be this one in a checkout. It had no param `clean`.
+        version = provenance.get("versions", {}).get("supcore", __version__)
+        is_earlier = version != __version__ or ("steps" in made and "clean" not in params)
         if is_earlier and made.get("steps") != planned.get("steps"):
             count += 1
     if not count:
