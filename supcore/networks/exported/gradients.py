@@ -2,6 +2,7 @@
 
 import warnings
 from collections.abc import Sequence
+from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -14,6 +15,7 @@ from onnx2pytorch import ConvertModel
 from torch import Tensor
 
 from supcore.networks.exported.onnx_file import OnnxFile
+from supcore.networks.exported.recording import recorded
 from supcore.networks.exported.trial import new_session
 
 
@@ -31,18 +33,30 @@ class TorchGraph:
         model = _folded(file, shapes)
         _without_rounding(model.graph)
         _without_final_casts(model.graph)
+        generator = torch.Generator().manual_seed(0)
+        noise = [torch.rand(shape, generator=generator) for shape in shapes]
         with warnings.catch_warnings(action="ignore"):
-            self.module = ConvertModel(model).eval().requires_grad_(False)
+            module = ConvertModel(model).eval().requires_grad_(False)
+            self.module = recorded(partial(_outputs, module), self._inputs(noise))
 
     def __call__(self, tensors: Sequence[Tensor]) -> list[Tensor]:
-        """All outputs for a tensor of each input. Bytes stay floating-point numbers, which have gradients."""
+        """All outputs for a tensor of each input. Several threads may call it at once."""
+        return self.module(*self._inputs(tensors))
+
+    def _inputs(self, tensors: Sequence[Tensor]) -> list[Tensor]:
+        """In the types of the file, but bytes stay floating-point numbers, which have gradients."""
         inputs = [
             tensor.to(kind) if kind.is_floating_point else tensor
             for tensor, kind in zip(tensors, self.kinds, strict=True)
         ]
-        with warnings.catch_warnings(action="ignore"):
-            outputs = self.module(*(tensor.contiguous() for tensor in inputs))
-        return outputs if isinstance(outputs, list) else [outputs]
+        # Unlike `contiguous`, this also gives the recorded strides to axes of length 1.
+        return [tensor.clone(memory_format=torch.contiguous_format) for tensor in inputs]
+
+
+def _outputs(module: ConvertModel, *inputs: Tensor) -> list[Tensor]:
+    """A list, even of one output."""
+    outputs = module(*inputs)
+    return outputs if isinstance(outputs, list) else [outputs]
 
 
 def _folded(file: OnnxFile, shapes: Sequence[Sequence[int]]) -> onnx.ModelProto:

@@ -3,6 +3,7 @@
 import logging
 from collections.abc import Sequence
 from dataclasses import asdict, replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -16,6 +17,7 @@ from supcore.networks.exported.conventions import Feeding, is_gray, view_size
 from supcore.networks.exported.gradients import TorchGraph
 from supcore.networks.exported.onnx_file import OnnxFile
 from supcore.networks.exported.probing import Conventions, probe
+from supcore.networks.exported.side_by_side import side_by_side
 from supcore.networks.layers.losses import masked_smooth_l1
 from supcore.networks.options import OnnxNetworkOptions
 
@@ -71,26 +73,29 @@ class OnnxNetwork(StereoNetwork):
 
     def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
         """The disparity map of the file, as the only element of the list."""
-        maps = [self._disparity(*pair) for pair in zip(left.cpu().split(1), right.cpu().split(1), strict=True)]
-        return [torch.cat(maps).to(left.device)]
+        views = left.cpu(), right.cpu()
+        if self.target_only or not torch.is_grad_enabled() or not (left.requires_grad or right.requires_grad):
+            return [side_by_side(self._exact, views[0].detach(), views[1].detach()).to(left.device)]
+        graph = self._graph(views[0][:1], views[1][:1])
+        return [side_by_side(partial(self._differentiable, graph), *views).to(left.device)]
 
     def loss(self, output: StereoOutput, target: Tensor) -> Tensor:
         """Smooth L1 on target > 0, since a file does not have the loss that it was trained with."""
         return masked_smooth_l1(output.disparity, target, target > 0)
 
-    def _disparity(self, left: Tensor, right: Tensor) -> Tensor:
-        """The map of one pair, 1×1×H×W in pixels; with a gradient if a view asks for it."""
+    def _exact(self, left: Tensor, right: Tensor) -> Tensor:
+        """The map of one pair by ONNX Runtime, 1×1×H×W in pixels."""
         tensors = self.feeding.tensors(self.file.inputs, left, right)
-        size = left.shape[2:]
-        if self.target_only or not any(tensor.requires_grad for tensor in tensors):
-            return self.reading.disparity(self.file.run(tensors), size)
+        return self.reading.disparity(self.file.run(tensors), left.shape[2:])
 
-        smooth = self.reading.disparity(self._graph(left, right)(tensors), size)
+    def _differentiable(self, graph: TorchGraph, left: Tensor, right: Tensor) -> Tensor:
+        """The same map, with a gradient."""
+        tensors = self.feeding.tensors(self.file.inputs, left, right)
+        smooth = self.reading.disparity(graph(tensors), left.shape[2:])
         if not self.file.is_quantized:
             return smooth
         # A straight-through gradient: the values are those of the file.
-        exact = self.reading.disparity(self.file.run(tensors), size)
-        return smooth + (exact - smooth).detach()
+        return smooth + (self._exact(left, right) - smooth).detach()
 
     def _graph(self, left: Tensor, right: Tensor) -> TorchGraph:
         """The graph in PyTorch for views of this size. A new one is compared with ONNX Runtime on these views.
@@ -105,7 +110,7 @@ class OnnxNetwork(StereoNetwork):
         with torch.inference_mode(False), torch.enable_grad():
             views = [view.detach().clone().requires_grad_() for view in (left, right)]
             tensors = self.feeding.tensors(self.file.inputs, *views)
-            exact = self.reading.disparity(self.file.run(tensors), size)
+            exact = self._exact(*views)
             try:
                 graph = TorchGraph(self.file, [tensor.shape for tensor in tensors])
                 smooth = self.reading.disparity(graph(tensors), size)

@@ -135,6 +135,28 @@ def test_a_quantized_file_predicts_as_it_is_deployed_and_has_the_gradient_of_a_s
     assert change_again(network, *views) == 0  # its rounding is no randomness
 
 
+def test_pairs_side_by_side_have_the_maps_and_gradients_of_single_ones(matcher):
+    network = build_network(matcher, values="0..1")
+    views = [view[..., -64:, :128].clone().requires_grad_() for view in streets(3)]
+    weights = torch.tensor([1.0, -2.0, 3.0]).view(3, 1, 1, 1)
+    threads = torch.get_num_threads()
+    torch.set_num_threads(2)
+    try:
+        disparity = network(*views).disparity
+        loss = (weights * disparity).sum()
+        torch.autograd.grad(loss, views, retain_graph=True)
+        gradients = torch.autograd.grad(loss, views)
+        predicted = network.predict(*views)
+    finally:
+        torch.set_num_threads(threads)
+
+    expected = torch.cat([match(*pair) for pair in zip(views[0].split(1), views[1].split(1), strict=True)])
+    for maps in (disparity, predicted):
+        torch.testing.assert_close(maps, expected, atol=0.01, rtol=0)
+    for found, true in zip(gradients, torch.autograd.grad((weights * expected).sum(), views), strict=True):
+        assert (found - true).norm() < 0.01 * true.norm()
+
+
 def test_options_overrule_what_is_guessed_and_a_hash_pins_the_file(matcher, caplog):
     network = build_network(matcher, values="-1..1", bgr=True)
     assert (network.options.values, network.options.bgr, network.options.sha256) == ("-1..1", True, sha256(matcher))
