@@ -15,7 +15,7 @@ from typing import Any
 import click
 
 from supcore.cli.options import continuable, examples
-from supcore.cli.terminal import keep_lines_whole, let_jobs_print_any_letter
+from supcore.cli.terminal import RUN_LOGGER, keep_lines_whole, let_jobs_print_any_letter
 from supcore.errors import SupError
 from supcore.imports import require_workflow
 
@@ -90,7 +90,7 @@ def run(arguments: tuple[str, ...]) -> None:
     if runs_jobs:
         # An updated checkout may lack the package of this logger. Then Snakemake's own logger prints.
         if "--logger" not in options and find_spec("snakemake_logger_plugin_rich") is not None:
-            options += ["--logger", "rich"]
+            options += ["--logger", RUN_LOGGER]
             keep_lines_whole()
             if not sys.stderr.isatty() and _QUIET.keys().isdisjoint(options):
                 LOGGER.addFilter(_count_finished_jobs)

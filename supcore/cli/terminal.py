@@ -3,7 +3,8 @@
 import io
 import os
 import sys
-from typing import Any
+
+RUN_LOGGER = "supcore"  # as --logger takes it
 
 
 def print_any_letter() -> None:
@@ -17,23 +18,12 @@ def print_any_letter() -> None:
 
 
 def keep_lines_whole() -> None:
-    """Keep Snakemake's logger ``rich`` from breaking lines: a path on two lines can be neither copied nor searched."""
-    from rich.console import Console
-    from snakemake_logger_plugin_rich import handler  # type: ignore[import-untyped]
+    """Give Snakemake the logger :data:`RUN_LOGGER`, since a path on two lines can be neither copied nor searched."""
+    from snakemake_interface_logger_plugins.registry import LoggerPluginRegistry
 
-    class WholeLines(Console):
-        """Leaves it to the terminal to wrap lines."""
+    from supcore.cli import run_logger
 
-        def print(self, *objects: Any, **options: Any) -> None:
-            super().print(*objects, **{"soft_wrap": True, **options})
-
-        def log(self, *objects: Any, **_: Any) -> None:
-            self.print(*objects)  # `log` would print a table, which breaks lines
-
-        def rule(self, title: Any = "", **_: Any) -> None:
-            self.print(title)  # the line around it would shorten a path
-
-    handler.Console = WholeLines
+    LoggerPluginRegistry().register_plugin(RUN_LOGGER, run_logger)
 
 
 def let_jobs_print_any_letter() -> None:

@@ -5,9 +5,10 @@ import sys
 
 import pytest
 
-from supcore.cli.terminal import keep_lines_whole, print_any_letter
+from supcore.cli.terminal import RUN_LOGGER, keep_lines_whole, print_any_letter
+from tests.workflow.conftest import forked_snakemake
 
-PATH = "/data/" + "recordings_of_the_second_camera/" * 8 + "right/1.png"
+PATH = "data/" + "recordings_of_the_second_camera/" * 8 + "right/1.log"
 
 
 @pytest.mark.parametrize(
@@ -21,11 +22,8 @@ def test_letters_that_the_terminal_lacks_are_printed_as_their_numbers(encoding, 
     assert terminal.getvalue() == shown
 
 
-@pytest.mark.parametrize("how", ["print", "log", "rule"])
-def test_a_path_in_the_log_stays_on_one_line(how, monkeypatch):
-    handler = pytest.importorskip("snakemake_logger_plugin_rich.handler")
-    monkeypatch.setattr(handler, "Console", handler.Console)  # so that the change ends with this test
+def test_a_path_in_the_log_of_a_failed_run_stays_on_one_line(tmp_path):
+    (tmp_path / "Snakefile").write_text(f'rule fail:\n    log: "{PATH}"\n    shell: "touch {{log}}; false"\n')
     keep_lines_whole()
-    log = io.StringIO()
-    getattr(handler.Console(file=log, width=80), how)(f"Log file: {PATH}")
-    assert log.getvalue() == f"Log file: {PATH}\n"
+    said = forked_snakemake(tmp_path, ["--cores", "1", "--logger", RUN_LOGGER]).stdout
+    assert f"Log file: {PATH}\n" in said
