@@ -12,6 +12,8 @@ import torch
 from torch import Tensor, fx, nn
 from torch.utils._python_dispatch import TorchDispatchMode
 
+from supcore.networks.fast.convolution_3d import aten_convolution
+
 
 def recorded(function: Callable[..., Sequence[Tensor]], inputs: Sequence[Tensor]) -> fx.GraphModule:
     """What a function does with tensors of these shapes and types, as a module that threads can share.
@@ -43,7 +45,7 @@ class _Recorder(TorchDispatchMode):
             return result
 
         arguments: Any = fx.node.map_aggregate((args, kwargs or {}), self.argument)
-        node = self.graph.call_function(function, *arguments)
+        node = self.graph.call_function(_substitute(function, args), *arguments)
         if isinstance(result, Tensor):
             self.nodes[result] = node
             return result
@@ -60,3 +62,11 @@ class _Recorder(TorchDispatchMode):
             self.constants.register_buffer(name, value)
             self.nodes[value] = self.graph.create_node("get_attr", name)
         return self.nodes[value]
+
+
+def _substitute(function: Any, args: Sequence[Any]) -> Any:
+    """What repeats an operator best: mostly itself."""
+    # Later views need the recorded layout in memory, which all kernels give only to a contiguous volume.
+    if function is torch.ops.aten.convolution.default and args[0].dim() == 5 and args[0].is_contiguous():
+        return aten_convolution
+    return function

@@ -42,6 +42,12 @@ class TransposedConvolution3d(nn.ConvTranspose3d):
         return _convolve(F.conv_transpose3d, volume, self.weight, self.bias, *settings)
 
 
+def aten_convolution(volume: Tensor, weight: Tensor, bias: Tensor | None, *settings: Any) -> Tensor:
+    """The same as PyTorch's operator ``aten.convolution`` of N×C×D×H×W, up to rounding; for recorded graphs."""
+    tuples = [tuple(value) if isinstance(value, list) else value for value in settings]
+    return _convolve(torch.convolution, volume, weight, bias, *tuples)
+
+
 def _convolve(
     function: Callable[..., Tensor], volume: Tensor, weight: Tensor, bias: Tensor | None, *settings: Any
 ) -> Tensor:
