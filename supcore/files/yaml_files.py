@@ -1,5 +1,8 @@
 """Read untrusted YAML: no duplicate keys, and no aliases that expand to huge values."""
 
+import copy
+import io
+from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
@@ -52,8 +55,14 @@ def read_yaml(path: str | Path) -> Any:
     size = Path(path).stat().st_size
     if size > LARGEST:
         raise ValueError(f"has {size / 2**20:.0f} MiB, more than the {LARGEST / 2**20:.0f} that are read")
-    # PyYAML gets the open file. If it got the text, its errors would quote lines, which may have a password.
-    with Path(path).open(encoding="utf-8") as stream:
+    return copy.deepcopy(_parsed(Path(path).read_bytes()))
+
+
+@lru_cache(maxsize=64)
+def _parsed(file: bytes) -> Any:
+    """The content of the bytes of a file. It is kept, since a plan reads its files several times."""
+    # PyYAML gets a stream. If it got the text, its errors would quote lines, which may have a password.
+    with io.TextIOWrapper(io.BytesIO(file), encoding="utf-8") as stream:
         try:
             content = yaml.load(stream, _Loader)
         except yaml.MarkedYAMLError as error:
