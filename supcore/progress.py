@@ -41,7 +41,9 @@ class StepProgress:
     def __call__(self, step: int, note: str = "") -> None:
         """Report that ``step`` steps are done; a note is logged at once."""
         if self._earlier_steps is None:
-            self._earlier_steps = max(step - self._interval, 0)
+            # The last call comes early if the interval does not divide the total.
+            recent_steps = (step - 1) % self._interval + 1 if step == self._total else self._interval
+            self._earlier_steps = max(step - recent_steps, 0)
             if self._earlier_steps > 0:
                 self._log(f"resuming from step {self._earlier_steps}")
         self._bar.update(step - self._bar.n)

@@ -10,6 +10,7 @@ import torch.nn.functional as F
 
 from supcore.data import read_disparity
 from supcore.errors import SupError
+from supcore.files.tensors import read_tensors
 from supcore.networks import load_pretrained, save_weights
 from supcore.progress import StepProgress
 from tests.unit.benchmark.defenses import Plain
@@ -18,12 +19,12 @@ from tests.unit.cli.command import DEMO, PAIRS, STREETS, refused, run, supcore
 pytestmark = pytest.mark.thorough
 
 TRUTH = ("--disparity", STREETS / "disparity")
-DEFEND = ("defend", *DEMO, *PAIRS, *TRUTH, "--crop-size", "64x64", "--steps", 20, "--fgsm", 0.3)
+DEFEND = ("defend", *DEMO, *PAIRS, *TRUTH, "--crop-size", "64x64", "--steps", 11, "--fgsm", 0.3)
 
 
 @pytest.fixture(scope="module")
 def weights(tmp_path_factory):
-    """After twenty steps on small crops."""
+    """After eleven steps on small crops, one more than a checkpoint has."""
     path = tmp_path_factory.mktemp("weights") / "robust.safetensors"
     supcore(*DEFEND, "-o", path)
     return path
@@ -42,11 +43,13 @@ def test_the_weights_are_loaded_by_other_commands_and_batch_norm_stays(weights):
     assert "ground truth" in supcore("evaluate", *DEMO[:2], "--weights", weights, *PAIRS, *TRUTH)
 
 
-@pytest.mark.parametrize("changed", [(), ("--seed", 1), ("--epsilon", 0.02), ("--learning-rate", 0.001)])
-def test_the_same_options_give_the_same_bytes_and_others_other_weights(weights, tmp_path, changed):
-    made = tmp_path / "made.safetensors"
-    supcore(*DEFEND, "-o", made, *changed)
-    assert (made.read_bytes() == weights.read_bytes()) == (not changed)
+def test_other_options_give_other_weights(tmp_path):
+    sums = []
+    for changed in ((), ("--seed", 1), ("--epsilon", 0.02), ("--learning-rate", 0.001)):
+        supcore(*DEFEND, "--steps", 3, "-o", tmp_path / "made.safetensors", *changed)
+        tensors, _ = read_tensors(tmp_path / "made.safetensors")
+        sums.append(sum(float(tensor.double().sum()) for tensor in tensors.values()))
+    assert len(set(sums)) == 4
 
 
 def test_an_interrupted_run_gives_the_same_bytes(weights, tmp_path, monkeypatch):
