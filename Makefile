@@ -114,23 +114,28 @@ audit: $(VENV)/ready $(VENV)-tools/ready
 	$(VENV)-tools/bin/pip-audit $(addprefix --requirement ,$(wildcard envs/*.lock)) --no-deps --disable-pip --progress-spinner off --format json \
 		| $(PYTHON) .ci/audit.py
 
-# Install exact versions, checked by hash: first pip and setuptools, which build packages without a wheel.
-define locked
+# Install the exact versions of a lock, checked by hash, in an environment. Locks have all dependencies.
+install = $(1)/bin/python -m pip install --quiet --require-hashes --no-deps --no-build-isolation --requirement $(2).lock
+
+# An environment with pip and setuptools, which build packages without a wheel.
+define new_environment
 	$(PYTHON) -m venv $(1)
-	$(1)/bin/python -m pip install --quiet --require-hashes --requirement envs/build.lock
-	$(1)/bin/python -m pip install --quiet --require-hashes --no-build-isolation --requirement envs/$(2).lock
+	$(call install,$(1),envs/build)
 endef
 
-# The environment: exact versions, then this package.
+# The environment: exact versions, then this package. pip uses one core, so PyTorch's gigabytes get a second pip.
 $(VENV)/ready: envs/build.lock envs/requirements.lock pyproject.toml
 	$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11) and "Python 3.11 or newer is needed: make PYTHON=python3.11 demo")'
-	$(call locked,$(VENV),requirements)
+	$(call new_environment,$(VENV))
+	awk '/^[a-z]/ {part = /^(nvidia-|torch==|triton==)/ ? "torch" : "others"} part {print > ("$(VENV)/" part ".lock")}' envs/requirements.lock
+	printf 'torch\nothers\n' | xargs -P 2 -I PART $(call install,$(VENV),$(VENV)/PART)
 	PYTHONWARNINGS=ignore $(BIN)/python -m pip install --quiet --no-deps --no-build-isolation --editable .
 	touch $@
 
 # The documentation and the tools for releases have environments of their own.
 $(VENV)-docs/ready $(VENV)-tools/ready: $(VENV)-%/ready: envs/build.lock envs/%.lock
-	$(call locked,$(VENV)-$*,$*)
+	$(call new_environment,$(VENV)-$*)
+	$(call install,$(VENV)-$*,envs/$*)
 	touch $@
 
 # Pin the version ranges of pyproject.toml for every system, from the oldest supported Python on. Versions stay while
