@@ -1,6 +1,8 @@
 """What all tests share: one thread, the reference data, a small network and small stereo pairs on disk."""
 
+import gc
 import os
+import sys
 import time
 from pathlib import Path
 
@@ -17,6 +19,13 @@ from supcore.networks import build_network
 
 # Before any test imports ONNX Runtime, whose official builds would report to their maker.
 os.environ["ORT_DISABLE_TELEMETRY"] = "1"
+
+# Hundreds of processes would compile the package again.
+os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
+sys.dont_write_bytecode = False
+
+# With PyTorch and thousands of tests in memory, collecting garbage as often as by default takes a tenth of the time.
+gc.set_threshold(100_000)
 
 # No result may need a certain number; several processes of tests are faster with one thread each.
 torch.set_num_threads(int(os.environ.get("TEST_THREADS", "1")))
@@ -39,6 +48,11 @@ def pytest_collection_modifyitems(items):
     for item in items:
         if "zoo" in getattr(item, "fixturenames", ()):
             item.add_marker("equipment")
+
+
+def pytest_collection_finish():
+    """What has been imported is no garbage; forks that do not search it need not copy it either."""
+    gc.freeze()
 
 
 @pytest.hookimpl(trylast=True)

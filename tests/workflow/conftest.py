@@ -54,7 +54,7 @@ def warm_up():
 @cache
 def warm_interpreter():
     """The interpreter of jobs; one server for each process of the tests."""
-    return warm_python.start()
+    return warm_python.start(str(REPOSITORY))
 
 
 def _main(arguments, main=cli.main):
@@ -69,7 +69,7 @@ def _main(arguments, main=cli.main):
     return 1
 
 
-def forked_snakemake(folder, arguments, log=None, repository=REPOSITORY, main=cli.main, warm=True):
+def forked_snakemake(folder, arguments, log=None, repository=REPOSITORY, main=cli.main):
     """Run ``snakemake`` in a fork of this process; returns the finished process with all its output in ``stdout``.
 
     Args:
@@ -78,9 +78,8 @@ def forked_snakemake(folder, arguments, log=None, repository=REPOSITORY, main=cl
         log: path of a file for the output, to read while it runs.
         repository: another copy, whose package is imported anew.
         main: takes the command line: that of the command ``supcore`` runs Snakemake, too.
-        warm: whether jobs start from ``warm_python.py``, instead of importing everything as they do for users.
     """
-    interpreter = warm_interpreter() if warm else sys.executable
+    interpreter = warm_interpreter() if repository == REPOSITORY else sys.executable
     warm_up()
     with log.open("w+") if log else tempfile.TemporaryFile("w+") as output:
         child = os.fork()
@@ -228,7 +227,7 @@ def smoke(tmp_path_factory):
         workspace = Workspace(workspace_folder)
         if not finished.exists():
             command = ["run", "--cores", "2", "--configfile", str(SMOKE)]
-            done = forked_snakemake(workspace.folder, command, workspace.output, main=supcore, warm=False)
+            done = forked_snakemake(workspace.folder, command, workspace.output, main=supcore)
             assert done.returncode == 0, done.stdout[-4000:]
             workspace.make("results/bundle.zip")
             finished.touch()

@@ -70,10 +70,15 @@ def test_it_holds_every_file_of_the_folders_that_it_ships(shipped):
     assert found == wanted | {"envs/jobs.yaml", "envs/planning.yaml"}  # the environments that rules name
 
 
-def test_it_makes_the_table_that_a_clone_makes(environment, smoke, tmp_path):
+def test_it_makes_what_a_clone_makes(environment, smoke, tmp_path):
+    """Here every job imports for itself what it needs; those of the clone are forks, see warm_python.py."""
     shutil.copy(SMOKE, tmp_path / "mine.yaml")
-    run([environment / "supcore", "run", TABLE, "--configfile", "mine.yaml", "--cores", "2"], tmp_path)
+    run([environment / "supcore", "run", "--configfile", "mine.yaml", "--cores", "2"], tmp_path)
     assert (tmp_path / TABLE).read_bytes() == smoke.read(TABLE)
+    figures = sorted(figure.relative_to(tmp_path) for figure in tmp_path.glob("results/figures/*.png"))
+    assert figures
+    assert [figure for figure in figures if (tmp_path / figure).read_bytes() != smoke.read(figure)] == []
+    assert "transfer_heatmap" in (tmp_path / "results/report.html").read_text()
 
 
 def test_it_finds_the_results_of_a_clone_finished(environment, shipped, smoke, tmp_path):

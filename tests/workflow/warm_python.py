@@ -1,11 +1,10 @@
-"""An interpreter for the scripts of rules that has imported PyTorch and the other libraries already.
+"""An interpreter for the scripts of rules that has imported PyTorch, supcore and the other libraries already.
 
 Most jobs in the tests compute for a fraction of a second, after three seconds of imports. With this interpreter, a job
-is a fork of a server, with the arguments, folder, environment and streams that Snakemake gave it. It imports supcore
-itself.
+is a fork of a server, with the arguments, folder, environment and streams that Snakemake gave it.
 
-The run of the fixture `smoke`, the wheel, conda, SLURM and the interrupted runs use the real interpreter.
-`test_places.py` compares the bytes of both.
+The wheel, conda, SLURM and the interrupted runs use the real interpreter. `test_wheel.py` makes the whole smoke run
+with it, and compares the bytes.
 """
 
 import json
@@ -17,6 +16,12 @@ from pathlib import Path
 LIBRARIES = (
     "torch", "torch._dynamo", "torchvision", "safetensors.torch", "cv2", "pandas", "scipy.ndimage", "scipy.stats",
     "seaborn", "pydantic.dataclasses", "pydantic.type_adapter", "yaml", "snakemake.iocontainers", "snakemake.logging",
+    "snakemake.io", "tabulate", "matplotlib.backends.backend_agg", "matplotlib.backends.backend_pdf",
+)  # fmt: skip
+# Of supcore, with all their modules.
+PACKAGES = (
+    "attack", "corruptions", "data", "evaluation", "networks.fast", "networks.layers", "reporting", "studies",
+    "training", "workflow.jobs",
 )  # fmt: skip
 INTERPRETER = """#!/bin/sh
 case "$1" in *.snakemake/scripts/*) exec {python} -IS {file} run {address} "$@";; esac
@@ -24,8 +29,12 @@ exec {python} "$@"
 """
 
 
-def start():
-    """Start a server, which ends with this process. Returns the path of a program to use in place of Python."""
+def start(repository):
+    """Start a server with the package of this folder, which ends with this process.
+
+    Returns:
+        The path of a program to use in place of Python.
+    """
     import shlex
     import subprocess
     import tempfile
@@ -37,7 +46,7 @@ def start():
         listener.listen()  # jobs wait here until the server has imported everything
         lifeline, _ = os.pipe()
         command = [sys.executable, "-P", __file__, "serve", str(listener.fileno())]
-        environment = os.environ | {"OMP_NUM_THREADS": "1", "OMP_WAIT_POLICY": "PASSIVE", "PYTHONPATH": ""}
+        environment = os.environ | {"OMP_NUM_THREADS": "1", "OMP_WAIT_POLICY": "PASSIVE", "PYTHONPATH": repository}
         quiet = {"stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
         start.server = subprocess.Popen(command, stdin=lifeline, pass_fds=[listener.fileno()], env=environment, **quiet)
 
@@ -62,6 +71,7 @@ def serve(descriptor):
     """Import the libraries, and fork for every request. Only the fork returns, with the arguments of its script."""
     import gc
     import inspect
+    import pkgutil
     import select
     import shutil
     import signal
@@ -70,6 +80,11 @@ def serve(descriptor):
     gc.disable()
     for name in LIBRARIES:
         import_module(name)
+    for name in PACKAGES:
+        package = import_module(f"supcore.{name}")
+        for module in pkgutil.iter_modules(package.__path__, f"{package.__name__}."):
+            import_module(module.name)
+    import_module("supcore.data.synthetic.surfaces").texture_bank()  # which takes a second
     inspect.getmodule(inspect.currentframe())  # fills a cache, which takes long when an operator is registered
     gc.freeze()
     gc.enable()

@@ -54,7 +54,7 @@ class Matcher(StereoNetwork):
 
 def test_a_network_without_gradients_is_attacked_by_stripes_alone():
     network = Matcher()
-    left, right = streets(2)
+    left, right = (view[..., -64:, :128] for view in streets(2))
     attacked = PerImageAttack(network, 0.02, PER_IMAGE_ATTACKS["stripes"])(left, right, images=[0, 1])
     errors = d1_error(network.predict(*attacked), network.predict(left, right))
     assert (errors > 10).all()

@@ -55,8 +55,8 @@ def test_its_second_stage_leads_to_a_goal(network, pairs):
     assert second > first
 
 
-@pytest.mark.parametrize("last_step", [1, 2, 5])
-def test_an_interrupted_run_ends_with_the_same_tiles(small_network, make_pairs, tmp_path, last_step):
+def test_an_interrupted_run_ends_with_the_same_tiles(small_network, make_pairs, kill_after, tmp_path):
+    """In the first stage, at its end, and in the second."""
     data = make_pairs(2)
     options = SupOptions(step_rule="two_stage", steps=8, batch=1, checkpoint_every=1)
 
@@ -65,12 +65,8 @@ def test_an_interrupted_run_ends_with_the_same_tiles(small_network, make_pairs, 
         optimize_sup(small_network, sup, data, data, options, checkpoint=tmp_path / name, progress=progress)
         return torch.stack((sup.left, sup.right))
 
-    def interrupt(step, _):
-        if step == last_step:
-            raise KeyboardInterrupt
-
-    with pytest.raises(KeyboardInterrupt):
-        optimized("interrupted", interrupt)
+    for last_step in (1, 2, 5):
+        kill_after(last_step, optimized, "interrupted")
     assert optimized("interrupted").equal(optimized("undisturbed"))
 
 

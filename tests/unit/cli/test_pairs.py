@@ -29,6 +29,13 @@ def sup(tmp_path_factory):
     return path
 
 
+def corner(folder, height, width):
+    """The options for the top left part of the bundled pair."""
+    for side in ("left", "right"):
+        write_image(folder / f"{side}.png", read_image(STREETS / side / "street_0.png")[:height, :width].copy())
+    return ("--left", folder / "left.png", "--right", folder / "right.png")
+
+
 def test_attack_writes_a_sup_and_nothing_else(sup):
     loaded = StereoPerturbation.load(sup)
     assert (loaded.size, loaded.image_size, loaded.epsilon, loaded.train_step) == ((64, 64), (128, 256), 0.03, 2)
@@ -93,9 +100,10 @@ def test_a_targeted_sup_shifts_disparities(tmp_path):
 
 def test_a_sup_begun_with_an_earlier_release_keeps_the_step_rule_of_that_release(tmp_path, caplog):
     """``sign`` in f40571a, with steps of a fifth of epsilon."""
-    samples = cropped(find_pairs(*PAIR[1::2]))
+    pair = corner(tmp_path, 64, 128)
+    samples = cropped(find_pairs(*pair[1::2]))
     network = chosen_network("psmnet", "demo", (), None, None, "cpu")
-    pairs = StereoDataset(samples, (128, 256))
+    pairs = StereoDataset(samples, (64, 128))
     options = SupOptions(alpha=0.02 / 5, step_rule="sign", batch=1, steps=11, checkpoint_every=10)
 
     def stop(step, row):
@@ -104,12 +112,12 @@ def test_a_sup_begun_with_an_earlier_release_keeps_the_step_rule_of_that_release
 
     begun, whole = tmp_path / "begun.safetensors", tmp_path / "whole.safetensors"
     checkpoint = tmp_path / ".begun.safetensors.unfinished"
-    sup = StereoPerturbation((64, 64), (128, 256), 0.02)
+    sup = StereoPerturbation((64, 64), (64, 128), 0.02)
     with pytest.raises(KeyboardInterrupt):
         optimize_sup(network, sup, pairs, pairs, options, checkpoint=checkpoint, progress=stop)
-    supcore("attack", *DEMO, *PAIR, "-o", begun, "--steps", 11)
+    supcore("attack", *DEMO, *pair, "-o", begun, "--steps", 11)
     assert "starting over" not in caplog.text
-    supcore("attack", *DEMO, *PAIR, "-o", whole, "--steps", 11, "--step-rule", "sign")
+    supcore("attack", *DEMO, *pair, "-o", whole, "--steps", 11, "--step-rule", "sign")
     assert begun.read_bytes() == whole.read_bytes()
 
 
@@ -162,10 +170,7 @@ def test_show_draws_what_a_sup_does_to_a_pair(sup, tmp_path):
 
 
 def test_attack_crops_pairs_to_whole_tiles(tmp_path):
-    cut = {side: tmp_path / f"{side}.png" for side in ("left", "right")}
-    for side, file in cut.items():
-        write_image(file, read_image(STREETS / side / "street_0.png")[:96, :200].copy())
-    for name, pair in (("whole", PAIR), ("cut", ("--left", cut["left"], "--right", cut["right"]))):
+    for name, pair in (("whole", PAIR), ("cut", corner(tmp_path, 96, 200))):
         supcore("attack", *DEMO, *pair, "-o", tmp_path / f"{name}.safetensors", "--steps", 1, "--tile", "48x100")
     whole, cut = (StereoPerturbation.load(tmp_path / f"{name}.safetensors") for name in ("whole", "cut"))
     assert whole.image_size == (96, 200)

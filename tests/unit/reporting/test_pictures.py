@@ -110,11 +110,10 @@ SETTINGS = {
 }
 
 
-@pytest.mark.parametrize("setting", SETTINGS)
-def test_the_user_s_settings_do_not_change_figures(setting, table, tmp_path):
+def test_the_user_s_settings_do_not_change_figures(table, tmp_path):
     """The settings may come from a matplotlibrc or from a notebook."""
     contents = set()
-    for settings in ({}, {setting: SETTINGS[setting]}):
+    for settings in ({}, SETTINGS):
         with matplotlib.rc_context(settings):
             figures = [transfer_bars(table), sup_preview(*TILE, 0.02, image_size=(20, 40))]
             for number, figure in enumerate(figures):
