@@ -87,7 +87,7 @@ check: $(VENV)/ready
 	$(BIN)/ruff format --check .
 	$(BIN)/lint-imports --no-cache
 	$(BIN)/mypy
-	$(BIN)/mypy --allow-untyped-defs --disable-error-code name-defined workflow_scripts
+	$(BIN)/mypy --explicit-package-bases workflow_scripts
 	$(BIN)/snakefmt --check Snakefile workflow rules
 	$(BIN)/snakemake --lint
 	$(BIN)/codespell
@@ -123,12 +123,12 @@ define new_environment
 	$(call install,$(1),envs/build)
 endef
 
-# The environment: exact versions, then this package. pip uses one core, so PyTorch's gigabytes get a second pip.
+# The environment: exact versions, then this package. pip uses one core, so the lock is divided among three.
 $(VENV)/ready: envs/build.lock envs/requirements.lock pyproject.toml
 	$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11) and "Python 3.11 or newer is needed: make PYTHON=python3.11 demo")'
 	$(call new_environment,$(VENV))
-	awk '/^[a-z]/ {part = /^(nvidia-|torch==|triton==)/ ? "torch" : "others"} part {print > ("$(VENV)/" part ".lock")}' envs/requirements.lock
-	printf 'torch\nothers\n' | xargs -P 2 -I PART $(call install,$(VENV),$(VENV)/PART)
+	awk '/^[a-z]/ {part = /^(nvidia-|triton==)/ ? "cuda" : /^torch==/ ? "torch" : "others"} part {print > ("$(VENV)/" part ".lock")}' envs/requirements.lock
+	printf 'cuda\ntorch\nothers\n' | xargs -P 3 -I PART $(call install,$(VENV),$(VENV)/PART)
 	PYTHONWARNINGS=ignore $(BIN)/python -m pip install --quiet --no-deps --no-build-isolation --editable .
 	touch $@
 
