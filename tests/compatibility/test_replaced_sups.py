@@ -7,6 +7,7 @@ import pytest
 import yaml
 from snakemake.utils import update_config
 
+from supcore import __version__
 from supcore.earlier.replaced_sups import SETTINGS_OF_0_2, keep_replaced_sups
 from supcore.workflow.configuration import read_plan
 from tests.configurations import REPOSITORY
@@ -69,6 +70,16 @@ def test_nothing_is_said_where_the_sups_stay(results):
     assert keep(results, sups={"alpha_of_epsilon": 0.2}) is None
     (results / "sups/psmnet/demo/tile48_eps0.02/seed0/sup.json").unlink()
     assert keep(results) is None
+
+
+@pytest.mark.parametrize(("params", "is_kept"), [({}, True), ({"clean": None}, False)], ids=["0.3.0", "today"])
+def test_a_sup_of_0_3_with_other_steps_is_kept_though_it_has_the_version_of_today(results, params, is_kept):
+    """That release recorded the version that was installed."""
+    attack = {"step_rule": "spectral", "steps": 1}
+    made = {"versions": {"supcore": __version__}, "settings": {"params": {"attack": attack, **params}}}
+    (results / "sups/psmnet/demo/tile48_eps0.02/seed0/sup.json").write_text(json.dumps(made))
+    keep(results)
+    assert any(results.glob("replaced*/sups/psmnet/demo/*/seed0/sup.json")) == is_kept
 
 
 @pytest.mark.workflow

@@ -17,6 +17,7 @@ from supcore.data.dataset import StereoDataset, stack_pairs
 from supcore.errors import SupError
 from supcore.perturbation import StereoPerturbation
 from supcore.seeding import torch_generator
+from tests.unit.attack.test_attacked_networks import OneView
 
 pytestmark = pytest.mark.thorough
 
@@ -195,3 +196,14 @@ def test_network_that_predicts_nan_is_an_error(small_network, run):
         run()
     with pytest.raises(SupError, match=r"predicts disparities that are not finite .*; check its weights"):
         run(validation=StereoDataset([]))
+
+
+class Overflowing(OneView):
+    def loss(self, output, target):
+        return output.disparity.mean() * torch.inf
+
+
+def test_a_loss_that_is_not_finite_ends_the_optimization(training, tmp_path):
+    sup = StereoPerturbation((8, 16), (32, 64), 0.02)
+    with pytest.raises(SupError, match=r"^the loss of the attacked network is inf at step 1; "):
+        optimize_sup(Overflowing(), sup, training, training, OPTIONS, checkpoint=tmp_path / "job.pt")
