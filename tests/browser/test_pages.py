@@ -134,11 +134,13 @@ def test_a_click_sorts_the_leaderboard_and_a_second_one_reverses_it(open_tab):
     assert tab.errors == []
 
 
-@pytest.mark.parametrize("category", ["Overview", "Paper", "Perturbations", "Run", "Scenes", "Training", "Transfer"])
-def test_every_category_of_the_report_opens(open_tab, results, tmp_path, category):
+def test_every_category_of_the_report_opens(open_tab, results, tmp_path):
     tab = open_tab("report.html")
-    tab.page.get_by_text(category, exact=True).first.click()
-    tab.page.get_by_text("Results", exact=True).first.wait_for()
-    tab.page.screenshot(path=tmp_path / f"report_{category}.png")
+    for category in ("Overview", "Paper", "Perturbations", "Run", "Scenes", "Training", "Transfer"):
+        tab.page.get_by_text(category, exact=True).first.click()
+        way_back = tab.page.get_by_text("Results", exact=True).first
+        way_back.wait_for()
+        tab.page.screenshot(path=tmp_path / f"report_{category}.png")
+        way_back.click()
     assert tab.errors == []
     assert tab.requests == [(results / "report.html").as_uri()]

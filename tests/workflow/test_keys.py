@@ -287,15 +287,6 @@ def test_a_common_key(finished, changes, rules):
     assert finished.rules(changed(finished.config, changes)) == rules
 
 
-def test_the_distance_of_checkpoints_counts_where_the_best_step_is_kept(finished):
-    best = changed(finished.config, {"sups__sources__selection__selection": "best"})
-    try:
-        finished.mark(best)
-        assert finished.rules(changed(best, {"sups__checkpoint_every": 1})) == {"train_sup"}
-    finally:
-        finished.mark(finished.config)
-
-
 def test_a_tile_that_is_larger_than_the_images_is_refused_in_the_plan(finished):
     target = SUP.format("steps").replace("tile32", "tile96")
     refused = finished.workspace.snakemake("--dry-run", target, config=finished.write(finished.config))
@@ -330,8 +321,12 @@ def test_a_renamed_data_set_keeps_its_sups_and_weights(finished):
     assert finished.rules(renamed) >= {"index_dataset", *ALL}
 
 
-def test_a_gpu_computes_the_same_with_any_number_of_threads(finished):
-    """The last one, because it marks the results as made on a GPU."""
-    on_gpu = changed(finished.config, {"device": "cuda"})
-    finished.mark(on_gpu)
-    assert finished.rules(changed(on_gpu, {"threads": 2})) == set()
+def test_keys_that_count_only_beside_others(finished):
+    """Threads do not on a GPU; the distance of checkpoints does where the best step is kept.
+
+    The last test, because it marks the results as made so.
+    """
+    other = changed(finished.config, {"device": "cuda", "sups__sources__selection__selection": "best"})
+    finished.mark(other)
+    assert finished.rules(changed(other, {"threads": 2})) == set()
+    assert finished.rules(changed(other, {"sups__checkpoint_every": 1})) == {"train_sup"}

@@ -48,6 +48,8 @@ def test_a_released_network_is_attacked_on_a_photograph(workspace, downloads):
     sups = config["sups"]
     sups |= {"epsilons": [0.02], "alpha_of_epsilon": 0.5, "steps": 2, "checkpoint_every": 2, "store_clean": False}
     del sups["sources"]["psmnet_on_synthetic"]
+    for matcher in ("mccnn_sgm", "semi_global_matching"):  # whose searches only have to run
+        sups["sources"][f"{matcher}_on_synthetic"]["stripes"] = 2
     config["evaluation"]["datasets"] = {"motorcycle": {"split": "test", "weights": ["released", "fixed"]}}
     (workspace.folder / "short.yaml").write_text(yaml.safe_dump(config))
     records = "results/real_sample/evaluations/motorcycle/{}/released/{}.csv"
