@@ -96,7 +96,7 @@ def test_the_command_takes_the_paper_s_up_sampling_only_if_asked(asked, align_co
     """What it took stands in the SUP's file."""
     released = ("--network", "psmnet", "--weights", "smdai_kitti15", "--cache", downloads, *asked)
     file = tmp_path / "sup.safetensors"
-    supcore("attack", *released, *PAIR, "--image-size", "256x256", "--steps", 1, "-o", file)
+    supcore("attack", *released, *PAIR, "--image-size", "256x256", "--stripes", 1, "-o", file)
     assert read_tensors(file)[1]["options"]["align_corners"] is align_corners
 
 

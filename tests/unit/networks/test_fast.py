@@ -9,6 +9,7 @@ import torch.nn.functional as F
 from torch import nn
 from torch.autograd.profiler import profile
 
+from supcore.networks.exported import recording
 from supcore.networks.fast import soft_argmin as soft_argmin_module
 from supcore.networks.fast.batch_norm import fold_batch_norm
 from supcore.networks.fast.concatenation_convolution import convolve_concatenation_volume
@@ -140,6 +141,19 @@ def test_3d_convolutions_avoid_pytorchs_slow_kernels(kind, shape):
     assert plain_is_slow
     for one, other in zip(found, expected, strict=True):
         torch.testing.assert_close(one, other, rtol=1e-4, atol=1e-4 * float(other.detach().abs().max()))
+
+
+@pytest.mark.parametrize("shape", [EXCHANGED, COPIED])
+@pytest.mark.parametrize("kind", KINDS)
+def test_a_recorded_graph_avoids_them_too(kind, shape):
+    _, plain_class, options = KINDS[kind]
+    plain = plain_class(32, 5, 3, **options)
+    graph = recording.recorded(lambda volume: [plain(volume).view(-1)], [torch.zeros(shape)])
+    volume = random(*shape)
+    with profile() as recorded:
+        (found,) = graph(volume)
+    assert not any("slow_conv" in event.name for event in recorded.function_events)
+    torch.testing.assert_close(found, plain(volume).view(-1), rtol=1e-4, atol=1e-4)
 
 
 # ---- soft-argmin -----------------------------------------------------------------------------------------------------
