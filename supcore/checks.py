@@ -39,7 +39,8 @@ def check_options(owner: str, known: Mapping[str, Any], options: Mapping[str, An
 
 def _fits(value: Any, annotation: Any) -> bool:
     """Whether a value fits an annotation, without converting it."""
-    # In JSON, a list may stand for a tuple, and 3 for a float. The strict mode refuses "3" and true as numbers.
+    # Options come from YAML, which has no tuples. Checked as JSON, a list fits a tuple even in pydantic's strict mode,
+    # which we need so that "3" and true are refused as numbers.
     text = json.dumps(value, default=_plain, skipkeys=True)
     try:
         TypeAdapter(annotation).validate_json(text, strict=True)
