@@ -4,6 +4,11 @@ PYTHON ?= python3
 VENV ?= .venv
 BIN := $(VENV)/bin
 RUN := $(BIN)/supcore run
+# Tests reuse the memory that they have freed, in large pages; asking Linux for it again takes a tenth of their time.
+PYTEST := GLIBC_TUNABLES=glibc.malloc.mmap_max=0:glibc.malloc.trim_threshold=4000000000:glibc.malloc.hugetlb=1 \
+	$(BIN)/python -m pytest -n auto
+# Modules are compiled when they are first imported, see `install`.
+unexport PYTHONDONTWRITEBYTECODE
 # Folder with real stereo frames (kitti2015, kitti2012, flyingthings3d) for `make real`, `make released` and `make paper`.
 REAL_FRAMES ?= ../shared/realdata
 LINK_FRAMES = if [ -d "$(REAL_FRAMES)" ] && [ ! -e data/real_frames ]; then \
@@ -49,15 +54,15 @@ rehearsal: $(VENV)/ready
 
 # For contributors, after every change: the fast tests, in a minute or two.
 quick: $(VENV)/ready
-	$(BIN)/python -m pytest -q -n auto -m "not (thorough or equipment or real or slow)" tests/unit
+	$(PYTEST) -q -m "not (thorough or equipment or real or slow)" tests/unit
 
 # All tests that need nothing but Python and take seconds each.
 test: $(VENV)/ready
-	$(BIN)/python -m pytest -n auto -m "not (equipment or gpu or promise or real or slow or slurm)" --durations 15
+	$(PYTEST) -m "not (equipment or gpu or promise or real or slow or slurm)" --durations 15
 
 # All tests, or a part of them: make test-all PART="-m slow tests/docs"
 test-all: $(VENV)/ready
-	$(BIN)/python -m pytest -n auto $(PART)
+	$(PYTEST) $(PART)
 
 # Time and memory of the published networks, and how they grow. Run nothing else meanwhile.
 bench: $(VENV)/ready
@@ -80,7 +85,7 @@ ONEDNN_default := SSE41
 test-cpus: $(addprefix test-cpu-,$(CPUS))
 
 test-cpu-%: $(VENV)/ready
-	ATEN_CPU_CAPABILITY=$* ONEDNN_MAX_CPU_ISA=$(ONEDNN_$*) $(BIN)/python -m pytest -n auto -m "not slow" -k "not deform25" $(COMPUTED)
+	ATEN_CPU_CAPABILITY=$* ONEDNN_MAX_CPU_ISA=$(ONEDNN_$*) $(PYTEST) -m "not slow" -k "not deform25" $(COMPUTED)
 
 check: $(VENV)/ready
 	$(BIN)/ruff check .
@@ -115,7 +120,8 @@ audit: $(VENV)/ready $(VENV)-tools/ready
 		| $(PYTHON) .ci/audit.py
 
 # Install the exact versions of a lock, checked by hash, in an environment. Locks have all dependencies.
-install = $(1)/bin/python -m pip install --quiet --require-hashes --no-deps --no-build-isolation --requirement $(2).lock
+# Compiling all their modules would take as long as the rest, and most are never imported.
+install = $(1)/bin/python -m pip install --quiet --require-hashes --no-deps --no-build-isolation --no-compile --requirement $(2).lock
 
 # An environment with pip and setuptools, which build packages without a wheel.
 define new_environment
@@ -124,12 +130,15 @@ define new_environment
 endef
 
 # The environment: exact versions, then this package. pip uses one core, so the lock is divided among three.
+# The large libraries are imported once, so that the first jobs do not all compile them.
 $(VENV)/ready: envs/build.lock envs/requirements.lock pyproject.toml
 	$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11) and "Python 3.11 or newer is needed: make PYTHON=python3.11 demo")'
 	$(call new_environment,$(VENV))
 	awk '/^[a-z]/ {part = /^(nvidia-|triton==)/ ? "cuda" : /^torch==/ ? "torch" : "others"} part {print > ("$(VENV)/" part ".lock")}' envs/requirements.lock
 	printf 'cuda\ntorch\nothers\n' | xargs -P 3 -I PART $(call install,$(VENV),$(VENV)/PART)
 	PYTHONWARNINGS=ignore $(BIN)/python -m pip install --quiet --no-deps --no-build-isolation --editable .
+	printf 'torch._dynamo,torchvision\nsnakemake.cli,seaborn,scipy.stats,skimage,cv2,pydantic.dataclasses,supcore.cli.main\n' \
+		| xargs -P 2 -I MODULES $(BIN)/python -c 'import MODULES'
 	touch $@
 
 # The documentation and the tools for releases have environments of their own.
