@@ -67,7 +67,7 @@ def benchmark(
     are against the network's own clean prediction. Stored results for the same pairs are printed for comparison.
     """
     from supcore.benchmark import benchmark as verdict_on
-    from supcore.benchmark.pairs import divided, image_size_of, street_scenes
+    from supcore.benchmark.pairs import IMAGE_SIZE, divided, image_size_of, street_scenes
     from supcore.data.dataset import find_pairs
     from supcore.files import write_json
 
@@ -92,14 +92,15 @@ def benchmark(
             left, right, disparity, disparity_scale=disparity_scale, focal_length=focal_length, baseline=baseline
         )
         given = _in_one_size(samples, image_size)
-    pairs = street_scenes() if given is None else divided(given, dataset or "own pairs")
-    height, width = image_size_of(pairs.tested)
+    own_pairs = None if given is None else divided(given, dataset or "own pairs")
+    height, width = image_size_of(own_pairs.tested) if own_pairs else IMAGE_SIZE
     for (network, _), model in zip(tested, models, strict=True):
         if min(height, width) < model.smallest_image_side:
             raise SupError(
                 f"network {network}: needs sides of at least {model.smallest_image_side} px, but the pairs have "
                 f"{height}x{width}; give larger ones by --left and --right"
             )
+    pairs = own_pairs or street_scenes()  # which take seconds to render
 
     # The result for each network.
     verdicts = []
