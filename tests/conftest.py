@@ -16,6 +16,7 @@ from supcore.data.dataset import StereoDataset
 from supcore.data.image_io import write_disparity, write_image
 from supcore.data.manifest import StereoSample
 from supcore.networks import build_network
+from tests.toy_network import build_toy
 
 # Before any test imports ONNX Runtime, whose official builds would report to their maker.
 os.environ["ORT_DISABLE_TELEMETRY"] = "1"
@@ -110,6 +111,16 @@ def small_network():
 def make_small_network():
     """The builder itself, for tests that need several networks or other options."""
     return build_small
+
+
+@pytest.fixture
+def toy_network():
+    return build_toy()
+
+
+@pytest.fixture(scope="session")
+def make_toy_network():
+    return build_toy
 
 
 @pytest.fixture

@@ -28,6 +28,12 @@ WITH_A_FILE_PER_SOURCE = ["2a12016", "f9c89cd", "f40571a"]
 UNFINISHED_LOGS = ["train_sup/unfinished/trained/tile16_eps0.02_seed0.log", "train_stereo/own/unfinished.log"]
 
 
+def unfinished_configs():
+    """Those of the unfinished work, with fewer checkpoints: the SUP has one more instead of fifty."""
+    Path("rarely.yaml").write_text("sups: {checkpoint_every: 100}")
+    return ["stored.yaml", "unfinished.yaml", "rarely.yaml"]
+
+
 def finished_jobs(said):
     """The number of finished jobs by rule, from the output of a run."""
     return Counter(re.findall(r"^Finished jobid: \d+ \(Rule: (\w+)\)", said, re.MULTILINE))
@@ -71,7 +77,7 @@ def test_runs_go_on(release, tmp_path):
     resumes = release != "2a12016"
     if not resumes:
         Path("shorter.yaml").write_text("{sups: {sources: {unfinished: {steps: 2}}}, training: {long: {steps: 2}}}")
-    configs = ["stored.yaml", "unfinished.yaml", *Path().glob("shorter.yaml")]
+    configs = [*unfinished_configs(), *Path().glob("shorter.yaml")]
     said = Workspace(tmp_path).make(*finished, *begun, config=configs)
     # One file for all sources, from which those of the release are made again. What it has measured is taken from them.
     assert finished_jobs(said) == {"train_sup": 1, "train_stereo": 1, "evaluate_perturbed": 1, "select_source": 2}
@@ -91,7 +97,7 @@ def test_a_run_with_one_file_for_all_sources_only_finishes_what_it_has_begun(rel
     assert planned == (set() if has_todays_tables else {"find_overlap", "study_table"})
 
     begun = [f"{SUPS.format('unfinished')}/sup.safetensors", WEIGHTS.format("unfinished")]
-    said = workspace.make(*finished, *begun, config=["stored.yaml", "unfinished.yaml"])
+    said = workspace.make(*finished, *begun, config=unfinished_configs())
     assert finished_jobs(said) == {"train_sup": 1, "train_stereo": 1}
     for log in UNFINISHED_LOGS:
         assert re.search(r"resuming from step \d", Path("logs", log).read_text())

@@ -22,7 +22,7 @@ PAGES = sorted({block.page for block in BLOCKS if not block.skipped})
 def _surroundings(tmp_path, monkeypatch):
     """A working directory with the configuration and the examples; names and styles of a page end with it."""
     monkeypatch.setattr(labels, "_CHOSEN", {})
-    monkeypatch.setattr(style, "STYLE", dict(style.STYLE))
+    monkeypatch.setattr(style, "STYLE", style.STYLE | {"savefig.dpi": 50})  # nobody looks at the figures
     monkeypatch.chdir(tmp_path)
     monkeypatch.syspath_prepend(tmp_path)
     for name in ("config", "examples", "resources"):

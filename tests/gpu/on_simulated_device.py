@@ -1,5 +1,6 @@
 """What users do on a GPU, done on the simulated device. test_simulated.py runs this file in a process of its own."""
 
+import sys
 from dataclasses import replace
 
 import pytest
@@ -21,8 +22,8 @@ from tests.unit.networks.small import RICHEST, random_pair, sides, untrained
 
 
 @pytest.fixture
-def network(small_network):
-    return small_network.eval().to(DEVICE)
+def network(toy_network):
+    return toy_network.eval().to(DEVICE)
 
 
 @pytest.fixture(scope="module")
@@ -46,13 +47,15 @@ def test_the_device_refuses_what_cuda_refuses():
 
 
 @pytest.mark.parametrize("name", [*RICHEST, "raft_small"])
-def test_a_network_predicts_what_it_does_on_the_cpu(name):
+def test_a_network_predicts_what_it_does_on_the_cpu_and_has_its_gradient_on_the_device(name):
     network = untrained(name).eval()
-    left, right = random_pair(*sides(name))
-    expected = network.predict(left, right)
-    found = network.to(DEVICE).predict(left.to(DEVICE), right.to(DEVICE))
-    assert found.device == DEVICE
-    assert (found.cpu() - expected).abs().median() < 1e-3
+    views = random_pair(*sides(name, 64, 64))
+    expected = network.predict(*views)
+    left, right = (view.to(DEVICE) for view in views)
+    output = network.to(DEVICE)(left.requires_grad_(), right)
+    (gradient,) = torch.autograd.grad(network.loss(output, (expected + 1).to(DEVICE)), left)
+    assert {tensor.device for tensor in (output.disparity, *output.auxiliary, gradient)} == {DEVICE}
+    assert (output.disparity.cpu() - expected).abs().median() < 1e-3
 
 
 @pytest.mark.parametrize("settings", [{}, {"alpha": 0.001}, {"step_rule": "two_stage"}], ids=str)
@@ -93,3 +96,7 @@ def test_a_network_is_fine_tuned(network, pairs, tmp_path):
     options = TrainingOptions(steps=2, batch=2, learning_rate=1e-3, augmentation=AugmentationOptions((32, 64)))
     train_stereo(network, pairs, options, checkpoint=tmp_path / "unfinished", extension=StripeFinetuning())
     assert not torch.equal(next(network.parameters()).detach().cpu(), before)
+
+
+if __name__ == "__main__":
+    sys.exit(pytest.main(["-q", "-p", "no:cacheprovider", __file__]))

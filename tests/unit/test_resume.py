@@ -75,12 +75,12 @@ SUP = StereoPerturbation.random_signs((8, 16), (32, 64), 0.02, torch.Generator()
 
 
 @pytest.fixture(scope="module")
-def jobs(make_small_network, make_samples):
+def jobs(make_toy_network, make_samples):
     """Functions that optimize a SUP and train a network, with changes to the usual options, and return all results."""
     samples = {seed: make_samples(4, size=(64, 128), seed=seed) for seed in (1, 2, 3)}
 
     def network_and_pairs(size, *seeds, precision="float32", **network):
-        made = make_small_network(**network)
+        made = make_toy_network(**network)
         made.precision = precision
         return made, *(StereoDataset(samples[seed], size, keep_in_memory=True) for seed in seeds)
 
@@ -158,7 +158,7 @@ CHANGES = [
     ("train", {"extension": StripeFinetuning()}),
     *((job, {"identity": {"code": "another version"}}) for job in ("optimize", "train")),
     *((job, {"network": {"precision": "bfloat16"}}) for job in ("optimize", "train")),
-    *(("train", {"network": network}) for network in ({"align_corners": True}, {"base_channels": 6}, {"seed": 1})),
+    *(("train", {"network": network}) for network in ({"align_corners": True}, {"channels": 6}, {"seed": 1})),
 ]
 
 

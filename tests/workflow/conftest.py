@@ -13,6 +13,7 @@ from collections import Counter
 from contextlib import contextmanager, redirect_stderr, redirect_stdout
 from functools import cache
 from pathlib import Path
+from uuid import uuid4
 
 import pytest
 import yaml
@@ -53,8 +54,14 @@ def warm_up():
 
 @cache
 def warm_interpreter():
-    """The interpreter of jobs; one server for each process of the tests."""
-    return warm_python.start(str(REPOSITORY))
+    """The interpreter of jobs; one server for all processes of pytest-xdist, which end together."""
+    run = os.environ.get("PYTEST_XDIST_TESTRUNUID") or uuid4().hex
+    program = Path(tempfile.gettempdir(), f"warm-{run[:12]}", "python")  # the path of a socket must be short
+    program.parent.mkdir(mode=0o700, exist_ok=True)
+    with FileLock(program.with_name("lock")):
+        if not program.exists():
+            warm_python.start(str(REPOSITORY), program)
+    return str(program)
 
 
 def _main(arguments, main=cli.main):

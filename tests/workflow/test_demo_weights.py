@@ -9,6 +9,7 @@ from supcore.data.dataset import StereoDataset
 from supcore.data.manifest import StereoSample
 from supcore.data.synthetic import write_scenes
 from supcore.networks import build_network, load_pretrained, load_weights
+from supcore.networks.acceleration import accelerate
 from supcore.training import validate
 from tests.workflow.conftest import REPOSITORY
 
@@ -37,6 +38,7 @@ def test_bundled_weights_are_accurate(pairs, name):
     entry = CONFIG["networks"][name]
     network = build_network(name, **entry["options"])
     load_weights(network, REPOSITORY / entry["weights"]["demo"]["bundled"])
+    accelerate(network)  # as in the workflow
     errors = {kind: validate(network, scenes) for kind, scenes in pairs.items()}
     assert errors["driving"]["epe"] < 1.2
     assert errors["driving"]["d1"] < 8

@@ -99,8 +99,14 @@ TRAIN = {"train_stereo", "finetune_stereo"}
 ALL = {*TRAIN, *OPTIMIZE, *EVALUATE, "study_table"}
 
 
-def configuration(position):
-    """The configuration with the values before (0) or after (1) a change of every source and recipe."""
+# Enough for a job of every rule, and a fine-tuning of each kind: keys of sources, of recipes and of fine-tunings.
+FEW = (("steps", "stripes", "seeds", "selection"), ("epochs",), ("stripes", "sups"))
+EVERY = (SOURCES, RECIPES, FINETUNINGS)
+
+
+def configuration(position, keys):
+    """The configuration with the values before (0) or after (1) a change of these sources and recipes."""
+    of_sources, of_recipes, of_finetunings = keys
     config = yaml.safe_load(SMOKE.read_text())
     config |= {"seed": 1, "threads": 1}  # which other settings have, too
     config["evaluation"] = {"batch": 2, "datasets": {"streets": {"split": "all", "weights": ["demo"]}}}
@@ -111,21 +117,21 @@ def configuration(position):
     psmnet["weights"]["other"] = psmnet["weights"]["demo"].copy()
 
     sources = {}
-    for key, values in SOURCES.items():
-        sources[key] = with_key({"network": "psmnet"}, key, values[position])
+    for key in of_sources:
+        sources[key] = with_key({"network": "psmnet"}, key, SOURCES[key][position])
     config["sups"] |= {"training": ALL_PAIRS, "validation": ALL_PAIRS, "sources": sources}
 
     network = psmnet | {"architecture": "psmnet", "target_only": True}
     training = TRAINING | {"datasets": [ALL_PAIRS], "validation": [ALL_PAIRS]}
     config["training"] = {}
-    for key, values in RECIPES.items():
-        config["training"][key] = with_key(training, key, values[position])
+    for key in of_recipes:
+        config["training"][key] = with_key(training, key, RECIPES[key][position])
         config["networks"][key] = network | {"weights": {"trained": {"train": key}}}
 
     finetuning = training | {"validation": ALL_PAIRS, "start": FINETUNINGS["start"][0], "stripes": {}}
     config["finetuning"] = {}
-    for key, values in FINETUNINGS.items():
-        config["finetuning"][key] = with_key(finetuning, key, values[position])
+    for key in of_finetunings:
+        config["finetuning"][key] = with_key(finetuning, key, FINETUNINGS[key][position])
         config["networks"][f"tuned_{key}"] = network | {"weights": {"tuned": {"finetune": key}}}
     return config
 
@@ -158,14 +164,14 @@ def changed(config, changes):
 
 
 class Finished:
-    """A working directory in which everything is up to date for a configuration."""
+    """A working directory in which everything is up to date for the configuration of some keys."""
 
-    def __init__(self, workspace, config):
+    def __init__(self, workspace, keys):
         self.workspace = workspace
-        self.config = config
+        self.config = config = configuration(0, keys)
         self.targets = [TABLE]
-        for path, keys in ((SUP, SOURCES), (WEIGHTS, RECIPES), (FINETUNED, FINETUNINGS)):
-            self.targets += [path.format(key) for key in keys]
+        for path, names in zip((SUP, WEIGHTS, FINETUNED), keys, strict=True):
+            self.targets += [path.format(name) for name in names]
         shutil.copytree(REPOSITORY / "resources/streets", workspace.folder / "streets")
         self.list_pairs(config["datasets"]["streets"])
         self.mark(config)
@@ -208,12 +214,13 @@ class Finished:
 
 @pytest.fixture(scope="module")
 def finished(tmp_path_factory):
-    return Finished(Workspace(tmp_path_factory.mktemp("keys")), configuration(0))
+    return Finished(Workspace(tmp_path_factory.mktemp("keys")), FEW)
 
 
-def test_each_key_of_a_source_and_of_a_recipe(finished):
+def test_each_key_of_a_source_and_of_a_recipe(workspace):
+    finished = Finished(workspace, EVERY)
     assert finished.rules(finished.config) == set()
-    made = finished.outputs(configuration(1))
+    made = finished.outputs(configuration(1, EVERY))
     for path, table in ((SUP, SOURCES), (WEIGHTS, RECIPES), (FINETUNED, FINETUNINGS)):
         expected = {key for key, (_, _, is_made_again) in table.items() if is_made_again}
         assert {key for key in table if path.format(key) in made} == expected

@@ -87,7 +87,9 @@ def test_every_network_stands_in_the_tables_of_studies(run):
 
 def test_the_shipped_examples_run_as_they_are(smoke, tmp_path):
     workspace = smoke.copy(tmp_path)
-    configs = [SMOKE, REPOSITORY / "examples/own_corruption.yaml", REPOSITORY / "examples/own_study.yaml"]
+    one_target = {"synthetic_driving": {"split": "test", "weights": ["demo"], "networks": ["psmnet"]}}
+    base = workspace.changed_config(evaluation__datasets=one_target)
+    configs = [base, REPOSITORY / "examples/own_corruption.yaml", REPOSITORY / "examples/own_study.yaml"]
     workspace.make(CORRUPTIONS, TILE_SHIFT, config=configs)
     assert {row["corruption"] for row in rows(workspace, CORRUPTIONS)} == {"none", "jpeg", "examples.haze:HAZE"}
     assert {row["shift"] for row in rows(workspace, TILE_SHIFT)} == {"0", "16", "32"}

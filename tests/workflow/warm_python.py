@@ -1,4 +1,4 @@
-"""An interpreter for the scripts of rules that has imported PyTorch, supcore and the other libraries already.
+"""An interpreter for scripts that has imported PyTorch, supcore and the other libraries already.
 
 Most jobs in the tests compute for a fraction of a second, after three seconds of imports. With this interpreter, a job
 is a fork of a server, with the arguments, folder, environment and streams that Snakemake gave it.
@@ -24,23 +24,20 @@ PACKAGES = (
     "training", "workflow.jobs",
 )  # fmt: skip
 INTERPRETER = """#!/bin/sh
-case "$1" in *.snakemake/scripts/*) exec {python} -IS {file} run {address} "$@";; esac
+case "$1" in *.py) exec {python} -IS {file} run {address} "$@";; esac
 exec {python} "$@"
 """
 
 
-def start(repository):
-    """Start a server with the package of this folder, which ends with this process.
+def start(repository, program):
+    """Start a server with the package of a repository, and write the program to use in place of Python.
 
-    Returns:
-        The path of a program to use in place of Python.
+    The server ends with this process, and then removes the folder of the program.
     """
     import shlex
     import subprocess
-    import tempfile
 
-    folder = Path(tempfile.mkdtemp())
-    address = str(folder / "socket")
+    address = str(program.with_name("socket"))
     with socket.socket(socket.AF_UNIX) as listener:
         listener.bind(address)
         listener.listen()  # jobs wait here until the server has imported everything
@@ -50,11 +47,9 @@ def start(repository):
         quiet = {"stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
         start.server = subprocess.Popen(command, stdin=lifeline, pass_fds=[listener.fileno()], env=environment, **quiet)
 
-    program = folder / "python"
     names = {"python": sys.executable, "file": __file__, "address": address}
     program.write_text(INTERPRETER.format_map({key: shlex.quote(value) for key, value in names.items()}))
     program.chmod(0o755)
-    return str(program)
 
 
 def run(address, *arguments):

@@ -18,24 +18,24 @@ def sup():
 
 
 @pytest.mark.parametrize(("kind", "training"), [("universal", True), ("universal", False), ("per image", True)])
-def test_network_and_images_do_not_change(small_network, sup, images, kind, training):
+def test_network_and_images_do_not_change(toy_network, sup, images, kind, training):
     """Weights, batch-norm statistics, gradient flags, gradients and the training flag."""
-    small_network.train(training)
-    next(small_network.parameters()).requires_grad_(False)
-    weights = copy.deepcopy(small_network.state_dict())
-    gradient_flags = [parameter.requires_grad for parameter in small_network.parameters()]
+    toy_network.train(training)
+    next(toy_network.parameters()).requires_grad_(False)
+    weights = copy.deepcopy(toy_network.state_dict())
+    gradient_flags = [parameter.requires_grad for parameter in toy_network.parameters()]
     left, right = (image.clone() for image in images)
 
     if kind == "universal":
-        UniversalAttack(small_network, sup, 1e-3).step(left, right)
+        UniversalAttack(toy_network, sup, 1e-3).step(left, right)
     else:
-        PerImageAttack(small_network, 0.02, PER_IMAGE_ATTACKS["fgsm"])(left, right, [0, 1])
+        PerImageAttack(toy_network, 0.02, PER_IMAGE_ATTACKS["fgsm"])(left, right, [0, 1])
 
-    for name, value in small_network.state_dict().items():
+    for name, value in toy_network.state_dict().items():
         assert torch.equal(weights[name], value), name
-    assert [parameter.requires_grad for parameter in small_network.parameters()] == gradient_flags
-    assert all(parameter.grad is None for parameter in small_network.parameters())
-    assert {module.training for module in small_network.modules()} == {training}
+    assert [parameter.requires_grad for parameter in toy_network.parameters()] == gradient_flags
+    assert all(parameter.grad is None for parameter in toy_network.parameters())
+    assert {module.training for module in toy_network.modules()} == {training}
     assert torch.equal(left, images[0])
     assert torch.equal(right, images[1])
     assert not left.requires_grad
@@ -49,16 +49,16 @@ def test_a_module_from_elsewhere_needs_a_wrapper(sup):
 
 @pytest.mark.parametrize("context", [torch.no_grad, torch.inference_mode])
 @pytest.mark.parametrize("kind", ["universal", *PER_IMAGE_ATTACKS])
-def test_an_attack_works_where_gradients_are_switched_off(small_network, images, context, kind):
+def test_an_attack_works_where_gradients_are_switched_off(toy_network, images, context, kind):
     """As in a loop that evaluates, which may also have read the images."""
 
     def attacked(left, right):
         if kind == "universal":
             sup = StereoPerturbation(size=(8, 16), image_size=(32, 64), epsilon=0.02)
-            UniversalAttack(small_network, sup).step(left, right)
+            UniversalAttack(toy_network, sup).step(left, right)
             return sup.left
         options = replace(PER_IMAGE_ATTACKS[kind], steps=1)
-        return PerImageAttack(small_network, 0.02, options)(left, right, [0, 1])[0]
+        return PerImageAttack(toy_network, 0.02, options)(left, right, [0, 1])[0]
 
     expected = attacked(*images)
     with context():
@@ -131,9 +131,9 @@ def test_a_network_may_ignore_a_view(sup, images):
 
 
 @pytest.mark.parametrize("dtype", [torch.float64, torch.float16])
-def test_images_of_any_precision_are_attacked(small_network, sup, images, dtype):
+def test_images_of_any_precision_are_attacked(toy_network, sup, images, dtype):
     left, right = (image.to(dtype) for image in images)
-    UniversalAttack(small_network, sup).step(left, right)
+    UniversalAttack(toy_network, sup).step(left, right)
     assert sup.left.abs().max() == pytest.approx(0.02)
-    attacked, _ = PerImageAttack(small_network, 0.02, PER_IMAGE_ATTACKS["fgsm"])(left, right, [0, 1])
+    attacked, _ = PerImageAttack(toy_network, 0.02, PER_IMAGE_ATTACKS["fgsm"])(left, right, [0, 1])
     assert float((attacked - left).abs().max()) == pytest.approx(0.02, abs=0.001)  # half has steps of 0.0005

@@ -33,17 +33,17 @@ def test_sizes_that_are_no_height_and_width_are_refused(crop_size):
 
 
 @pytest.mark.parametrize("given", ["nothing", "target", "clean"])
-def test_a_step_with_crops_is_a_step_on_the_same_window_of_both_views_and_the_target(small_network, given):
+def test_a_step_with_crops_is_a_step_on_the_same_window_of_both_views_and_the_target(toy_network, given):
     """A stored prediction of the whole pair changes nothing."""
     left, right = torch.rand(2, 2, 3, 48, 100, generator=seeded())
-    disparity = small_network.predict(left, right) + 1
+    disparity = toy_network.predict(left, right) + 1
 
     def tiles(cut, **options):
         sup = StereoPerturbation((16, 16), (48, 100), 0.02)
         maps = {"target": cut(disparity)} if given == "target" else {}
         if given == "clean" and options:
             maps["clean"] = [disparity]
-        UniversalAttack(small_network, sup, generator=seeded(1), **options).step(cut(left), cut(right), **maps)
+        UniversalAttack(toy_network, sup, generator=seeded(1), **options).step(cut(left), cut(right), **maps)
         return torch.stack((sup.left, sup.right))
 
     by_hand = tiles(RandomCrops(left.shape, (32, 40), (16, 16), seeded(1)))
@@ -52,15 +52,15 @@ def test_a_step_with_crops_is_a_step_on_the_same_window_of_both_views_and_the_ta
 
 
 @pytest.mark.parametrize(("size", "crop_size"), [((16, 16), (100, 100)), ("full", (8, 8))])
-def test_crops_are_no_larger_than_the_images_and_no_smaller_than_the_tile(small_network, images, size, crop_size):
+def test_crops_are_no_larger_than_the_images_and_no_smaller_than_the_tile(toy_network, images, size, crop_size):
     sups = []
     for options in ({}, {"crop_size": crop_size}):
         sups.append(StereoPerturbation(size, (32, 64), 0.02))
-        UniversalAttack(small_network, sups[-1], 0.01, seeded(), "sign", **options).step(*images)
+        UniversalAttack(toy_network, sups[-1], 0.01, seeded(), "sign", **options).step(*images)
     assert torch.equal(sups[0].left, sups[1].left)
 
 
-def test_an_optimization_resumes_with_the_same_crops_and_only_with_their_size(small_network, make_pairs, tmp_path):
+def test_an_optimization_resumes_with_the_same_crops_and_only_with_their_size(toy_network, make_pairs, tmp_path):
     pairs = make_pairs(2)
     options = SupOptions(batch=1, steps=3, checkpoint_every=1, crop_size=(32, 32))
 
@@ -70,7 +70,7 @@ def test_an_optimization_resumes_with_the_same_crops_and_only_with_their_size(sm
                 raise KeyboardInterrupt
 
         sup = StereoPerturbation((16, 16), (32, 64), 0.02)
-        optimize_sup(small_network, sup, pairs, pairs, options, checkpoint=tmp_path / name, progress=stop)
+        optimize_sup(toy_network, sup, pairs, pairs, options, checkpoint=tmp_path / name, progress=stop)
         return sup.left
 
     undisturbed = optimized("undisturbed", options)

@@ -44,10 +44,10 @@ def both_tiles(sup):
 
 
 @pytest.fixture
-def run(small_network, training, validation, tmp_path):
+def run(toy_network, training, validation, tmp_path):
     """Runs one optimization and returns the SUP and the result."""
 
-    def run(options=OPTIONS, name="job.pt", network=small_network, validation=validation, epsilon=0.02, clean=None):
+    def run(options=OPTIONS, name="job.pt", network=toy_network, validation=validation, epsilon=0.02, clean=None):
         sup = StereoPerturbation((8, 16), (32, 64), epsilon)
         result = optimize_sup(network, sup, training, validation, options, checkpoint=tmp_path / name, clean=clean)
         return sup, result
@@ -56,14 +56,14 @@ def run(small_network, training, validation, tmp_path):
 
 
 # ---- the steps -------------------------------------------------------------------------------------------------------
-def test_steps_history_and_snapshots_equal_a_written_out_run(small_network, training, validation, run):
+def test_steps_history_and_snapshots_equal_a_written_out_run(toy_network, training, validation, run):
     """Written out: every step has target noise of its own, and a row holds the means since the last one."""
     options = SupOptions(1e-6, momentum=0.5, steps=5, seed=4, checkpoint_every=2, snapshot_steps=(900, 3))
     sup, result = run(options)
 
     expected = StereoPerturbation((8, 16), (32, 64), 0.02)
-    attack = UniversalAttack(small_network, expected, 1e-6, momentum=0.5)
-    validator = SupValidator([small_network], validation, batch=2)
+    attack = UniversalAttack(toy_network, expected, 1e-6, momentum=0.5)
+    validator = SupValidator([toy_network], validation, batch=2)
     tiles_after = {}
     expected_history = []
     losses = []
@@ -99,17 +99,15 @@ def test_steps_history_and_snapshots_equal_a_written_out_run(small_network, trai
 
 
 @pytest.mark.parametrize("target", [None, Goal(shift=3.0)])
-def test_stored_clean_predictions_save_a_pass_of_every_step_and_change_nothing(
-    make_small_network, training, run, target
-):
+def test_stored_clean_predictions_save_a_pass_of_every_step_and_change_nothing(make_toy_network, training, run, target):
     """Of several networks, each with its own; other predictions give other tiles, so these are what counts."""
-    networks = [make_small_network(seed=seed) for seed in (0, 1)]
+    networks = [make_toy_network(seed=seed) for seed in (0, 1)]
     clean = []
     for network in networks:
         clean.append(np.concatenate([network.predict(*training[index].views()).numpy() for index in range(5)]))
     halved = [predictions / 2 for predictions in clean]
     passes = []
-    networks[1].dres1.register_forward_hook(lambda *_: passes.append(1))
+    networks[1].aggregation.register_forward_hook(lambda *_: passes.append(1))
     options = replace(OPTIONS, batch=1, target=target)
 
     def tiles_and_passes(name, stored):
@@ -149,11 +147,11 @@ def test_passes_are_shuffled_anew_and_by_the_seed():
 
 
 # ---- which SUP is kept -----------------------------------------------------------------------------------------------
-def test_the_best_is_the_sup_of_the_highest_error(run):
+def test_the_best_is_the_sup_of_the_highest_error(run, small_network):
     """``last`` keeps the final one; the two differ in this run, or the test would show nothing."""
     options = replace(OPTIONS, seed=0, steps=6, snapshot_steps=tuple(range(1, 7)))
-    last, result = run(options, "last.pt")
-    best, _ = run(replace(options, selection="best"), "best.pt")
+    last, result = run(options, "last.pt", small_network)
+    best, _ = run(replace(options, selection="best"), "best.pt", small_network)
     errors = [row["d1_ground_truth"] for row in result.history]
     assert last.train_step == 6
     assert best.train_step == errors.index(max(errors)) + 1 < 6
@@ -182,16 +180,16 @@ def test_a_target_must_be_positive(run, without_truth):
         run(replace(OPTIONS, target=Goal(shift=-99.0)), validation=without_truth)
 
 
-def test_a_gradient_of_zero_is_an_error(small_network, run):
-    for parameter in small_network.parameters():
+def test_a_gradient_of_zero_is_an_error(toy_network, run):
+    for parameter in toy_network.parameters():
         parameter.data.zero_()
-    with pytest.raises(SupError, match="network psmnet: the gradient is zero everywhere, and so is the SUP; attack"):
+    with pytest.raises(SupError, match="network Toy: the gradient is zero everywhere, and so is the SUP; attack"):
         run()
 
 
-def test_network_that_predicts_nan_is_an_error(small_network, run):
+def test_network_that_predicts_nan_is_an_error(toy_network, run):
     with torch.no_grad():
-        small_network.dres0[0][0].weight.fill_(float("nan"))
+        toy_network.aggregation[0][0].weight.fill_(float("nan"))
     with pytest.raises(SupError, match=r"predicts disparities that are not finite .*; check its weights"):
         run()
     with pytest.raises(SupError, match=r"predicts disparities that are not finite .*; check its weights"):

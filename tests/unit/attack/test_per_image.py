@@ -61,14 +61,14 @@ def test_every_attack_gives_the_stored_result(small_network, images, name):
 
 
 @pytest.mark.parametrize(
-    ("name", "options"), [("psmnet", EVERYTHING), ("psmnet", ADAPTIVE), ("deeppruner", EVERYTHING)]
+    ("name", "options"), [("toy", EVERYTHING), ("toy", ADAPTIVE), ("deeppruner", replace(EVERYTHING, steps=2))]
 )
-def test_result_does_not_depend_on_the_batch(make_small_network, images, name, options):
+def test_result_does_not_depend_on_the_batch(toy_network, make_small_network, images, name, options):
     """Alone, together or in another order: each pair has its own random numbers and its own best restart.
 
     Up to rounding, which in double precision turns no sign of a step. DeepPruner draws random numbers itself.
     """
-    network = make_small_network(name, max_disparity=32).double()
+    network = (toy_network if name == "toy" else make_small_network(name, max_disparity=32)).double()
     attack = PerImageAttack(network, EPSILON, options, seed=5)
     left, right = (image.double() for image in images)
     together = attack(left, right, [7, 3])
@@ -81,24 +81,24 @@ def test_result_does_not_depend_on_the_batch(make_small_network, images, name, o
 
 @pytest.mark.parametrize(("name", "path"), [("ifgsm", 4.0), ("mifgsm", 4.0), ("pgd", 2.5), ("cospgd", 2.5)])
 @pytest.mark.parametrize("steps", [5, 40])
-def test_fewer_steps_go_as_far_as_the_published_ones(small_network, name, path, steps):
+def test_fewer_steps_go_as_far_as_the_published_ones(toy_network, name, path, steps):
     """In units of epsilon; from the configuration and in Python."""
     for options in (per_image_options(name, steps), replace(PER_IMAGE_ATTACKS[name], steps=steps)):
-        attack = PerImageAttack(small_network, EPSILON, options)
+        attack = PerImageAttack(toy_network, EPSILON, options)
         assert steps * attack.alpha / EPSILON == pytest.approx(path)
 
 
-def test_one_step_of_a_given_length_keeps_it(small_network):
+def test_one_step_of_a_given_length_keeps_it(toy_network):
     options = replace(PER_IMAGE_ATTACKS["pgd"], steps=5, alpha_of_epsilon=0.1)
-    assert PerImageAttack(small_network, EPSILON, options).alpha == pytest.approx(0.1 * EPSILON)
+    assert PerImageAttack(toy_network, EPSILON, options).alpha == pytest.approx(0.1 * EPSILON)
 
 
 @pytest.mark.parametrize("name", ["fgsm", "pgd", "apgd"])
-def test_an_l2_bound_limits_the_root_mean_square_of_each_view(small_network, images, name):
+def test_an_l2_bound_limits_the_root_mean_square_of_each_view(toy_network, images, name):
     """Single elements change more, which the default bound forbids."""
     options = replace(per_image_options(name, steps=4, norm="l2"), restarts=1)
     gray = [0.25 + image / 2 for image in images]  # nothing is cut off at 0 or 1
-    perturbed = PerImageAttack(small_network, EPSILON, options)(*gray, [0, 1])
+    perturbed = PerImageAttack(toy_network, EPSILON, options)(*gray, [0, 1])
     for view, clean in zip(perturbed, gray, strict=True):
         change = view - clean
         root_mean_square = change.square().mean(dim=(1, 2, 3)).sqrt()
@@ -151,9 +151,9 @@ def test_a_goal_is_approached(name):
 
 
 @pytest.mark.parametrize("name", ["pgd", "apgd", "stripes"])
-def test_snapshots_lead_to_the_same_end(small_network, images, name):
+def test_snapshots_lead_to_the_same_end(toy_network, images, name):
     options = replace(PER_IMAGE_ATTACKS[name], steps=4)
-    attack = PerImageAttack(small_network, EPSILON, options, seed=1)
+    attack = PerImageAttack(toy_network, EPSILON, options, seed=1)
     snapshots = attack.snapshots([4, 1], *images, [0, 1])
     assert list(snapshots) == [1, 4]
     for view, alone in zip(snapshots[4], attack(*images, [0, 1]), strict=True):
@@ -162,32 +162,32 @@ def test_snapshots_lead_to_the_same_end(small_network, images, name):
         attack.snapshots([5], *images, [0, 1])
 
 
-def test_a_snapshot_is_the_result_of_an_attack_that_ends_there(small_network, images):
+def test_a_snapshot_is_the_result_of_an_attack_that_ends_there(toy_network, images):
     """If its steps have the same length."""
     options = PerImageOptions(steps=4, alpha_of_epsilon=0.5, random_start=True)
-    snapshot = PerImageAttack(small_network, EPSILON, options).snapshots([2, 4], *images, [0, 1])[2]
-    shorter = PerImageAttack(small_network, EPSILON, replace(options, steps=2))(*images, [0, 1])
+    snapshot = PerImageAttack(toy_network, EPSILON, options).snapshots([2, 4], *images, [0, 1])[2]
+    shorter = PerImageAttack(toy_network, EPSILON, replace(options, steps=2))(*images, [0, 1])
     assert torch.equal(snapshot[0], shorter[0])
 
 
-def test_a_batch_costs_one_forward_pass_a_step(small_network, images):
+def test_a_batch_costs_one_forward_pass_a_step(toy_network, images):
     batch_sizes = []
-    small_network.register_forward_hook(lambda module, views, output: batch_sizes.append(len(views[0])))
-    attack = PerImageAttack(small_network, EPSILON, PerImageOptions(steps=2))
+    toy_network.register_forward_hook(lambda module, views, output: batch_sizes.append(len(views[0])))
+    attack = PerImageAttack(toy_network, EPSILON, PerImageOptions(steps=2))
     attack(*images, [0, 1], torch.ones(2, 1, 32, 64))
     assert batch_sizes == [2, 2]
 
 
-def test_network_that_predicts_nan_is_an_error_that_names_the_image(small_network, images):
+def test_network_that_predicts_nan_is_an_error_that_names_the_image(toy_network, images):
     with torch.no_grad():
-        small_network.dres0[0][0].weight.fill_(float("nan"))
-    attack = PerImageAttack(small_network, EPSILON, PerImageOptions())
+        toy_network.aggregation[0][0].weight.fill_(float("nan"))
+    attack = PerImageAttack(toy_network, EPSILON, PerImageOptions())
     with pytest.raises(SupError, match="nan on image 12; check weights"):
         attack(*images, [12, 13], torch.ones(2, 1, 32, 64))
 
 
-def test_every_pair_needs_an_index(small_network, images):
-    attack = PerImageAttack(small_network, EPSILON, PerImageOptions())
+def test_every_pair_needs_an_index(toy_network, images):
+    attack = PerImageAttack(toy_network, EPSILON, PerImageOptions())
     with pytest.raises(ValueError, match="2 pairs, but 1 indices"):
         attack(*images, [12])
 
@@ -219,6 +219,6 @@ def test_momentum_and_diversity_may_be_one():
 
 
 @pytest.mark.parametrize("epsilon", [0, 1.5, float("nan")])
-def test_epsilon_must_be_between_zero_and_one(small_network, epsilon):
+def test_epsilon_must_be_between_zero_and_one(toy_network, epsilon):
     with pytest.raises(ValueError, match="epsilon must be in"):
-        PerImageAttack(small_network, epsilon, PER_IMAGE_ATTACKS["fgsm"])
+        PerImageAttack(toy_network, epsilon, PER_IMAGE_ATTACKS["fgsm"])

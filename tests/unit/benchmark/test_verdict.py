@@ -21,6 +21,10 @@ from tests.unit.benchmark import defenses
 FOLDER = SHIPPED / "resources/streets/held_out"
 
 
+def held_out(size):
+    return StereoDataset(find_pairs(FOLDER / "left", FOLDER / "right", FOLDER / "disparity"), image_size=size)
+
+
 @pytest.fixture
 def little_effort(monkeypatch):
     """Short attacks on two pairs."""
@@ -29,8 +33,7 @@ def little_effort(monkeypatch):
     monkeypatch.setattr(attacks, "STRIPE_PREDICTIONS", 3)
     monkeypatch.setattr(attacks, "PATTERNS", 2)
     monkeypatch.setattr(attacks, "APGD", attacks.replace(attacks.APGD, steps=2))
-    samples = find_pairs(FOLDER / "left", FOLDER / "right", FOLDER / "disparity")
-    return StereoDataset(samples, image_size=(96, 192))
+    return held_out((64, 128))
 
 
 def test_the_verdict_on_a_network_has_plain_numbers_and_names_the_strongest_attack(little_effort):
@@ -45,8 +48,10 @@ def test_the_verdict_on_a_network_has_plain_numbers_and_names_the_strongest_atta
 
 
 @pytest.mark.parametrize("defense", [defenses.Bits, defenses.InNumPy])
-def test_the_verdict_on_a_hidden_gradient_is_a_warning(little_effort, defense):
-    verdict = benchmark(defense(), little_effort)
+def test_the_verdict_on_a_hidden_gradient_is_a_warning(little_effort, toy_network, defense):
+    defended = defense()
+    defended.network = toy_network
+    verdict = benchmark(defended, held_out((96, 192)))  # whose disparities are in the middle of its range
     (warning,) = verdict["warnings"]
     assert warning.startswith("no gradient: ")
     assert verdict["white_box"] == verdict["clean"]  # the SUP stays zero

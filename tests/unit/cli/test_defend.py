@@ -13,13 +13,15 @@ from supcore.errors import SupError
 from supcore.files.tensors import read_tensors
 from supcore.networks import load_pretrained, save_weights
 from supcore.progress import StepProgress
+from tests.toy_network import Toy, build_toy
 from tests.unit.benchmark.defenses import Plain
 from tests.unit.cli.command import DEMO, PAIRS, STREETS, refused, run, supcore
 
 pytestmark = pytest.mark.thorough
 
 TRUTH = ("--disparity", STREETS / "disparity")
-DEFEND = ("defend", *DEMO, *PAIRS, *TRUTH, "--crop-size", "64x64", "--steps", 11, "--fgsm", 0.3)
+SMALL = (*PAIRS, "--image-size", "64x128", "--crop-size", "64x64")
+DEFEND = ("defend", *DEMO, *SMALL, *TRUTH, "--steps", 11, "--fgsm", 0.3)
 
 
 @pytest.fixture(scope="module")
@@ -43,10 +45,14 @@ def test_the_weights_are_loaded_by_other_commands_and_batch_norm_stays(weights):
     assert "ground truth" in supcore("evaluate", *DEMO[:2], "--weights", weights, *PAIRS, *TRUTH)
 
 
+# Where any network will do.
+ON_TOY = ("defend", "--network", "tests.toy_network:Toy", *SMALL, *TRUTH, "--steps", 11, "--fgsm", 0.3)
+
+
 def test_other_options_give_other_weights(tmp_path):
     sums = []
     for changed in ((), ("--seed", 1), ("--epsilon", 0.02), ("--learning-rate", 0.001)):
-        supcore(*DEFEND, "--steps", 3, "-o", tmp_path / "made.safetensors", *changed)
+        supcore(*ON_TOY, "--steps", 3, "-o", tmp_path / "made.safetensors", *changed)
         tensors, _ = read_tensors(tmp_path / "made.safetensors")
         sums.append(sum(float(tensor.double().sum()) for tensor in tensors.values()))
     assert len(set(sums)) == 4
@@ -70,7 +76,7 @@ def test_wrong_input_is_one_line(tmp_path):
     output = tmp_path / "made.safetensors"
     assert "Missing option '--disparity'" in run("defend", *DEMO, *PAIRS, "-o", output).stderr
     line = refused(*DEFEND, "-o", output, "--crop-size", "512x512")
-    assert "training crop 512x512 is larger than the images, 128x256; choose a smaller crop" in line
+    assert "training crop 512x512 is larger than the images, 64x128; choose a smaller crop" in line
     matcher = ("--network", "supcore.networks.external:ExternalNetwork", "--option", 'command=["true"]')
     assert "has no weights to train" in refused("defend", *matcher, *PAIRS, *TRUTH, "-o", output)
     assert "fine-tune its PyTorch model" in refused("defend", "--network", "a.onnx", *PAIRS, *TRUTH, "-o", output)
@@ -78,7 +84,7 @@ def test_wrong_input_is_one_line(tmp_path):
 
 
 # ---- it checks its own work ------------------------------------------------------------------------------------------
-SHORT = (*PAIRS, "--crop-size", "64x64", "--steps", 4)
+SHORT = (*SMALL, "--steps", 4)
 
 
 def changed_truth(folder, change):
@@ -105,8 +111,8 @@ def test_a_training_that_has_begun_with_all_pairs_goes_on_with_them(tmp_path, mo
     signal.signal(signal.SIGINT, signal.default_int_handler)  # which a shell sets to ignore for jobs in the background
     with monkeypatch.context() as patch:
         patch.setattr(StepProgress, "__call__", lambda *_: signal.raise_signal(signal.SIGINT))
-        run(*DEFEND, "--held-out", 0, "-o", made)
-    assert "resuming from step 10" in run(*DEFEND, "-o", made).stderr
+        run(*ON_TOY, "--held-out", 0, "-o", made)
+    assert "resuming from step 10" in run(*ON_TOY, "-o", made).stderr
 
 
 @pytest.mark.parametrize(
@@ -120,9 +126,8 @@ def test_a_training_that_has_begun_with_all_pairs_goes_on_with_them(tmp_path, mo
     ],
 )
 def test_ground_truth_that_teaches_nothing_is_refused(tmp_path, change, message):
-    assert message in refused(
-        "defend", *DEMO, *SHORT, *changed_truth(tmp_path, change), "-o", tmp_path / "a.safetensors"
-    )
+    truth = changed_truth(tmp_path, change)
+    assert message in refused("defend", *DEMO, *PAIRS, *truth, "--steps", 4, "-o", tmp_path / "a.safetensors")
 
 
 def test_weights_that_are_not_finite_replace_no_file(small_network, tmp_path):
@@ -139,6 +144,7 @@ class AsPeopleWriteIt(Plain):
 
     def __init__(self):
         super().__init__()
+        self.network = build_toy()
         self.requires_grad_(False)
 
     def estimate(self, left, right, *, finest_only, **options):
@@ -150,7 +156,7 @@ class AsPeopleWriteIt(Plain):
         return ((output.disparity + output.auxiliary[0] - 2 * target).abs() * known).sum() / known.sum()
 
 
-class Indifferent(Plain):
+class Indifferent(Toy):
     def loss(self, output, target):
         return 0 * output.disparity.mean()
 

@@ -18,9 +18,10 @@ from tests.unit.cli.command import refused, run
 
 @pytest.fixture
 def installation(tmp_path, monkeypatch):
-    """A copy of the bundled weights and configurations, to damage."""
-    for folder in ("resources/demo_weights", "config"):
-        shutil.copytree(shipped.SHIPPED / folder, tmp_path / folder)
+    """A copy of the configurations and of two of the bundled networks, to damage."""
+    shutil.copytree(shipped.SHIPPED / "config", tmp_path / "config")
+    others = shutil.ignore_patterns("aanet*", "deeppruner*", "psmnet_*")
+    shutil.copytree(shipped.SHIPPED / "resources/demo_weights", tmp_path / "resources/demo_weights", ignore=others)
     monkeypatch.setattr(shipped, "SHIPPED", tmp_path)
     return tmp_path
 
@@ -155,5 +156,5 @@ def test_released_weights_must_predict_a_street(weights, said, released, tmp_pat
     assert (done.exit_code, last) == ((0, "everything works") if weights == "good" else (1, "1 problem"))
 
 
-def test_unknown_weights_are_an_error():
+def test_unknown_weights_are_an_error(installation):
     assert refused("doctor", "--weights", "kitti16").endswith("`supcore networks` lists all weights")

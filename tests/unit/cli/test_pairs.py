@@ -43,13 +43,15 @@ def test_attack_writes_a_sup_and_nothing_else(sup):
     assert [file.name for file in sup.parent.iterdir()] == ["sup.safetensors"]
 
 
-@pytest.mark.parametrize("changed", [(), ("--seed", 1), ("--step-rule", "clipped_sign")])
-def test_the_same_options_give_the_same_bytes_and_others_another_sup(sup, tmp_path, changed):
-    made = tmp_path / "made.safetensors"
-    supcore(*ATTACK, "-o", made, *changed)
-    assert (made.read_bytes() == sup.read_bytes()) == (not changed)
-    same_tiles = torch.equal(StereoPerturbation.load(made).left, StereoPerturbation.load(sup).left)
-    assert same_tiles == (not changed)
+def test_the_same_options_give_the_same_bytes_and_others_another_sup(tmp_path):
+    def made(name, *changed):
+        supcore(*ATTACK, "--image-size", "64x128", "-o", tmp_path / f"{name}.safetensors", *changed)
+        return tmp_path / f"{name}.safetensors"
+
+    first = made("first")
+    assert made("again").read_bytes() == first.read_bytes()
+    for other in (made("seed", "--seed", 1), made("rule", "--step-rule", "clipped_sign")):
+        assert not torch.equal(StereoPerturbation.load(other).left, StereoPerturbation.load(first).left)
 
 
 def test_evaluate_compares_the_sup_with_both_controls(sup, tmp_path):

@@ -14,11 +14,12 @@ from tests.unit.cli.command import DEMO, PAIR, STREETS, refused, run, supcore
 pytestmark = pytest.mark.thorough
 
 TRUTH = ("--disparity", STREETS / "disparity/street_0.png")
+SMALL = (*PAIR, "--image-size", "64x128")
 # Every command with an output, and its arguments; {sup} is a file.
 COMMANDS = {
-    "attack": (*DEMO, *PAIR, "--steps", 1),
-    "evaluate": (*DEMO, *PAIR, "--sup", "{sup}"),
-    "defend": (*DEMO, *PAIR, *TRUTH, "--steps", 1, "--crop-size", "64x64"),
+    "attack": (*DEMO, *SMALL, "--steps", 1),
+    "evaluate": (*DEMO, *SMALL, "--sup", "{sup}"),
+    "defend": (*DEMO, *SMALL, *TRUTH, "--steps", 1, "--crop-size", "64x64"),
     "show": ("{sup}",),
     "export-card": ("{sup}",),
     "leaderboard": (SHIPPED / "reference_results/demo/transfer.csv",),

@@ -16,7 +16,7 @@ CONVOLUTIONS = (nn.Conv2d, nn.Conv3d, nn.ConvTranspose2d, nn.ConvTranspose3d)
 def disparity_and_gradient(network):
     """The disparity and its gradient at the left image, in float64 after a pass in the network's own precision."""
     dtype = next(network.parameters()).dtype
-    left, right = (view.to(dtype).requires_grad_() for view in random_pair())
+    left, right = (view.to(dtype).requires_grad_() for view in random_pair(64, 64))
     torch.manual_seed(0)
     disparity = network(left, right).disparity
     (gradient,) = torch.autograd.grad(disparity.square().mean(), left)
@@ -32,8 +32,9 @@ def test_accelerated_networks_predict_the_same(name):
     accelerated = disparity_and_gradient(accelerate(copy.deepcopy(network).double()))
     torch.testing.assert_close(accelerated, exact, rtol=1e-6, atol=1e-8)
 
-    error_before = disparity_and_gradient(network)[0] - exact[0]
-    error_after = disparity_and_gradient(accelerate(copy.deepcopy(network)))[0] - exact[0]
+    torch.manual_seed(0)
+    error_before = network.predict(*random_pair(64, 64)) - exact[0]
+    error_after = disparity_and_gradient(accelerate(network))[0] - exact[0]
     assert error_after.norm() <= 10 * error_before.norm()
 
 

@@ -101,7 +101,7 @@ def test_disparities_are_not_rounded_to_bfloat16(name):
     """Which has steps of 1/8 px from 16 px on."""
     network = untrained(name)
     network.precision = "bfloat16"
-    output = network(*random_pair())
+    output = network(*random_pair(64, 64))
     for disparity in (output.disparity, *output.auxiliary):
         assert disparity.dtype == torch.float32
         assert disparity.isfinite().all()

@@ -5,7 +5,7 @@ import torch
 import torch.nn.functional as F
 
 from supcore.errors import SupError
-from supcore.networks import StereoOutput, build_network
+from supcore.networks import StereoOutput
 from tests.unit.networks.small import RICHEST, SMALL, random_pair, sides, untrained
 
 
@@ -23,19 +23,6 @@ def test_maps_have_the_size_of_the_images_whatever_the_batch(name):
     assert torch.equal(network.predict(*pair), output.disparity)
     alone = network.predict(*(view[1:] for view in pair))
     assert (alone - output.disparity[1:]).abs().median() < 1e-3
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize("name", sorted({*RICHEST, "raft_small"} - {"aanet_plus", "raft_stereo"}))  # which add nothing
-def test_every_step_stays_on_the_device_of_the_images(name):
-    """On the meta device, where an operation with a CPU tensor fails as it would on a GPU."""
-    with torch.device("meta"):
-        network = build_network(name, **SMALL[name])
-        left, right = torch.rand(2, 1, 3, *sides(name))
-        target = torch.rand(1, 1, *sides(name))
-    output = network(left.requires_grad_(), right)
-    (gradient,) = torch.autograd.grad(network.loss(output, target), left)
-    assert {tensor.device.type for tensor in (output.disparity, *output.auxiliary, gradient)} == {"meta"}
 
 
 @pytest.mark.parametrize(

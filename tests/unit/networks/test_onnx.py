@@ -21,7 +21,7 @@ from supcore.networks import build_network
 from tests.benchmarks.quantize import quantize
 from tests.refusal import check_refusal
 from tests.unit.attack.streets import streets
-from tests.unit.cli.command import DEMO, PAIRS, refused, supcore
+from tests.unit.cli.command import DEMO, PAIR, refused, supcore
 from tests.unit.networks.small import random_pair, sides, untrained
 
 pytestmark = pytest.mark.thorough
@@ -106,9 +106,9 @@ def matcher(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def psmnet(tmp_path_factory):
-    """The demo's PSMNet for images in 0..255, at the size of the benchmark's scenes."""
+    """The demo's PSMNet for images in 0..255."""
     path = tmp_path_factory.mktemp("onnx") / "psmnet.onnx"
-    return export(lambda *views: PSMNET.predict(*(v / 255 for v in views)), [(1, 3, 96, 192)] * 2, path, network=PSMNET)
+    return export(lambda *views: PSMNET.predict(*(v / 255 for v in views)), [COLOR, COLOR], path, network=PSMNET)
 
 
 def gradient(network, left, right):
@@ -119,13 +119,13 @@ def gradient(network, left, right):
 def test_an_export_has_the_disparities_and_the_gradient_of_its_network(psmnet, caplog):
     network = build_network(psmnet)
     assert "guessed: values=0..255 bgr=false" in caplog.text
-    views = [view[..., -96:, :192] for view in streets(1)]
+    views = [view[..., -64:, :128] for view in streets(1)]
     torch.testing.assert_close(network.predict(*views), PSMNET.predict(*views), atol=0.01, rtol=0)
     assert F.cosine_similarity(gradient(network, *views), gradient(PSMNET, *views), dim=0) > 0.999
 
 
 def test_a_quantized_file_predicts_as_it_is_deployed_and_has_the_gradient_of_a_substitute(psmnet, tmp_path):
-    views = [view[..., -96:, :192] for view in streets(1)]
+    views = [view[..., -64:, :128] for view in streets(1)]
     quantize(psmnet, tmp_path / "int8.onnx", [views])
     network = build_network(str(tmp_path / "int8.onnx"))
     exact = network.predict(*views)
@@ -182,20 +182,20 @@ def test_pairs_are_brought_to_a_fixed_size_and_open_sides_take_any(matcher, tmp_
 
 def test_a_file_without_gradients_says_why_and_is_attacked_by_stripes(tmp_path, caplog):
     file = export(lambda *views: (4 * match(*views)).long().float() / 4, [COLOR, COLOR], tmp_path / "hard.onnx")
-    supcore("attack", "--network", file, *PAIRS, "--stripes", 2, "-o", tmp_path / "sup.safetensors")
+    supcore("attack", "--network", file, *PAIR, "--stripes", 2, "-o", tmp_path / "sup.safetensors")
     assert "gradients: none, so it is attacked by stripes and transfer: " in caplog.text
 
 
 def test_commands_take_the_file_and_results_have_its_hash_and_conventions(matcher, tmp_path):
     network = ("--network", matcher)
     sup, errors = tmp_path / "sup.safetensors", tmp_path / "errors.csv"
-    supcore("attack", *network, *PAIRS, "--steps", 2, "-o", sup)
+    supcore("attack", *network, *PAIR, "--steps", 2, "-o", sup)
     assert StereoPerturbation.load(sup).left.any()
     assert read_tensors(sup)[1]["options"].items() >= {"sha256": sha256(matcher), "right_first": False}.items()
-    supcore("evaluate", *network, *PAIRS, "--sup", sup, "-o", errors)
+    supcore("evaluate", *network, *PAIR, "--sup", sup, "-o", errors)
     assert set(pd.read_csv(errors)["sha256"]) == {sha256(matcher)}
-    supcore("show", *network, *PAIRS, "--sup", sup, "-o", tmp_path / "picture.png")
-    assert "an ONNX file has its weights" in refused("evaluate", *network, "--weights", "demo", *PAIRS, "--sup", sup)
+    supcore("show", *network, *PAIR, "--sup", sup, "-o", tmp_path / "picture.png")
+    assert "an ONNX file has its weights" in refused("evaluate", *network, "--weights", "demo", *PAIR, "--sup", sup)
     assert "only ONNX files are read; convert it by tf2onnx" in refused("benchmark", "--network", "model.tflite")
 
 
@@ -215,11 +215,20 @@ def test_the_benchmark_of_an_export_agrees_with_that_of_its_network(tmp_path):
         assert row[error] == pytest.approx(stored[error], abs=2)
 
 
-@pytest.mark.parametrize("name", ["psmnet_deform6", "aanet", "raft_stereo", "nvtiny"])
+# Without repetitions of their parts.
+SHORT = {
+    "psmnet_deform6": {},
+    "aanet": {"aggregation_modules": 2, "deformable_modules": 1},
+    "raft_stereo": {"iterations": 2},
+    "nvtiny": {},
+}
+
+
+@pytest.mark.parametrize("name", SHORT)
 def test_our_networks_export_as_they_are(name, tmp_path):
     import onnxruntime
 
-    network = untrained(name)
+    network = untrained(name, **SHORT[name])
     views = random_pair(*sides(name))
     file = export(network.predict, [view.shape for view in views], tmp_path / "model.onnx", network=network)
     session = onnxruntime.InferenceSession(file)

@@ -47,56 +47,54 @@ def changes(finetuning, network, steps):
     return Counter(found)
 
 
-def test_pairs_are_perturbed_with_the_given_probability_by_all_epsilons(small_network):
-    counts = changes(StripeFinetuning((0.01, 0.04), probability=0.75, fgsm=0), small_network, steps=500)
+def test_pairs_are_perturbed_with_the_given_probability_by_all_epsilons(toy_network):
+    counts = changes(StripeFinetuning((0.01, 0.04), probability=0.75, fgsm=0), toy_network, steps=500)
     assert counts.keys() == {0, 0.01, 0.04}
     assert counts[0] == pytest.approx(250, abs=50)
     assert counts[0.01] == pytest.approx(375, abs=60)
 
 
-def test_fgsm_raises_the_loss_within_the_bound_and_leaves_the_network_alone(small_network, images):
+def test_fgsm_raises_the_loss_within_the_bound_and_leaves_the_network_alone(toy_network, images):
     """More than stripes do, on average."""
-    before = {name: value.clone() for name, value in small_network.state_dict().items()}
+    before = {name: value.clone() for name, value in toy_network.state_dict().items()}
     stripes = StripeFinetuning((0.02,), probability=1, fgsm=0)
     losses = {}
     for name, finetuning in {"stripes": stripes, "fgsm": replace(stripes, fgsm=1)}.items():
-        views = finetuning.perturb(small_network, 0, *images, TRUTH)
+        views = finetuning.perturb(toy_network, 0, *images, TRUTH)
         assert all((view - clean).abs().max() <= 0.02 + 1e-6 for view, clean in zip(views, images, strict=True))
         with torch.no_grad():
-            losses[name] = float(small_network.eval().loss(small_network(*views), TRUTH))
+            losses[name] = float(toy_network.eval().loss(toy_network(*views), TRUTH))
     assert losses["fgsm"] > losses["stripes"]
-    assert all(torch.equal(value, before[name]) for name, value in small_network.state_dict().items())
-    assert all(parameter.requires_grad for parameter in small_network.parameters())
+    assert all(torch.equal(value, before[name]) for name, value in toy_network.state_dict().items())
+    assert all(parameter.requires_grad for parameter in toy_network.parameters())
 
 
-def test_a_batch_depends_only_on_seed_and_step_and_is_shared_by_the_processes(small_network, images, monkeypatch):
+def test_a_batch_depends_only_on_seed_and_step_and_is_shared_by_the_processes(toy_network, images, monkeypatch):
     finetuning = StripeFinetuning(probability=1)
-    left, right = finetuning.perturb(small_network, 3, *images, TRUTH)
-    assert torch.equal(left, finetuning.perturb(small_network, 3, *images, TRUTH)[0])
-    assert not torch.equal(left, finetuning.perturb(small_network, 4, *images, TRUTH)[0])
-    assert not torch.equal(left, replace(finetuning, seed=1).perturb(small_network, 3, *images, TRUTH)[0])
+    left, right = finetuning.perturb(toy_network, 3, *images, TRUTH)
+    assert torch.equal(left, finetuning.perturb(toy_network, 3, *images, TRUTH)[0])
+    assert not torch.equal(left, finetuning.perturb(toy_network, 4, *images, TRUTH)[0])
+    assert not torch.equal(left, replace(finetuning, seed=1).perturb(toy_network, 3, *images, TRUTH)[0])
     for rank in (0, 1):
         monkeypatch.setattr(Shard, "current", lambda rank=rank: Shard(rank, 2))
-        part = finetuning.perturb(small_network, 3, *(view[rank::2] for view in images), TRUTH[rank::2])
+        part = finetuning.perturb(toy_network, 3, *(view[rank::2] for view in images), TRUTH[rank::2])
         assert torch.equal(part[0], left[rank::2])
         assert torch.equal(part[1], right[rank::2])
 
 
 @pytest.mark.parametrize("selection", ["last", "best"])
-def test_the_result_has_its_share_of_the_original_weights(
-    small_network, pairs, passes, make_pairs, tmp_path, selection
-):
+def test_the_result_has_its_share_of_the_original_weights(toy_network, pairs, passes, make_pairs, tmp_path, selection):
     """And the history has the errors of these weights."""
-    original = deepcopy(small_network.state_dict())
+    original = deepcopy(toy_network.state_dict())
     finetuning = StripeFinetuning(validation=make_pairs(2, seed=9), selection=selection, fgsm=0, original_share=0)
     options = passes(learning_rate=0.02, epochs=None, steps=2, checkpoint_every=2)
     results = []
     for share in (0, 0.25):
-        small_network.load_state_dict(original)
+        toy_network.load_state_dict(original)
         extension = replace(finetuning, original_share=share)
-        history = train_stereo(small_network, pairs, options, checkpoint=tmp_path / f"{share}.pt", extension=extension)
-        assert history[-1]["d1_perturbed"] == finetuning.assess(small_network)["d1_perturbed"]
-        results.append(deepcopy(small_network.state_dict()))
+        history = train_stereo(toy_network, pairs, options, checkpoint=tmp_path / f"{share}.pt", extension=extension)
+        assert history[-1]["d1_perturbed"] == finetuning.assess(toy_network)["d1_perturbed"]
+        results.append(deepcopy(toy_network.state_dict()))
     trained, mixed = results
     for name, value in mixed.items():
         if value.is_floating_point():
@@ -105,17 +103,17 @@ def test_the_result_has_its_share_of_the_original_weights(
 
 @pytest.mark.thorough
 def test_best_selection_keeps_the_weights_of_the_lowest_d1_under_stripes(
-    small_network, pairs, passes, make_pairs, tmp_path
+    toy_network, pairs, passes, make_pairs, tmp_path
 ):
     validation = make_pairs(2, seed=9)
     finetuning = StripeFinetuning(validation=validation, selection="best")
     options = passes(learning_rate=0.02, epochs=None, steps=8, checkpoint_every=1)
-    history = train_stereo(small_network, pairs, options, checkpoint=tmp_path / "a.pt", extension=finetuning)
+    history = train_stereo(toy_network, pairs, options, checkpoint=tmp_path / "a.pt", extension=finetuning)
     lowest = min(row["d1_perturbed"] for row in history)
     assert lowest < history[-1]["d1_perturbed"]  # otherwise this tells nothing
-    errors = finetuning.assess(small_network)
+    errors = finetuning.assess(toy_network)
     assert errors["d1_perturbed"] == lowest
-    assert errors["epe_clean"] == validate(small_network, validation)["epe"] != errors["epe_perturbed"]
+    assert errors["epe_clean"] == validate(toy_network, validation)["epe"] != errors["epe_perturbed"]
 
 
 def test_every_setting_is_part_of_the_identity(make_pairs):
