@@ -65,9 +65,10 @@ def fit_of(left: Image, right: Image, disparity: Map) -> Fit | None:
     rows = rows[::every]
     columns = columns[::every]
     values = disparity[rows, columns]
+    left_values = left_texture[rows, columns]
 
     def mismatch(factor: float) -> float:
-        return _mismatch(left_texture[rows, columns], right_texture, rows, columns - factor * values)
+        return _mismatch(left_values, right_texture, rows, columns - factor * values)
 
     as_it_is = mismatch(1)
     sizes = [*_FACTORS, *(1 / factor for factor in _FACTORS), left.shape[1]]  # the last for shares of the width
@@ -86,13 +87,18 @@ def _mismatch(left_values: Map, right_texture: Map, rows: NDArray[np.intp], matc
     if 2 * inside.sum() < len(inside):
         return 1.0
 
+    left_values = left_values[inside]
+    matches = matches[inside]
+    row_starts = rows[inside] * width
+    texture = right_texture.ravel()
+
     def difference(offset: float) -> float:
-        columns = np.clip(matches[inside] + offset, 0, width - 1)
+        columns = np.clip(matches + offset, 0, width - 1)
         before = np.minimum(columns.astype(int), width - 2)
         share = columns - before
-        row = rows[inside]
-        right_values = (1 - share) * right_texture[row, before] + share * right_texture[row, before + 1]
-        return float(np.abs(left_values[inside] - right_values).mean())
+        places = row_starts + before
+        right_values = (1 - share) * texture[places] + share * texture[places + 1]
+        return float(np.abs(left_values - right_values).mean())
 
     beside = (difference(-5) + difference(5)) / 2
     return difference(0) / beside if beside > 0 else 1.0
