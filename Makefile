@@ -137,7 +137,7 @@ $(VENV)/ready: envs/build.lock envs/requirements.lock pyproject.toml
 	awk '/^[a-z]/ {part = /^(nvidia-|triton==)/ ? "cuda" : /^torch==/ ? "torch" : "others"} part {print > ("$(VENV)/" part ".lock")}' envs/requirements.lock
 	printf 'cuda\ntorch\nothers\n' | xargs -P 3 -I PART $(call install,$(VENV),$(VENV)/PART)
 	PYTHONWARNINGS=ignore $(BIN)/python -m pip install --quiet --no-deps --no-build-isolation --editable .
-	printf 'torch._dynamo,torchvision\nsnakemake.cli,seaborn,scipy.stats,skimage,cv2,pydantic.dataclasses,supcore.cli.main\n' \
+	printf 'torch._dynamo,torchvision\nsympy,snakemake.cli,seaborn,scipy.stats,skimage,cv2,pydantic.dataclasses,supcore.cli.main\n' \
 		| xargs -P 2 -I MODULES $(BIN)/python -c 'import MODULES'
 	touch $@
 

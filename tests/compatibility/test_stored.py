@@ -30,7 +30,7 @@ UNFINISHED_LOGS = ["train_sup/unfinished/trained/tile16_eps0.02_seed0.log", "tra
 
 def unfinished_configs():
     """Those of the unfinished work, with fewer checkpoints: the SUP has one more instead of fifty."""
-    Path("rarely.yaml").write_text("sups: {checkpoint_every: 100}")
+    Path("rarely.yaml").write_text("{sups: {checkpoint_every: 100}, keep_in_memory: true}")
     return ["stored.yaml", "unfinished.yaml", "rarely.yaml"]
 
 

@@ -13,6 +13,7 @@ from supcore.networks import build_network, save_weights
 from supcore.reporting import style
 from tests.configurations import REPOSITORY, merged, planned
 from tests.docs.blocks import blocks
+from tests.unit.cli.command import write_short_transfer_table
 
 BLOCKS = blocks("python", "yaml")
 PAGES = sorted({block.page for block in BLOCKS if not block.skipped})
@@ -35,8 +36,9 @@ def _surroundings(tmp_path, monkeypatch):
 
 
 def results_of_the_demo():
-    """The tables as the demo writes them."""
+    """The tables as the demo writes them, that of the transfer for two of its networks."""
     shutil.copytree(REPOSITORY / "reference_results/demo", "results/tables")
+    write_short_transfer_table(Path("results/tables/transfer.csv"))
 
 
 def network_of_ones_own():

@@ -44,6 +44,10 @@ def test_the_transfer_table_is_made_from_snakemake_alone(tmp_path):
     outside = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"}
     outside |= {"PATH": f"{base / 'bin'}{os.pathsep}{os.environ['PATH']}", "OMP_NUM_THREADS": "1"}
 
+    # As in the Makefile, only the modules that are imported get compiled. pip reads 0 as the option being given.
+    outside.pop("PYTHONDONTWRITEBYTECODE", None)
+    outside["PIP_NO_COMPILE"] = "0"
+
     def run(*command):
         done = subprocess.run(command, cwd=clone, env=outside, capture_output=True, text=True, check=False)
         assert done.returncode == 0, (done.stdout + done.stderr)[-4000:]

@@ -240,16 +240,16 @@ COMMON = [
     ({"sups__validation": SOME_PAIRS}, ALL - {"train_stereo", "search_stripes", "evaluate_clean"}),
     ({"sups__network_alpha": {"psmnet": 0.001}}, ALL - {"train_stereo", "search_stripes", "evaluate_clean"}),
     ({"networks__psmnet__options__max_disparity": 64}, {*ALL, "bundled_weights"}),
-    ({"studies": {"corruptions": {"corruptions": ["jpeg"]}}}, set()),
     ({"published": "numbers"}, {"study_table"}),
     ({"names": {"psmnet": "Ours"}}, {"study_table"}),
     ({"datasets__streets__fit": "crop"}, {*ALL, "index_dataset"}),
     ({"datasets__streets__layout_options": {"bits": 12}}, {*ALL, "index_dataset"}),
     ({"datasets__streets__splits__all": ":3"}, {*ALL, "index_dataset"}),
-    ({"datasets__streets__root": "moved"}, set()),
     (
         {
             "benchmark": "mine 1",
+            "studies": {"corruptions": {"corruptions": ["jpeg"]}},
+            "datasets__streets__root": "moved",
             "workers": 1,
             "keep_in_memory": False,
             "downloads": "elsewhere",

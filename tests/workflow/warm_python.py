@@ -17,6 +17,7 @@ LIBRARIES = (
     "torch", "torch._dynamo", "torchvision", "safetensors.torch", "cv2", "pandas", "scipy.ndimage", "scipy.stats",
     "seaborn", "pydantic.dataclasses", "pydantic.type_adapter", "yaml", "snakemake.iocontainers", "snakemake.logging",
     "snakemake.io", "tabulate", "matplotlib.backends.backend_agg", "matplotlib.backends.backend_pdf",
+    "fontTools.subset",
 )  # fmt: skip
 # Of supcore, with all their modules.
 PACKAGES = (
@@ -70,6 +71,7 @@ def serve(descriptor):
     import select
     import shutil
     import signal
+    import weakref
     from importlib import import_module
 
     gc.disable()
@@ -81,6 +83,8 @@ def serve(descriptor):
             import_module(module.name)
     import_module("supcore.data.synthetic.surfaces").texture_bank()  # which takes a second
     inspect.getmodule(inspect.currentframe())  # fills a cache, which takes long when an operator is registered
+    for finalizer in weakref.finalize._registry:  # or every job would take PyTorch's operators apart
+        finalizer.atexit = False
     gc.freeze()
     gc.enable()
 

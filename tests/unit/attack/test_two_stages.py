@@ -8,7 +8,7 @@ from supcore.attack import Goal, SupOptions, TwoStageAttack, optimize_sup
 from supcore.metrics import d1_error, target_success
 from supcore.networks.acceleration import accelerate
 from tests.unit.attack.streets import streets
-from tests.unit.cli.command import DEMO, PAIR, supcore
+from tests.unit.cli.command import PAIR, TOY, supcore
 
 SIZE = (96, 192)
 
@@ -80,5 +80,5 @@ def test_an_interrupted_run_ends_with_the_same_tiles(toy_network, make_pairs, ki
 def test_the_command_takes_a_tile_as_tall_as_the_images_unless_one_is_given(tmp_path):
     file = tmp_path / "sup.safetensors"
     for options, size in (((), (128, 64)), (("--tile", "32"), (32, 32))):
-        supcore("attack", *DEMO, *PAIR, "--step-rule", "two_stage", "--steps", 2, *options, "-o", file)
+        supcore("attack", *TOY, *PAIR, "--step-rule", "two_stage", "--steps", 2, *options, "-o", file)
         assert StereoPerturbation.load(file).size == size

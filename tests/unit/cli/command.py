@@ -1,5 +1,6 @@
 """Run ``supcore`` in this process."""
 
+import pandas as pd
 from click.testing import CliRunner
 
 from supcore.cli.main import main
@@ -10,6 +11,15 @@ PAIRS = ("--left", str(STREETS / "left"), "--right", str(STREETS / "right"))
 HELD_OUT = ("--left", str(STREETS / "held_out" / "left"), "--right", str(STREETS / "held_out" / "right"))
 PAIR = ("--left", str(STREETS / "left" / "street_0.png"), "--right", str(STREETS / "right" / "street_0.png"))
 DEMO = ("--network", "psmnet", "--weights", "demo")
+TOY = ("--network", "tests.toy_network:Toy")  # where any network will do
+
+
+def write_short_transfer_table(path):
+    """The demo's, with two of its networks as targets and sources."""
+    table = pd.read_csv(SHIPPED / "reference_results/demo/transfer.csv", dtype=str)
+    kept = ["psmnet", "raft_stereo"]
+    table[table["target"].isin(kept) & table["source"].isin([*kept, "none", "noise"])].to_csv(path, index=False)
+    return path
 
 
 def run(*arguments):

@@ -15,13 +15,14 @@ from supcore.networks import load_pretrained, save_weights
 from supcore.progress import StepProgress
 from tests.toy_network import Toy, build_toy
 from tests.unit.benchmark.defenses import Plain
-from tests.unit.cli.command import DEMO, PAIRS, STREETS, refused, run, supcore
+from tests.unit.cli.command import DEMO, PAIRS, STREETS, TOY, refused, run, supcore
 
 pytestmark = pytest.mark.thorough
 
 TRUTH = ("--disparity", STREETS / "disparity")
 SMALL = (*PAIRS, "--image-size", "64x128", "--crop-size", "64x64")
 DEFEND = ("defend", *DEMO, *SMALL, *TRUTH, "--steps", 11, "--fgsm", 0.3)
+ON_TOY = ("defend", *TOY, *PAIRS, *TRUTH, "--crop-size", "64x64", "--steps", 11, "--fgsm", 0.3)
 
 
 @pytest.fixture(scope="module")
@@ -43,10 +44,6 @@ def test_the_weights_are_loaded_by_other_commands_and_batch_norm_stays(weights):
     changed = [name for name, value in before.named_parameters() if not torch.equal(value, trained[name])]
     assert len(changed) == len(list(before.parameters()))
     assert "ground truth" in supcore("evaluate", *DEMO[:2], "--weights", weights, *PAIRS, *TRUTH)
-
-
-# Where any network will do.
-ON_TOY = ("defend", "--network", "tests.toy_network:Toy", *SMALL, *TRUTH, "--steps", 11, "--fgsm", 0.3)
 
 
 def test_other_options_give_other_weights(tmp_path):

@@ -14,7 +14,7 @@ from supcore.networks import load_pretrained
 from supcore.perturbation import StereoPerturbation
 from supcore.reporting.pictures import attack_picture
 from supcore.reporting.style import save_figure
-from tests.unit.cli.command import DEMO, HELD_OUT, PAIR, PAIRS, STREETS, refused, run, supcore
+from tests.unit.cli.command import DEMO, HELD_OUT, PAIR, PAIRS, STREETS, TOY, refused, run, supcore
 
 pytestmark = pytest.mark.thorough
 
@@ -45,7 +45,7 @@ def test_attack_writes_a_sup_and_nothing_else(sup):
 
 def test_the_same_options_give_the_same_bytes_and_others_another_sup(tmp_path):
     def made(name, *changed):
-        supcore(*ATTACK, "--image-size", "64x128", "-o", tmp_path / f"{name}.safetensors", *changed)
+        supcore("attack", *TOY, *PAIRS, "--steps", 2, "--alpha", 0.02, "-o", tmp_path / f"{name}.safetensors", *changed)
         return tmp_path / f"{name}.safetensors"
 
     first = made("first")
@@ -81,10 +81,10 @@ def test_evaluate_warns_of_pairs_that_the_sup_was_made_on(sup, tmp_path, caplog)
     for side in ("left", "right"):
         for file in (STREETS / side).iterdir():
             write_image(tmp_path / side / f"copy_{file.stem}.bmp", read_image(file))
-    supcore("evaluate", *DEMO, "--sup", sup, "--left", tmp_path / "left", "--right", tmp_path / "right")
+    supcore("evaluate", *TOY, "--sup", sup, "--left", tmp_path / "left", "--right", tmp_path / "right")
     assert f"{sup}: was made on 2 of these 4 pairs" in caplog.text
     caplog.clear()
-    supcore("evaluate", *DEMO, "--sup", sup, *HELD_OUT)
+    supcore("evaluate", *TOY, "--sup", sup, *HELD_OUT)
     assert "was made on" not in caplog.text
 
 
@@ -102,10 +102,10 @@ def test_a_targeted_sup_shifts_disparities(tmp_path):
 
 def test_a_sup_begun_with_an_earlier_release_keeps_the_step_rule_of_that_release(tmp_path, caplog):
     """``sign`` in f40571a, with steps of a fifth of epsilon."""
-    pair = corner(tmp_path, 64, 128)
+    pair = corner(tmp_path, 64, 64)
     samples = cropped(find_pairs(*pair[1::2]))
     network = chosen_network("psmnet", "demo", (), None, None, "cpu")
-    pairs = StereoDataset(samples, (64, 128))
+    pairs = StereoDataset(samples, (64, 64))
     options = SupOptions(alpha=0.02 / 5, step_rule="sign", batch=1, steps=11, checkpoint_every=10)
 
     def stop(step, row):
@@ -114,7 +114,7 @@ def test_a_sup_begun_with_an_earlier_release_keeps_the_step_rule_of_that_release
 
     begun, whole = tmp_path / "begun.safetensors", tmp_path / "whole.safetensors"
     checkpoint = tmp_path / ".begun.safetensors.unfinished"
-    sup = StereoPerturbation((64, 64), (64, 128), 0.02)
+    sup = StereoPerturbation((64, 64), (64, 64), 0.02)
     with pytest.raises(KeyboardInterrupt):
         optimize_sup(network, sup, pairs, pairs, options, checkpoint=checkpoint, progress=stop)
     supcore("attack", *DEMO, *pair, "-o", begun, "--steps", 11)
@@ -173,7 +173,7 @@ def test_show_draws_what_a_sup_does_to_a_pair(sup, tmp_path):
 
 def test_attack_crops_pairs_to_whole_tiles(tmp_path):
     for name, pair in (("whole", PAIR), ("cut", corner(tmp_path, 96, 200))):
-        supcore("attack", *DEMO, *pair, "-o", tmp_path / f"{name}.safetensors", "--steps", 1, "--tile", "48x100")
+        supcore("attack", *TOY, *pair, "-o", tmp_path / f"{name}.safetensors", "--steps", 1, "--tile", "48x100")
     whole, cut = (StereoPerturbation.load(tmp_path / f"{name}.safetensors") for name in ("whole", "cut"))
     assert whole.image_size == (96, 200)
     assert torch.equal(whole.left, cut.left)

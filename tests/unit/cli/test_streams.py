@@ -7,23 +7,21 @@ import pytest
 import torch
 
 from supcore.cli.main import main
-from supcore.files.package_files import SHIPPED
 from supcore.perturbation import StereoPerturbation
-from tests.unit.cli.command import DEMO, PAIR, STREETS, refused, run, supcore
+from tests.unit.cli.command import PAIR, STREETS, TOY, refused, run, supcore, write_short_transfer_table
 
 pytestmark = pytest.mark.thorough
 
 TRUTH = ("--disparity", STREETS / "disparity/street_0.png")
-SMALL = (*PAIR, "--image-size", "64x128")
-# Every command with an output, and its arguments; {sup} is a file.
+# Every command with an output, and its arguments; {sup} and {table} are files.
 COMMANDS = {
-    "attack": (*DEMO, *SMALL, "--steps", 1),
-    "evaluate": (*DEMO, *SMALL, "--sup", "{sup}"),
-    "defend": (*DEMO, *SMALL, *TRUTH, "--steps", 1, "--crop-size", "64x64"),
+    "attack": (*TOY, *PAIR, "--steps", 1),
+    "evaluate": (*TOY, *PAIR, "--sup", "{sup}"),
+    "defend": (*TOY, *PAIR, *TRUTH, "--steps", 1, "--crop-size", "64x64"),
     "show": ("{sup}",),
     "export-card": ("{sup}",),
-    "leaderboard": (SHIPPED / "reference_results/demo/transfer.csv",),
-    "table": (SHIPPED / "reference_results/demo/transfer.csv",),
+    "leaderboard": ("{table}",),
+    "table": ("{table}",),
 }
 TAKES_MINUTES = {"benchmark"}
 FOLDERS = {"apply": ("{sup}", *PAIR), "cut": (STREETS / "left",)}
@@ -44,7 +42,8 @@ def test_the_tests_of_this_file_cover_every_command_with_an_output():
 
 @pytest.mark.parametrize("name", COMMANDS)
 def test_standard_output_and_a_pipe_get_the_same_bytes_as_a_file(name, sup, tmp_path):
-    command = [name, *(str(word).format(sup=sup) for word in COMMANDS[name])]
+    table = write_short_transfer_table(tmp_path / "transfer.csv")
+    command = [name, *(str(word).format(sup=sup, table=table) for word in COMMANDS[name])]
     formats = {"attack": ".safetensors", "defend": ".safetensors", "show": ".png", "table": ".tex"}
     file = tmp_path / f"file{formats.get(name, '')}"
     supcore(*command, "-o", file)

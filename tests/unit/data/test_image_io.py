@@ -112,8 +112,12 @@ def png(width, height, pixels=b"", interlaced=0):
         return struct.pack(">I", len(content)) + kind + content + struct.pack(">I", zlib.crc32(kind + content))
 
     header = struct.pack(">IIBBBBB", width, height, 8, 2, 0, 0, interlaced)
-    parts = chunk(b"IHDR", header) + chunk(b"IDAT", zlib.compress(pixels)) + chunk(b"IEND", b"")
+    parts = chunk(b"IHDR", header) + chunk(b"IDAT", zlib.compress(pixels, 1)) + chunk(b"IEND", b"")
     return b"\x89PNG\r\n\x1a\n" + parts
+
+
+def black_square(path):
+    path.write_bytes(png(13000, 13000, bytes(13000 * (13000 * 3 + 1))))
 
 
 def test_top_rows_of_an_interlaced_png(tmp_path):
@@ -300,7 +304,7 @@ INVALID = [
     (read_image, "broken chunk.png", content(png(4, 4)[:-12] + bytes(12)), "image cannot be decoded (broken PNG file"),
     (read_image, "no pixel.png", content(png(0, 0)), UNDECODABLE),
     (read_image, "header of 3.6 gigapixels.png", content(png(60000, 60000)), TOO_LARGE),
-    (read_image, "169 megapixels in 490 kB.png", content(png(13000, 13000, bytes(13000 * (13000 * 3 + 1)))), TOO_LARGE),
+    (read_image, "169 megapixels in 2 MB.png", black_square, TOO_LARGE),
     (read_image, "81 megapixels in a header.png", content(png(9000, 9000)), "… (too short for 9000x9000 pixels)"),
     (read_image, "CMYK.jpg", saved(Image.new("CMYK", (4, 4))), NOT_RGB.format("CMYK")),
     (read_image, "fractions.tif", saved(Image.new("F", (4, 4))), "has floating-point values; scale them, and save"),
