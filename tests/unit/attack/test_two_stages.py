@@ -45,6 +45,16 @@ def test_the_first_stage_is_spectral_on_a_square_and_the_second_frees_the_rows(n
     assert tall.left.abs().max() <= 0.02
 
 
+def test_the_steps_of_the_second_stage_shrink_evenly_from_twice_epsilon(toy_network, images):
+    start = torch.full((3, 32, 16), 0.001)  # in place of the first stage
+    attack = TwoStageAttack(toy_network, StereoPerturbation.from_tiles(start, start, (32, 64), 0.02), steps=4)
+    lengths = []
+    for _ in range(4):
+        lengths.append(attack._rule().alpha)
+        attack.step(*images)
+    assert lengths == pytest.approx([0.04, 0.03, 0.02, 0.01])
+
+
 def test_it_beats_as_many_spectral_steps(network, pairs, clean):
     square = run(UniversalAttack(network, StereoPerturbation((48, 48), SIZE, 0.02)), pairs, 16, clean)
     tall = run(TwoStageAttack(network, StereoPerturbation((96, 48), SIZE, 0.02), steps=16), pairs, 16, clean)

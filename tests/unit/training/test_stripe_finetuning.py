@@ -8,6 +8,8 @@ import numpy as np
 import pytest
 import torch
 
+from supcore.attack.stripe_patterns import fixed_stripes
+from supcore.attack.stripes import draw_stripes
 from supcore.errors import SupError
 from supcore.training import StripeFinetuning, train_stereo, validate
 from supcore.training.processes import Shard
@@ -114,6 +116,17 @@ def test_best_selection_keeps_the_weights_of_the_lowest_d1_under_stripes(
     errors = finetuning.assess(toy_network)
     assert errors["d1_perturbed"] == lowest
     assert errors["epe_clean"] == validate(toy_network, validation)["epe"] != errors["epe_perturbed"]
+
+
+def test_each_view_of_a_validation_pair_gets_its_fixed_stripes_of_the_largest_epsilon(toy_network, make_pairs):
+    validation = make_pairs(2, seed=9)
+    errors = []
+    for number in range(2):
+        stripes = draw_stripes([fixed_stripes(number, (32, 64))], (32, 64), 0.5)  # so strong that values are cut off
+        views = (torch.stack(validation[number].views()) + stripes[:, None]).clamp(0, 1)
+        errors.append(float((toy_network.predict(*views) - validation[number].disparity).abs().mean()))
+    found = StripeFinetuning((0.01, 0.5), validation=validation).assess(toy_network)
+    assert found["epe_perturbed"] == pytest.approx(np.mean(errors), rel=1e-5)
 
 
 def test_every_setting_is_part_of_the_identity(make_pairs):
