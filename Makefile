@@ -4,7 +4,7 @@ PYTHON ?= python3
 VENV ?= .venv
 BIN := $(VENV)/bin
 RUN := $(BIN)/supcore run
-# Tests reuse the memory that they have freed, in large pages; asking Linux for it again takes a tenth of their time.
+# Tests reuse the memory that they have freed, in large pages; the large volumes of the parity tests fault less often.
 PYTEST := GLIBC_TUNABLES=glibc.malloc.mmap_max=0:glibc.malloc.trim_threshold=4000000000:glibc.malloc.hugetlb=1 \
 	$(BIN)/python -m pytest -n auto
 # Modules are compiled when they are first imported, see `install`.

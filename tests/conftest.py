@@ -118,11 +118,6 @@ def toy_network():
     return build_toy()
 
 
-@pytest.fixture(scope="session")
-def make_toy_network():
-    return build_toy
-
-
 @pytest.fixture
 def images():
     """Two 32×64 pairs in [0, 1], 8-bit values, some of them saturated."""

@@ -52,10 +52,13 @@ def test_a_network_predicts_what_it_does_on_the_cpu_and_has_its_gradient_on_the_
     views = random_pair(*sides(name, 64, 64))
     expected = network.predict(*views)
     left, right = (view.to(DEVICE) for view in views)
-    output = network.to(DEVICE)(left.requires_grad_(), right)
+    found = network.to(DEVICE).predict(left, right)
+    assert found.device == DEVICE
+    assert (found.cpu() - expected).abs().median() < 1e-3
+
+    output = network(left.requires_grad_(), right)
     (gradient,) = torch.autograd.grad(network.loss(output, (expected + 1).to(DEVICE)), left)
     assert {tensor.device for tensor in (output.disparity, *output.auxiliary, gradient)} == {DEVICE}
-    assert (output.disparity.cpu() - expected).abs().median() < 1e-3
 
 
 @pytest.mark.parametrize("settings", [{}, {"alpha": 0.001}, {"step_rule": "two_stage"}], ids=str)

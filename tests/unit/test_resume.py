@@ -15,6 +15,7 @@ from supcore.perturbation import StereoPerturbation
 from supcore.progress import StepProgress, pair_progress
 from supcore.resume import load_checkpoint, save_checkpoint
 from supcore.training import AdversarialFinetuning, Piecewise, StripeFinetuning, TrainingOptions, train_stereo
+from tests.toy_network import build_toy
 
 TILES = torch.rand(2, 3, 4, 4)
 JOB = {"size": [4, 4], "betas": (0.9, 0.999), 3: None, "mapping": [["a", 1]], "tensor": "0"}
@@ -75,12 +76,12 @@ SUP = StereoPerturbation.random_signs((8, 16), (32, 64), 0.02, torch.Generator()
 
 
 @pytest.fixture(scope="module")
-def jobs(make_toy_network, make_samples):
+def jobs(make_samples):
     """Functions that optimize a SUP and train a network, with changes to the usual options, and return all results."""
     samples = {seed: make_samples(4, size=(64, 128), seed=seed) for seed in (1, 2, 3)}
 
     def network_and_pairs(size, *seeds, precision="float32", **network):
-        made = make_toy_network(**network)
+        made = build_toy(**network)
         made.precision = precision
         return made, *(StereoDataset(samples[seed], size, keep_in_memory=True) for seed in seeds)
 

@@ -17,6 +17,7 @@ from supcore.data.dataset import StereoDataset, stack_pairs
 from supcore.errors import SupError
 from supcore.perturbation import StereoPerturbation
 from supcore.seeding import torch_generator
+from tests.toy_network import build_toy
 from tests.unit.attack.test_attacked_networks import OneView
 
 pytestmark = pytest.mark.thorough
@@ -99,9 +100,9 @@ def test_steps_history_and_snapshots_equal_a_written_out_run(toy_network, traini
 
 
 @pytest.mark.parametrize("target", [None, Goal(shift=3.0)])
-def test_stored_clean_predictions_save_a_pass_of_every_step_and_change_nothing(make_toy_network, training, run, target):
+def test_stored_clean_predictions_save_a_pass_of_every_step_and_change_nothing(training, run, target):
     """Of several networks, each with its own; other predictions give other tiles, so these are what counts."""
-    networks = [make_toy_network(seed=seed) for seed in (0, 1)]
+    networks = [build_toy(seed=seed) for seed in (0, 1)]
     clean = []
     for network in networks:
         clean.append(np.concatenate([network.predict(*training[index].views()).numpy() for index in range(5)]))

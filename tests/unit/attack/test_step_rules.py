@@ -9,6 +9,7 @@ from supcore.attack import UniversalAttack
 from supcore.attack.options import StepRule
 from supcore.attack.step_rules import STEP_RULES, emphasize_waves
 from supcore.perturbation import StereoPerturbation
+from tests.toy_network import build_toy
 
 SIZE = (32, 64)
 TILE = (8, 16)
@@ -74,9 +75,9 @@ def test_every_rule_of_the_options_is_there():
 @pytest.mark.parametrize(
     ("step_rule", "alpha"), [("clip", 0.003), ("sign", 0.012), ("clipped_sign", 0.012), ("normalized", 0.001)]
 )
-def test_steps_on_several_networks_follow_their_rule(make_toy_network, images, sup, step_rule, alpha):
+def test_steps_on_several_networks_follow_their_rule(images, sup, step_rule, alpha):
     """Two steps with momentum, in double precision, where rounding turns no sign."""
-    networks = [make_toy_network(seed=seed).double() for seed in (0, 1)]
+    networks = [build_toy(seed=seed).double() for seed in (0, 1)]
     images = [view.double() for view in images]
     target = 15 * torch.rand(2, 1, *SIZE, generator=torch.Generator().manual_seed(0), dtype=torch.float64)
     attack = UniversalAttack(networks, sup, alpha, step_rule=step_rule, momentum=0.7)
@@ -103,9 +104,9 @@ def test_steps_on_several_networks_follow_their_rule(make_toy_network, images, s
         torch.testing.assert_close(torch.stack((sup.left, sup.right)), tiles, rtol=1e-6, atol=1e-6 * alpha)
 
 
-def test_the_spectral_rule_follows_the_strongest_waves_of_all_directions(make_toy_network, images, sup):
+def test_the_spectral_rule_follows_the_strongest_waves_of_all_directions(images, sup):
     """Three steps, in double precision; the first gives the gradient at zero."""
-    network = make_toy_network().double()
+    network = build_toy().double()
     images = [view.double() for view in images]
     clean = network.predict(*images)
 
