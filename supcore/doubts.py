@@ -107,6 +107,11 @@ def noting_doubts(despite_doubts: bool = False, warn: Callable[[str], object] | 
         _BLOCK.reset(token)
 
 
+def are_doubts_overruled() -> bool:
+    """Whether strong doubts only warn here. A new process must be told, since it starts outside of all blocks."""
+    return (_BLOCK.get() or _Block()).despite_doubts
+
+
 def noted_doubts() -> list[str]:
     """The doubts that the innermost block of :func:`noting_doubts` has warned of so far."""
     return list((_BLOCK.get() or _Block()).texts)

@@ -29,6 +29,8 @@ from torch.nn.modules.batchnorm import _BatchNorm
 from torch.nn.parallel import DistributedDataParallel
 
 from supcore.device import fix_arithmetic
+from supcore.doubts import Doubt, are_doubts_overruled, noting_doubts
+from supcore.doubts import report as report_doubts
 from supcore.errors import SupError
 from supcore.files import checked_writes, checks_of_writes
 
@@ -90,8 +92,9 @@ def run_processes(
     """Run ``work(network, *arguments, report)`` in ``count`` new processes; yield the arguments of rank 0's reports.
 
     Each process gets a copy of the network, on its own GPU if the network is on one, and a part of this process's
-    threads. Checks that :func:`~supcore.files.checked_writes` has set here also hold there. The new processes end with
-    this one, even if it is killed. All arguments and checks must be picklable, and the main module importable.
+    threads. Checks that :func:`~supcore.files.checked_writes` has set here also hold there, and their doubts count as
+    this process's. The new processes end with this one, even if it is killed. All arguments and checks must be
+    picklable, and the main module importable.
     """
     device = next(network.parameters()).device.type
     if device == "cuda" and torch.cuda.device_count() < count:
@@ -106,7 +109,7 @@ def run_processes(
         # The arguments go through a file. Tensors would otherwise go through shared memory, which is small in some
         # containers.
         (folder / "order").write_bytes(pickle.dumps((work, copy.deepcopy(network).cpu(), arguments)))
-        run_arguments = (count, device, arithmetic, folder, checks_of_writes(), reports)
+        run_arguments = (count, device, arithmetic, folder, checks_of_writes(), are_doubts_overruled(), reports)
         context = mp.start_processes(_run, run_arguments, nprocs=count, join=False, start_method="spawn")
         try:
             # Once the processes have finished, read the reports that are left, without waiting for others.
@@ -121,7 +124,10 @@ def run_processes(
                     continue
                 if isinstance(report, SupError):
                     raise report
-                yield report
+                if isinstance(report, Doubt):
+                    report_doubts(report)
+                else:
+                    yield report
         finally:
             for process in context.processes:
                 process.kill()
@@ -150,6 +156,7 @@ def _run(
     arithmetic: dict[str, Any],
     folder: Path,
     checks: Sequence[Callable[[], None]],
+    despite_doubts: bool,
     reports: Any,
 ) -> None:
     """What each of the new processes does, see :func:`run_processes`; PyTorch gives it its ``rank``."""
@@ -169,6 +176,7 @@ def _run(
         with ExitStack() as stack:
             for check in checks:
                 stack.enter_context(checked_writes(check))
+            stack.enter_context(noting_doubts(despite_doubts, warn=lambda text: reports.put(Doubt(text))))
             work(network.to(device), *arguments, report)
         dist.barrier()
     except SupError as error:

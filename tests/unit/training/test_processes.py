@@ -13,6 +13,8 @@ import torch
 import torch.distributed as dist
 
 from supcore.data.dataset import StereoDataset, StereoPair
+from supcore.doubts import Doubt, noting_doubts
+from supcore.doubts import report as report_doubts
 from supcore.errors import SupError
 from supcore.files import checked_writes, write_text
 from supcore.training import train_stereo
@@ -56,8 +58,9 @@ def meet_for_ever(network, report):
 
 
 def write_twice(network, path, newer, report):
-    """Work whose second process writes a file, and writes it again as soon as there is a newer one."""
+    """Work whose second process has a doubt and writes a file, and writes it again as soon as there is a newer one."""
     if dist.get_rank() == 1:
+        report_doubts(Doubt("truth.png: seems to be a depth", is_strong=True))
         write_text(path, "first")
     dist.barrier()
     report("first")
@@ -115,13 +118,14 @@ def test_a_killed_parent_leaves_no_process_behind():
 def test_the_parent_s_checks_apply_to_writes_of_the_processes(tmp_path):
     """A newer process of the same job has begun, say: its checkpoint stays, and the error arrives as it is."""
     newer = tmp_path / "newer"
-    with checked_writes(MayWrite(newer)):
+    with checked_writes(MayWrite(newer)), noting_doubts(despite_doubts=True) as doubts:
         processes = started(write_twice, tmp_path / "checkpoint", newer)
         assert next(processes) == ("first",)
         newer.touch()
         with pytest.raises(SupError, match=r"^another one writes now$"):
             next(processes)
     assert (tmp_path / "checkpoint").read_text() == "first"
+    assert doubts == ["truth.png: seems to be a depth"]
 
 
 def test_little_shared_memory_is_enough():
