@@ -2,15 +2,15 @@
 
 import pytest
 
+from supcore.corruptions.registry import GROUPS
 from supcore.errors import SupError
 from supcore.workflow.paper import claimed_names
 from supcore.workflow.planned_studies import PlannedStudies
 from tests.configurations import merged, planned
 
 RELEASED = "config/released.yaml"
-OPEN, KITTI, FIRST, ACROSS = (
-    f"config/overlays/released/{name}.yaml" for name in ("open_data", "kitti2015", "first", "across_datasets")
-)
+OVERLAY = "config/overlays/released/{}.yaml".format
+OPEN, KITTI, FIRST, ACROSS = map(OVERLAY, ("open_data", "kitti2015", "first", "across_datasets"))
 SMALL = ["anynet", "rtstereonet", "raft_small", "nvresnet2d", "nvtiny"]
 
 
@@ -56,6 +56,24 @@ def test_the_first_table_and_kitti_change_no_sup_from_middeval3():
         return source.options(0.02), source.training, source.validation, source.precision, plan.source_size(source.name)
 
     assert settings() == settings(FIRST) == settings(KITTI) == settings(KITTI, ACROSS)
+
+
+def test_all_scenes_changes_the_measured_scenes_and_no_sup():
+    some, every = (planned(merged([RELEASED, OPEN, *more])) for more in ([], [OVERLAY("all_scenes")]))
+    assert some.dataset_entry("eth3d")["splits"]["test"] != every.dataset_entry("eth3d")["splits"]["test"] == ":"
+    assert some.all_sups() == every.all_sups()
+
+
+def test_the_worst_wave_is_chosen_on_other_frames_than_it_is_measured_on():
+    def frames_and_waves(overlay):
+        plan = planned(merged([RELEASED, KITTI, OVERLAY("finetuning"), OVERLAY(overlay)]))
+        split = plan.config["evaluation"]["datasets"]["kitti2015"]["split"]
+        return plan.dataset_entry("kitti2015")["splits"][split], plan.config["studies"]["corruptions"]["corruptions"]
+
+    searched_frames, group = frames_and_waves("sensor_waves")
+    measured_frames, faults = frames_and_waves("sensor")
+    assert not set(searched_frames) & set(measured_frames)
+    assert set() < {fault for fault in faults if "ripple_" in fault} < set(GROUPS[group])
 
 
 def test_across_data_sets_no_sup_is_measured_on_its_own_scenes():
