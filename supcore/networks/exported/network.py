@@ -1,7 +1,7 @@
 """An ONNX file as a :class:`~supcore.networks.StereoNetwork`."""
 
 import logging
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import asdict, replace
 from functools import partial
 from pathlib import Path
@@ -16,6 +16,8 @@ from supcore.files.package_files import resolve_path
 from supcore.networks.base import StereoNetwork, StereoOutput
 from supcore.networks.exported.conventions import Feeding, is_gray, view_size
 from supcore.networks.exported.gradients import TorchGraph
+from supcore.networks.exported.normalization import stated_conventions
+from supcore.networks.exported.onnx_content import read_graph
 from supcore.networks.exported.onnx_file import OnnxFile
 from supcore.networks.exported.probing import Conventions, probe
 from supcore.networks.exported.side_by_side import side_by_side
@@ -57,7 +59,9 @@ class OnnxNetwork(StereoNetwork):
             raise SupError(
                 f"{options.path}: has changed, its SHA-256 is {self.file.sha256}; leave out the option sha256"
             )
-        found = probe(self.file, options)
+        stated = stated_conventions(read_graph(self.file.path).graph, self.file.inputs[-1].name)
+        stated = {name: value for name, value in stated.items() if getattr(options, name) is None}
+        found = probe(self.file, replace(options, **stated))
         self.feeding = found.feeding
         self.reading = found.reading
         self.options = replace(options, **asdict(found.feeding), **asdict(found.reading), sha256=self.file.sha256)
@@ -71,7 +75,7 @@ class OnnxNetwork(StereoNetwork):
         self._graphs: dict[tuple[int, ...], TorchGraph] = {}  # by the size of the views
         self._known_pair = found.pair
         self._target_only: bool | None = None
-        logger.warning(self._report(options, found))
+        logger.warning(self._report(options, stated, found))
 
     @property
     def target_only(self) -> bool:
@@ -173,7 +177,7 @@ class OnnxNetwork(StereoNetwork):
         )
         report(Doubt(text))
 
-    def _report(self, given: OnnxNetworkOptions, found: Conventions) -> str:
+    def _report(self, given: OnnxNetworkOptions, stated: Collection[str], found: Conventions) -> str:
         """What the signature says, what was found and what was guessed, in the words of the options."""
         last = self.file.inputs[-1]
         sides = "any size" if self.fixed_image_size is None else "{}x{}".format(*self.fixed_image_size)
@@ -187,7 +191,8 @@ class OnnxNetwork(StereoNetwork):
             del values["no_match"]
         settings: dict[str, list[str]] = {"given": [], "found": [], "guessed": []}
         for name, value in values.items():
-            kind = "guessed" if name == "bgr" or (name == "values" and last.kind != "uint8") else "found"
+            is_open = name == "bgr" or (name == "values" and last.kind != "uint8")
+            kind = "guessed" if is_open and name not in stated else "found"
             settings["given" if getattr(given, name) is not None else kind].append(_as_option(name, value))
 
         lines = [f"{given.path}: SHA-256 {self.file.sha256}", f"  takes: {sides}, {colors}, {layout}, {last.kind}"]

@@ -19,6 +19,8 @@ from supcore.files import sha256
 from supcore.files.package_files import SHIPPED
 from supcore.files.tensors import read_tensors
 from supcore.networks import build_network
+from supcore.networks.base import IMAGENET_MEAN, IMAGENET_STD
+from supcore.networks.exported.normalization import stated_conventions
 from tests.benchmarks.quantize import quantize
 from tests.refusal import check_refusal
 from tests.unit.attack.streets import streets
@@ -135,6 +137,28 @@ def test_ranges_of_values_that_fit_alike_and_give_other_disparities_are_doubted(
         assert sum("fits as well as" in doubt for doubt in doubts) == count
 
 
+MEAN, DEVIATION = (torch.tensor(numbers).view(3, 1, 1) for numbers in (IMAGENET_MEAN, IMAGENET_STD))
+# How a graph begins, and what that says.
+BEGINNINGS = {
+    "as RAFT-Stereo": (lambda x: 2 * (x / 255) - 1, {"values": "0..255"}),
+    "as RAFT": (lambda x: 2 * F.pad(x, (1, 1)) - 1, {"values": "0..1"}),
+    "ImageNet": (lambda x: (x - MEAN) / DEVIATION, {"values": "0..1", "bgr": False}),
+    "OpenCV": (lambda x: (x / 255 - MEAN.flip(0)) / DEVIATION.flip(0), {"values": "0..255", "bgr": True}),
+    "colors reversed first": (lambda x: ((x / 255).flip(1) - MEAN) / DEVIATION, {"values": "0..255"}),
+    "no known range": (lambda x: 3 * x - 1, {}),
+    "subtracted from a constant": (lambda x: 1 - 2 * x, {}),
+    "also read as it is": (lambda x: x / 255 + x.sin(), {}),
+    "nothing": (lambda x: x, {}),
+}
+
+
+@pytest.mark.parametrize("name", BEGINNINGS)
+def test_a_graph_that_normalizes_says_which_values_it_takes(name, tmp_path):
+    beginning, expected = BEGINNINGS[name]
+    path = export(lambda x: beginning(x).tanh(), [COLOR], tmp_path / "model.onnx", input_names=["x"])
+    assert stated_conventions(onnx.load(path).graph, "x") == expected
+
+
 @pytest.fixture(scope="module")
 def matcher(tmp_path_factory):
     return export(match, [COLOR, COLOR], tmp_path_factory.mktemp("onnx") / "matcher.onnx")
@@ -154,7 +178,7 @@ def gradient(network, left, right):
 
 def test_an_export_has_the_disparities_and_the_gradient_of_its_network(psmnet, caplog):
     network = build_network(psmnet)
-    assert "guessed: values=0..255 bgr=false" in caplog.text
+    assert "found: packing=inputs values=0..255 right_first=false bgr=false" in caplog.text
     views = [view[..., -64:, :128] for view in streets(1)]
     torch.testing.assert_close(network.predict(*views), PSMNET.predict(*views), atol=0.01, rtol=0)
     assert F.cosine_similarity(gradient(network, *views), gradient(PSMNET, *views), dim=0) > 0.999
