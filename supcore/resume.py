@@ -38,7 +38,8 @@ _TENSORS = "tensors.safetensors"
 def network_identity(network: nn.Module) -> dict[str, Any]:
     """Class, options, precision and a hash of the weights: a checkpoint of a job belongs to one network."""
     digest = hashlib.sha256()
-    for name, value in network.state_dict().items():
+    weights = vars(network).get("identifying_weights") or network.state_dict()  # see `accelerate`
+    for name, value in weights.items():
         digest.update(name.encode())
         digest.update(_bytes_of(value))
 

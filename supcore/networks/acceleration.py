@@ -28,7 +28,10 @@ def accelerate(network: StereoNetwork) -> StereoNetwork:
     """
     if network.architecture not in NETWORKS:
         return network
-    fold_batch_norm(network)
+    # Stored checkpoints and results know a network by its weights before the nested norms are folded.
+    known_weights = fold_batch_norm(network, nested=False).state_dict()
+    if fold_batch_norm(network).state_dict().keys() != known_weights.keys():
+        vars(network)["identifying_weights"] = known_weights
     if network.device.type != "cpu":
         return network
     network.is_accelerated = True  # type: ignore[assignment]

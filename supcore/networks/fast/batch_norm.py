@@ -11,7 +11,7 @@ from supcore.networks.layers.blocks import DeformableConvolution
 CONVOLUTIONS = (nn.Conv2d, nn.Conv3d, nn.ConvTranspose2d, nn.ConvTranspose3d)
 
 
-def fold_batch_norm(network: nn.Module) -> nn.Module:
+def fold_batch_norm(network: nn.Module, *, nested: bool = True) -> nn.Module:
     """Replace each convolution and the batch norm after it by one convolution, with the same results up to rounding.
 
     With the norm's mean m, variance v, weight w and bias b, ``norm(convolution(x))`` is a convolution whose kernel is
@@ -19,18 +19,18 @@ def fold_batch_norm(network: nn.Module) -> nn.Module:
 
     Saves 9 % of the time and 23 % of the memory of 2-D convolutions with their norms; of 3-D ones, 8 % and 11 %.
 
-    A norm is folded if it is in evaluation mode and follows a convolution in a ``Sequential``, or in nested ones. Other
-    modules name their convolutions and norms in an attribute ``norms``, a dictionary from the name of a convolution to
-    that of its norm.
+    A norm is folded if it is in evaluation mode and follows a convolution in a ``Sequential``. Other modules name their
+    convolutions and norms in an attribute ``norms``, a dictionary from the name of a convolution to that of its norm.
 
     Args:
         network: the network to change. It can no longer be trained.
+        nested: whether the two may also be in nested ``Sequential`` modules.
 
     Returns:
         The same network.
     """
     for module in list(network.modules()):
-        for convolution_name, norm_name in _neighbors(module):
+        for convolution_name, norm_name in _neighbors(module, nested):
             convolution = module.get_submodule(convolution_name)
             norm = module.get_submodule(norm_name)
             if not isinstance(norm, nn.BatchNorm2d | nn.BatchNorm3d) or norm.training:
@@ -46,12 +46,12 @@ def fold_batch_norm(network: nn.Module) -> nn.Module:
     return network
 
 
-def _neighbors(module: nn.Module) -> list[tuple[str, str]]:
+def _neighbors(module: nn.Module, nested: bool) -> list[tuple[str, str]]:
     """Names of pairs of a module's layers, the second of which is applied to the result of the first."""
     norms: Any = getattr(module, "norms", {})
     neighbors: list[tuple[str, str]] = list(norms.items())
     if isinstance(module, nn.Sequential):
-        neighbors += pairwise(_names_in_order(module))
+        neighbors += pairwise(_names_in_order(module) if nested else module._modules)
     return neighbors
 
 

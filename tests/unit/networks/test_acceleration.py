@@ -7,7 +7,9 @@ import torch
 from torch import nn
 
 from supcore.networks.acceleration import accelerate
+from supcore.networks.fast.batch_norm import fold_batch_norm
 from supcore.networks.fast.channels_last import CHANNELS_LAST
+from supcore.resume import network_identity
 from tests.unit.networks.small import NORMS, RICHEST, SMALL, random_pair, untrained, with_random_norms
 
 CONVOLUTIONS = (nn.Conv2d, nn.Conv3d, nn.ConvTranspose2d, nn.ConvTranspose3d)
@@ -60,3 +62,12 @@ def test_networks_from_elsewhere_stay_as_they_are():
     assert [type(module) for module in network.modules()] == types_before
     weights = [module.weight for module in network.modules() if isinstance(module, nn.Conv3d)]
     assert not any(weight.is_contiguous(memory_format=torch.channels_last_3d) for weight in weights)
+
+
+@pytest.mark.parametrize("name", ["anynet", "rtstereonet"])
+def test_folding_nested_norms_keeps_the_identity_in_stored_checkpoints(name):
+    network = with_random_norms(untrained(name))
+    as_released = fold_batch_norm(copy.deepcopy(network), nested=False)
+    accelerate(accelerate(network))
+    assert len(network.state_dict()) < len(as_released.state_dict())
+    assert network_identity(network) == network_identity(as_released)
