@@ -83,7 +83,7 @@ def load_weights(network: nn.Module, path: str | Path, *, key: str | None = None
     for name, value in weights.items():
         if name in expected:
             loaded[name] = value.to(expected[name].dtype)
-    _check_finite(path, loaded)
+    _check_finite(path, loaded, dict(network.named_buffers()))
     network.load_state_dict({**expected, **loaded})
     return ignored
 
@@ -197,9 +197,18 @@ def _check_types(path: str | Path, weights: Mapping[str, Tensor], expected: Mapp
             raise SupError(f"{path}: {problem}; save the weights in the network's types")
 
 
-def _check_finite(path: str | Path, weights: Mapping[str, Tensor]) -> None:
-    """Raise an error if weights are infinite or NaN in the precision of the network."""
-    broken = [name for name, value in weights.items() if not value.isfinite().all()]
+def _check_finite(path: str | Path, weights: Mapping[str, Tensor], buffers: Mapping[str, Tensor]) -> None:
+    """Raise an error if weights are infinite or NaN in the precision of the network.
+
+    A buffer may be infinite where the network's own is, as a mask of attention.
+    """
+    broken = []
+    for name, value in weights.items():
+        is_fine = value.isfinite()
+        if name in buffers:
+            is_fine |= value == buffers[name].to(value.device)
+        if not is_fine.all():
+            broken.append(name)
     if broken:
         raise SupError(
             f"{path}: {len(broken)} entries are not finite, e.g. {min(broken)}; download or train the weights again"

@@ -149,3 +149,17 @@ def test_intact_weights_of_another_format_are_not_called_damaged(small_network, 
     values.tofile(tmp_path / "weights.bin")
     with pytest.raises(SupError, match="or convert it"):
         load_weights(small_network, tmp_path / name)
+
+
+def test_a_mask_of_attention_is_saved_and_loaded_but_no_other_infinite_buffer(tmp_path):
+    def masked(*mask):
+        network = torch.nn.Linear(1, 1)
+        network.register_buffer("mask", torch.tensor(mask))
+        return network
+
+    save_weights(masked(2.0, -torch.inf), tmp_path / "weights.safetensors")
+    network = masked(0.0, -torch.inf)
+    load_weights(network, tmp_path / "weights.safetensors")
+    assert network.mask.tolist() == [2, -torch.inf]
+    with pytest.raises(SupError, match=r"not finite, e\.g\. mask"):
+        load_weights(masked(0.0, 0.0), tmp_path / "weights.safetensors")
