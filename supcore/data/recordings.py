@@ -2,6 +2,7 @@
 
 from collections import Counter
 from collections.abc import Callable, Iterator
+from fractions import Fraction
 from functools import partial
 from pathlib import Path
 from typing import NamedTuple
@@ -33,11 +34,13 @@ class _LazyFrame(NamedTuple):
     Attributes:
         name: of its PNG files.
         is_kept: whether it is among those to write.
+        step: one in so many frames is kept.
         read: decodes it; only until the next frame is taken.
     """
 
     name: str
     is_kept: bool
+    step: int
     read: Callable[[], Frame]
 
 
@@ -73,17 +76,17 @@ def recorded_pairs(
 
 
 def _zipped(left: Path, right: Path, every: int | None) -> Iterator[NamedPair]:
-    """The pairs of two recordings, one for each view. The left one says which frames are kept."""
-    left_count = sum(1 for _ in _frames(left, every))
-    right_count = sum(1 for _ in _frames(right, every))
-    if left_count != right_count:
-        text = f"{right}: has another number of frames than {left}, {right_count} and {left_count}"
+    """The pairs of two recordings, one for each view."""
+    # Videos of which one frame a second is kept may have different rates. They must agree to within the slower frame.
+    left_steps, right_steps = ([frame.step for frame in _frames(source, every)] for source in (left, right))
+    lengths = [sum(Fraction(1, step) for step in steps) for steps in (left_steps, right_steps)]
+    if abs(lengths[0] - lengths[1]) >= Fraction(1, min(*left_steps, *right_steps)):
+        text = f"{right}: has another number of frames than {left}, {len(right_steps)} and {len(left_steps)}"
         report(
             Doubt(f"{text}, so they may be of different moments; cut both to the same start and end", is_strong=True)
         )
-    for left_frame, right_frame in zip(_frames(left, every), _frames(right, every), strict=False):
-        if not left_frame.is_kept:
-            continue
+    kept = ((frame for frame in _frames(source, every) if frame.is_kept) for source in (left, right))
+    for left_frame, right_frame in zip(*kept, strict=False):
         left_view = left_frame.read()[0]
         right_view = right_frame.read()[0]
         if left_view.shape != right_view.shape:
@@ -166,7 +169,7 @@ def _frames(source: Path, every: int | None) -> Iterator[_LazyFrame]:
     kept = files[:: every or 1]
     names = dict(zip(kept, png_names(kept), strict=True))
     for file in files:
-        yield _LazyFrame(names.get(file, ""), file in names, partial(_pictures, file))
+        yield _LazyFrame(names.get(file, ""), file in names, every or 1, partial(_pictures, file))
 
 
 def _pictures(file: Path) -> list[Image]:
@@ -196,7 +199,7 @@ def _video(source: Path, every: int | None, prefix: str = "") -> Iterator[_LazyF
 
     number = 0
     while video.grab():
-        yield _LazyFrame(f"{prefix}{number:06d}.png", number % every == 0, read)
+        yield _LazyFrame(f"{prefix}{number:06d}.png", number % every == 0, every, read)
         number += 1
     if number == 0:
         raise SupError(f"{source}: is no video that OpenCV reads; convert it to MP4, or export its frames as images")

@@ -119,9 +119,9 @@ def test_commands_stop_before_any_number(found, tmp_path):
 
 
 # ---- recordings ------------------------------------------------------------------------------------------------------
-def write_video(path, frame, count=2):
+def write_video(path, frame, count=2, rate=1):
     path.parent.mkdir(exist_ok=True)
-    video = cv2.VideoWriter(str(path), cv2.VideoWriter.fourcc(*"MJPG"), 1, frame.shape[1::-1])
+    video = cv2.VideoWriter(str(path), cv2.VideoWriter.fourcc(*"MJPG"), rate, frame.shape[1::-1])
     for _ in range(count):
         video.write(np.ascontiguousarray(frame[..., ::-1]))
     video.release()
@@ -179,6 +179,8 @@ def test_videos_are_cut_by_folder_or_one_for_each_view(tmp_path):
     check_views(tmp_path / "each", 2)
     with pytest.raises(SupError, match="has another number of frames"):
         cut_frames(left, tmp_path / "none", every=5, right=write_video(tmp_path / "long.avi", RIGHT, 3))
+    cut_frames(left, tmp_path / "two rates", right=write_video(tmp_path / "fast.avi", RIGHT, 4, rate=2))
+    check_views(tmp_path / "two rates", 2)
     supcore("cut", left, tmp_path / "long.avi", "--despite-doubts", "-o", tmp_path / "shorter")
     check_views(tmp_path / "shorter", 2)
     with pytest.raises(SupError, match="has only one view"):
