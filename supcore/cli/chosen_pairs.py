@@ -49,14 +49,14 @@ class PairOptions:
         return bool(self.dataset) and source == ParameterSource.DEFAULT
 
     def check(self) -> None:
-        """Stop if options contradict each other, or one that chooses pairs would be ignored."""
+        """Stop if options contradict each other, and warn of those that have no effect."""
         if self.dataset:
             if self.left or self.right or self.disparity:
                 raise click.UsageError("--dataset cannot be combined with --left, --right or --disparity.")
             return
         for flag, value in {"--root": self.root, "--split": self.split, "--layout-option": self.layout_options}.items():
             if value:
-                raise click.UsageError(f"{flag}: belongs to a data set; give --dataset, or leave it out.")
+                log_line(f"Warning: {flag} has no effect without --dataset")
         if not self.disparity:
             for name in self.encoding:
                 log_line(f"Warning: --{name.replace('_', '-')} has no effect without --disparity")

@@ -16,7 +16,7 @@ from supcore.benchmark import attacks, open_data
 from supcore.benchmark.table import STORED_ON_OPEN_DATA
 from supcore.data import read_disparity
 from tests.configurations import merged
-from tests.unit.cli.command import PAIRS, STREETS, refused, run, supcore
+from tests.unit.cli.command import PAIR, PAIRS, STREETS, refused, run, supcore
 
 MATCHER = "examples.semi_global_matching:SemiGlobalMatching"
 SGM = ("--network", MATCHER, "--option", "max_disparity=48")
@@ -58,9 +58,9 @@ def test_the_benchmark_s_numbers_are_measured_and_printed_at_the_stored_size(cac
 
 def test_resized_pairs_and_ground_truth_beyond_the_range_are_named(cache, caplog):
     done = run("evaluate", *SGM, "--dataset", "eth3d", "--root", cache, "--split", "forest_1s,", "--metric", "bad1")
-    assert done.stdout.splitlines()[0].endswith("1 pair, resized to 256x640")
+    assert done.stdout.splitlines()[0].endswith("1 pair")
     assert "bad1 (%)" in done.stdout
-    assert "--image-size stored keeps their size" in done.stderr
+    assert "resized to 256x640, and disparities are in these pixels; --image-size stored keeps" in done.stderr
     assert "raise its option max_disparity" in caplog.text
 
 
@@ -99,12 +99,19 @@ def test_a_part_that_the_download_lacks_needs_a_root(tmp_path):
     assert "resolution=H: is not in the download; give your copy as --root" in refused("evaluate", *SGM, *half)
 
 
-@pytest.mark.parametrize("command", [("evaluate",), ("benchmark",), ("attack", "-o", "sup.safetensors")])
-@pytest.mark.parametrize("option", [("--root", "data"), ("--split", ":2"), ("--layout-option", "gray=true")])
-def test_options_of_data_sets_are_not_ignored_beside_own_pairs(command, option):
-    done = run(*command, *SGM, *PAIRS, *option)
-    assert done.exit_code == 2
-    assert f"{option[0]}: belongs to a data set" in done.stderr
+def test_options_of_data_sets_are_not_ignored_in_silence_beside_own_pairs():
+    options = {"--root": "data", "--split": ":2", "--layout-option": "gray=true"}
+    done = run(
+        "evaluate",
+        *SGM,
+        *PAIR,
+        "--corruption",
+        "defocus_blur",
+        *(word for option in options.items() for word in option),
+    )
+    assert done.exit_code == 0
+    for flag in options:
+        assert f"Warning: {flag} has no effect without --dataset" in done.stderr
 
 
 def test_the_open_leaderboard_has_the_scenes_of_make_released():
