@@ -12,6 +12,9 @@ from supcore.errors import SupError
 from supcore.workflow.recipes import SECTIONS
 from supcore.workflow.sources import EACH_NETWORK, named_sources, source_networks
 
+# These keys of studies have words of the library, such as `stripes`, which may also be the name of a source.
+_OTHER_WORDS = ("attacks", "corruptions", "norm", "target")
+
 
 @dataclass
 class Removed:
@@ -149,7 +152,8 @@ def _remove_studies(config: dict[str, Any], removed: Removed, gone: set[str]) ->
         for key, names in names_by_key.items():
             if _shorten(settings, key, names) and not settings[key]:
                 is_emptied = True
-        if is_emptied or not gone.isdisjoint(_texts(settings)):
+        named = [value for key, value in settings.items() if key not in _OTHER_WORDS]
+        if is_emptied or not gone.isdisjoint(_texts(named)):
             del studies[name]
 
 

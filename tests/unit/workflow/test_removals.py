@@ -49,6 +49,13 @@ def test_a_study_loses_a_name_and_goes_with_its_last_one():
     assert studied(*SMALL) is None
 
 
+def test_a_study_stays_if_a_removed_source_only_has_the_name_of_its_attack():
+    plan = planned(
+        merged(["config/config.yaml", "config/overlays/demo/defense.yaml"], sups={"sources": {"stripes": None}})
+    )
+    assert "stripes" in plan.config["studies"]["per_image"]["attacks"]
+
+
 def test_the_first_table_and_kitti_change_no_sup_from_middeval3():
     def settings(*overlays):
         plan = planned(merged([RELEASED, OPEN, *overlays]))
@@ -61,7 +68,7 @@ def test_the_first_table_and_kitti_change_no_sup_from_middeval3():
 def test_all_scenes_changes_the_measured_scenes_and_no_sup():
     some, every = (planned(merged([RELEASED, OPEN, *more])) for more in ([], [OVERLAY("all_scenes")]))
     assert some.dataset_entry("eth3d")["splits"]["test"] != every.dataset_entry("eth3d")["splits"]["test"] == ":"
-    assert some.all_sups() == every.all_sups()
+    assert some.all_sups == every.all_sups
 
 
 def test_the_worst_wave_is_chosen_on_other_frames_than_it_is_measured_on():
