@@ -51,7 +51,7 @@ def corruption_scores(table: pd.DataFrame, baseline: str | None = None) -> pd.Da
     - ``relative_ce`` is 100 · (E - C) / (E_baseline - C_baseline), the same for the loss of accuracy;
     - ``d1_resilience`` is 100 · (100 - E) / (100 - C), the share of the clean accuracy that is kept, as the resilience
       rate of RoboDepth (Kong et al., 2023), which mixes the relative depth error and an accuracy; higher is better;
-    - ``epe_increase`` is 100 · (E - C) / C, as in the paper's bar chart of corruptions;
+    - ``epe_increase`` is 100 · (E - C) / C;
     - ``d1_change`` (percent) and ``epe_change`` (pixels) are errors against the clean prediction, as in RobustSpring.
 
     Args:

@@ -27,6 +27,7 @@ def test_the_paper_has_its_sups_and_plots_and_names_the_data_that_is_not_here(wo
     assert names(planned, "figures/paper", "pdf") == {f"P{number:02d}" for number in range(1, 25)}
     assert {"robust_design_kitti2015", "classes_kitti2015_classes"} <= names(planned, "figures", "pdf")
     assert "robust_design" in names(planned, "tables", "tex")
+    assert "overlap" in names(planned, "tables", "csv")
     for dataset in ("kitti_raw", "kitti2015", "kitti2012", "flyingthings3d"):
         assert f"datasets.{dataset}.root" in planned.text
 
