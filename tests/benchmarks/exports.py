@@ -2,8 +2,9 @@
 
 Run ``python tests/benchmarks/exports.py > exports.csv``. Each network is exported by both of PyTorch's exporters at two
 sizes, and converted to float16 and to int8 by ONNX Runtime's tools. The library gets each file without any option. A
-row says how far its disparities are from those of ONNX Runtime called by hand, and has D1 on ten scenes of ETH3D under
-two SUPs from MiddEval3: one made on the file, and one made on the PyTorch network.
+row says how far its disparities are from those of ONNX Runtime called by hand. If they differ, the library is told the
+file's conventions, and the row has that difference, too. Then it has D1 on ten scenes of ETH3D under two SUPs from
+MiddEval3: one made on the file, and one made on the PyTorch network.
 """
 
 import argparse
@@ -13,7 +14,6 @@ import os
 import sys
 import tempfile
 import warnings
-from contextlib import redirect_stdout
 from pathlib import Path
 
 os.environ["ORT_DISABLE_TELEMETRY"] = "1"
@@ -43,10 +43,12 @@ WEIGHTS = {
 SIZES = ((128, 192), (160, 256))
 EXPORTERS = ("torchscript", "dynamo")
 KINDS = ("float32", "float16", "static int8", "dynamic int8")
-COLUMNS = ("network", "size", "exporter", "kind", "difference_px", "d1_own_sup", "d1_torch_sup", "remark")
+PLACE = ("network", "size", "exporter", "kind")
+COLUMNS = (*PLACE, "difference_px", "difference_if_told_px", "d1_own_sup", "d1_torch_sup", "remark")
+CONVENTIONS = {"values": "0..1", "bgr": False, "factor": 1.0, "is_depth": False, "right_first": False}
 STEPS = 4
 TESTED = 10
-COMPARED = 2
+COMPARED = 2  # scenes of MiddEval3; those of ETH3D are gray, and would hide a wrong order of colors
 
 
 class Deployed(torch.nn.Module):
@@ -120,21 +122,31 @@ def error(network, sup, pairs):
     return f"{float(torch.cat(errors).mean()):.1f}"
 
 
+def difference(network, expected, pairs):
+    """The largest difference of disparities in pixels."""
+    maps = torch.cat([network.predict(left, right) for left, right, _ in pairs])
+    return float((maps - expected).abs().max())
+
+
 def measured(file, expected, torch_sup, attacked, tested):
-    """The last four cells of a row."""
-    with noting_doubts(warn=lambda text: None) as doubts:
-        try:
-            network = build_network(str(file))
-        except SupError as refusal:
-            return "", "", "", f"refused: {str(refusal).removeprefix(f'{file}: ')[:150]}"
-        maps = torch.cat([network.predict(left, right) for left, right, _ in tested[:COMPARED]])
-        own = "" if network.target_only else error(network, made_on(network, attacked), tested)
-    remarks = [f"doubt: {doubt.removeprefix(f'{file}: ').partition(';')[0]}" for doubt in doubts]
-    if network.target_only:
-        remarks.append("says that it has no gradients")
-    if (network.options.values, network.options.bgr) != ("0..1", False):
-        remarks.append(f"guesses values={network.options.values} bgr={network.options.bgr}")
-    return f"{float((maps - expected).abs().max()):.2g}", own, error(network, torch_sup, tested), "; ".join(remarks)
+    """The cells of a row after its place."""
+    cells = {}
+    remarks = []
+    with noting_doubts(despite_doubts=True, warn=lambda text: None) as doubts:
+        network = build_network(str(file))
+        cells["difference_px"] = difference(network, expected, attacked[:COMPARED])
+        if cells["difference_px"]:
+            found = {name: getattr(network.options, name) for name in CONVENTIONS}
+            remarks += [f"guesses {name}={value}" for name, value in found.items() if value != CONVENTIONS[name]]
+            network = build_network(str(file), **CONVENTIONS)
+            cells["difference_if_told_px"] = difference(network, expected, attacked[:COMPARED])
+        cells = {column: f"{pixels:.2g}" for column, pixels in cells.items()}
+        if network.target_only:
+            remarks.append("says that it has no gradients")
+        else:
+            cells["d1_own_sup"] = error(network, made_on(network, attacked), tested)
+    remarks += [f"doubt: {doubt.removeprefix(f'{file}: ').partition(';')[0]}" for doubt in doubts]
+    return cells | {"d1_torch_sup": error(network, torch_sup, tested), "remark": "; ".join(remarks)}
 
 
 def rows(name, size, pairs, folder):
@@ -146,19 +158,24 @@ def rows(name, size, pairs, folder):
     for exporter in EXPORTERS:
         source = folder / f"{name}_{size[0]}_{exporter}.onnx"
         for kind in KINDS:
-            place = (name, f"{size[0]}x{size[1]}", exporter, kind)
+            place = dict(zip(PLACE, (name, f"{size[0]}x{size[1]}", exporter, kind), strict=True))
+            if kind != "float32" and not source.exists():
+                yield place | {"remark": "does not export or run: there is no float32 file"}
+                continue
             try:
-                with redirect_stdout(sys.stderr):
-                    if kind == "float32":
-                        options = {"input_names": ["left", "right"], "dynamo": exporter == "dynamo"}
-                        torch.onnx.export(Deployed(network).eval(), tested[0][:2], source, **options)
-                    file = converted(source, kind, attacked)
-                expected = by_hand(file, tested[:COMPARED])
+                if kind == "float32":
+                    options = {"input_names": ["left", "right"], "dynamo": exporter == "dynamo"}
+                    torch.onnx.export(Deployed(network).eval(), tested[0][:2], source, **options)
+                file = converted(source, kind, attacked)
+                expected = by_hand(file, attacked[:COMPARED])
             except Exception as failure:  # of other libraries, before ours has seen the file
                 reason = sanitized(str(failure).replace(f"{folder}/", ""), 100)
-                yield *place, "", "", "", f"does not export or run: {type(failure).__name__} {reason}"
+                yield place | {"remark": f"does not export or run: {type(failure).__name__} {reason}"}
                 continue
-            yield *place, *measured(file, expected, torch_sup, attacked, tested)
+            try:
+                yield place | measured(file, expected, torch_sup, attacked, tested)
+            except SupError as refusal:
+                yield place | {"remark": f"refused: {str(refusal).removeprefix(f'{file}: ')[:150]}"}
 
 
 def main():
@@ -170,14 +187,15 @@ def main():
     warnings.simplefilter("ignore")
 
     pairs = open_pairs()
-    table = csv.writer(sys.stdout, lineterminator="\n")
-    table.writerow(COLUMNS)
+    # The exporters print, also from C++, so the table alone keeps the standard output.
+    output = os.fdopen(os.dup(sys.stdout.fileno()), "w", buffering=1)
+    os.dup2(sys.stderr.fileno(), sys.stdout.fileno())
+    table = csv.DictWriter(output, COLUMNS, lineterminator="\n")
+    table.writeheader()
     with tempfile.TemporaryDirectory() as folder:
         for name in networks:
             for size in SIZES:
-                for row in rows(name, size, pairs, Path(folder)):
-                    table.writerow(row)
-                    sys.stdout.flush()
+                table.writerows(rows(name, size, pairs, Path(folder)))
 
 
 if __name__ == "__main__":
