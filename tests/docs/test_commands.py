@@ -76,8 +76,20 @@ def test_every_configuration_can_be_planned(path, dry_run):
     dry_run("--quiet", "all", "--configfile", *layers(path))
 
 
+# Tests of the workflow plan or run the same configurations.
+PLANNED_ELSEWHERE = (
+    "--cores all",
+    "--cores all --configfile config/config.yaml config/overlays/demo/studies.yaml",
+    "--cores all --configfile config/paper.yaml",
+    "--cores 2 --configfile config/config.yaml examples/own_corruption.yaml",
+    "--cores 2 --configfile config/config.yaml examples/own_study.yaml",
+)
+
+
 @pytest.mark.workflow
-@pytest.mark.parametrize("command", snakemake_commands(), ids=" ".join)
+@pytest.mark.parametrize(
+    "command", [command for command in snakemake_commands() if " ".join(command) not in PLANNED_ELSEWHERE], ids=" ".join
+)
 def test_every_command_can_be_planned(command, dry_run):
     dry_run(*command)
 

@@ -63,7 +63,10 @@ def test_interval_starts(golden, key, low, high, count):
     assert torch.equal(interval_starts(low, span, count).flatten(), expected)
 
 
-@pytest.mark.parametrize("name", NOISE_SEED)
+# The third has the gradients of DeepPruner and of the deformable PSMNet, and its prediction is compared below.
+@pytest.mark.parametrize(
+    "name", ["deeppruner", "deeppruner_fast", pytest.param("psmnet_deform25_patchmatch", marks=pytest.mark.slow)]
+)
 def test_published_network_given_the_samples(golden, give_samples, name):
     """Each search chooses the release's samples, and from those follow its outputs, loss and image gradients."""
     shares = give_samples(name, 256, 272)

@@ -168,6 +168,7 @@ def test_operators_pass_pytorchs_own_checks(operators):
             torch.library.opcheck(operators.deform_conv2d.default, arguments)
 
 
+@pytest.mark.slow
 def test_compiles_without_a_graph_break(convolve):
     arguments = Case(offset_groups=2).draw()
     torch._dynamo.reset()
