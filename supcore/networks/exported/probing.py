@@ -102,7 +102,11 @@ def probe(file: OnnxFile, options: OnnxNetworkOptions) -> Conventions:
     _, reading = prober.best_reading(best, only=prober.last_of_equal_outputs(best, reading))
     if options.factor is None:
         reading = prober.with_exact_factor(best, reading)
-    prober.check_ties(best, [rival for rival in rivals if errors[rival] <= TIE * errors[best]], reading)
+    # Other ranges that tie with the best one; and RGB if BGR has won, since a weak network may gain from wrong colors.
+    ties = [rival for rival in rivals if rival.values != best.values and errors[rival] <= TIE * errors[best]]
+    if best.bgr and options.bgr is None:
+        ties.append(replace(best, bgr=False))
+    prober.check_ties(best, ties, reading)
     return Conventions(best, reading, errors[best], rivals, prober.pairs(best.packing)[0])
 
 
@@ -215,16 +219,17 @@ class _Prober:
         return max(equal, key=lambda each: (self.file.output_work[each.output], each.output))
 
     def check_ties(self, best: Feeding, ties: Sequence[Feeding], reading: Reading) -> None:
-        """Doubt a guess if another range of values fits as well, but gives other disparities."""
+        """Doubt a guess if another one that the images cannot rule out gives other disparities."""
         size = self.pairs(best.packing)[0].truth.shape[2:]
         disparity = reading.disparity(self.outputs(best, 0), size)
         for tie in ties:
             difference = float((reading.disparity(self.outputs(tie, 0), size) - disparity).abs().mean())
-            if tie.values != best.values and difference > MOST_DIFFERENCE_OF_TIES:
-                text = (
-                    f"values={tie.values} fits as well as {best.values}, but moves disparities by {difference:.1f} px"
-                )
-                report(Doubt(f"{self.file.path}: {text}; give the option values"))
+            if difference > MOST_DIFFERENCE_OF_TIES:
+                finding, option = f"values={tie.values} fits as well as {best.values}, but", "values"
+                if tie.values == best.values:
+                    finding, option = "bgr=true fits better than false, which may be chance, and", "bgr"
+                text = f"{finding} moves disparities by {difference:.1f} px; give the option {option}"
+                report(Doubt(f"{self.file.path}: {text}"))
                 return
 
     def check_error(self, feeding: Feeding, reading: Reading) -> None:

@@ -137,6 +137,18 @@ def test_ranges_of_values_that_fit_alike_and_give_other_disparities_are_doubted(
         assert sum("fits as well as" in doubt for doubt in doubts) == count
 
 
+def test_a_guess_of_bgr_that_moves_disparities_is_doubted(tmp_path):
+    def by_color(left, right):  # the motorcycle is red
+        top_rows = (torch.arange(64) < 12).view(64, 1)
+        return match(left, right) + top_rows * 50 * (left[:, 0] - left[:, 2]).mean().clamp(0, 0.1)
+
+    path = export(by_color, [COLOR, COLOR], tmp_path / "model.onnx")
+    for options, count in (({}, 1), ({"bgr": True}, 0)):
+        with noting_doubts() as doubts:
+            assert build_network(path, values="0..1", **options).options.bgr
+        assert sum("give the option bgr" in doubt for doubt in doubts) == count
+
+
 MEAN, DEVIATION = (torch.tensor(numbers).view(3, 1, 1) for numbers in (IMAGENET_MEAN, IMAGENET_STD))
 # How a graph begins, and what that says.
 BEGINNINGS = {
