@@ -102,8 +102,8 @@ def probe(file: OnnxFile, options: OnnxNetworkOptions) -> Conventions:
     _, reading = prober.best_reading(best, only=prober.last_of_equal_outputs(best, reading))
     if options.factor is None:
         reading = prober.with_exact_factor(best, reading)
-    # Other ranges that tie with the best one; and RGB if BGR has won, since a weak network may gain from wrong colors.
-    ties = [rival for rival in rivals if rival.values != best.values and errors[rival] <= TIE * errors[best]]
+    # A weak network may gain from a wrong range or wrong colors, so the best fit is no proof.
+    ties = [rival for rival in rivals if rival.values != best.values]
     if best.bgr and options.bgr is None:
         ties.append(replace(best, bgr=False))
     prober.check_ties(best, ties, reading)
@@ -225,7 +225,7 @@ class _Prober:
         for tie in ties:
             difference = float((reading.disparity(self.outputs(tie, 0), size) - disparity).abs().mean())
             if difference > MOST_DIFFERENCE_OF_TIES:
-                finding, option = f"values={tie.values} fits as well as {best.values}, but", "values"
+                finding, option = f"values={tie.values} fits about as well as {best.values}, but", "values"
                 if tie.values == best.values:
                     finding, option = "bgr=true fits better than false, which may be chance, and", "bgr"
                 text = f"{finding} moves disparities by {difference:.1f} px; give the option {option}"

@@ -134,7 +134,7 @@ def test_ranges_of_values_that_fit_alike_and_give_other_disparities_are_doubted(
     for options, count in (({}, 1), ({"values": "0..1"}, 0)):
         with noting_doubts() as doubts:
             build_network(path, **options)
-        assert sum("fits as well as" in doubt for doubt in doubts) == count
+        assert sum("fits about as well as" in doubt for doubt in doubts) == count
 
 
 def test_a_guess_of_bgr_that_moves_disparities_is_doubted(tmp_path):
