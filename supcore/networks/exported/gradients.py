@@ -1,6 +1,7 @@
 """Run an ONNX graph in PyTorch, by the package onnx2pytorch, so that it has gradients."""
 
 import warnings
+from collections import Counter
 from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
@@ -26,6 +27,9 @@ class TorchGraph:
 
     A quantized graph computes without rounding here, so its gradient is that of a smooth substitute.
 
+    Attributes:
+        repetitions: how often the graph applies the weights of one convolution, at most.
+
     Raises:
         NoGradientError: the graph is quantized dynamically.
         Exception: of any class, if the graph has something that the package does not know.
@@ -37,6 +41,8 @@ class TorchGraph:
         if any(node.op_type == "DynamicQuantizeLinear" for node in model.graph.node):
             # A gradient would pass through the scale of each tensor alone, so through two of its values.
             raise NoGradientError("it is quantized dynamically; make a SUP on the float file, and evaluate it on this")
+        uses = Counter(node.input[1] for node in model.graph.node if node.op_type == "Conv")
+        self.repetitions = max(uses.values(), default=0)
         _without_rounding(model.graph)
         _without_training_mode(model.graph)
         _without_final_casts(model.graph)
@@ -73,7 +79,6 @@ def _folded(file: OnnxFile, shapes: Sequence[Sequence[int]]) -> onnx.ModelProto:
     for value in model.graph.input:
         for side, length in zip(value.type.tensor_type.shape.dim, shape_of.get(value.name, ()), strict=False):
             side.dim_value = length
-    del model.graph.value_info[:]
     _without_float16(model.graph)
 
     with TemporaryDirectory(prefix="supcore-") as folder:
@@ -108,13 +113,16 @@ def _without_rounding(graph: onnx.GraphProto) -> None:
 
 
 def _without_float16(graph: onnx.GraphProto) -> None:
-    """Let a graph compute in float32 where it has float16, in place."""
+    """Let a graph and its branches compute in float32 where they have float16, in place."""
+    del graph.value_info[:]  # their types and shapes are inferred anew
     half, single = onnx.TensorProto.FLOAT16, onnx.TensorProto.FLOAT
     tensors = list(graph.initializer)
     for node in graph.node:
         for attribute in node.attribute:
             if attribute.HasField("t"):
                 tensors.append(attribute.t)
+            elif attribute.HasField("g"):
+                _without_float16(attribute.g)
             elif node.op_type == "Cast" and attribute.name == "to" and attribute.i == half:
                 attribute.i = single
     for tensor in tensors:

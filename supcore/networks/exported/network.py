@@ -32,6 +32,7 @@ MOST_DIFFERENCE = 0.05  # px
 MOST_DIFFERENCE_WITHOUT_ROUNDING = 1.0  # px, for a quantized file
 SLOPE_STEPS = (1e-4, 1e-5, 1e-3)  # of finite differences; networks with jumps need a large one, steep ones a small one
 MOST_SLOPE_RATIO = 2.0  # of a finite difference to the gradient, either way
+MOST_REPETITIONS = 4  # of a convolution, for two views at two sizes; a graph with more iterates
 OPEN_SIDES_UNIT = 64  # px; open sides are padded to a multiple of this, which the halvings of usual networks divide
 
 
@@ -158,6 +159,12 @@ class OnnxNetwork(StereoNetwork):
         if not all(gradient.isfinite().all() and gradient.any() for gradient in gradients):
             raise NoGradientError("its gradient is zero or not finite")
         self._check_slope(graph, torch.stack(views).detach(), torch.stack(gradients))
+        if graph.repetitions > MOST_REPETITIONS:
+            text = (
+                f"{self.options.path}: seems to iterate, as RAFT does. An export loses the detach between iterations, "
+                "which weakens attacks by its gradient; make SUPs on the PyTorch network, too"
+            )
+            report(Doubt(text))
         self._graphs[size] = graph
         return graph
 

@@ -166,8 +166,15 @@ class _Prober:
             tried.append((error, feeding, reading))
             if error < CLEAR_ERROR:
                 break
-        _, feeding, reading = min(tried, key=lambda attempt: attempt[0])
-        return feeding, reading
+        tried.sort(key=lambda attempt: attempt[0])
+        least, best, best_reading = tried[0]
+        for error, feeding, reading in tried:
+            # A network for optical flow matches in both directions, but with the right view first gives that one's map.
+            if best.right_first and not feeding.right_first and error <= RIVAL * least:
+                text = "right_first=true fits about as well as false, which is taken; give the option right_first"
+                report(Doubt(f"{self.file.path}: {text}"))
+                return feeding, reading
+        return best, best_reading
 
     def best_reading(self, feeding: Feeding, only: Reading | None = None) -> tuple[float, Reading]:
         """The least error on the photograph, and its reading: over all maps, or over the factors of only one."""

@@ -137,6 +137,40 @@ def test_ranges_of_values_that_fit_alike_and_give_other_disparities_are_doubted(
         assert sum("fits about as well as" in doubt for doubt in doubts) == count
 
 
+def test_an_iterative_graph_is_doubted_and_keeps_its_gradient_in_float16_with_a_branch(tmp_path):
+    from onnxruntime.transformers.float16 import convert_float_to_float16
+
+    blur = torch.nn.Conv2d(1, 1, 3, padding=1, bias=False).requires_grad_(False)
+    blur.weight.fill_(1 / 9)
+
+    def iterative(left, right):
+        disparity = match(left, right)
+        for _ in range(5):
+            disparity = 0.9 * disparity + 0.1 * blur(disparity).relu()
+        return disparity.squeeze(0)  # of an open batch, this is a branch
+
+    axes = {"input_names": ["l", "r"], "dynamic_axes": {"l": {0: "n"}, "r": {0: "n"}}}
+    model = onnx.load(export(iterative, [COLOR, COLOR], tmp_path / "model.onnx", network=blur, **axes))
+    assert "If" in {node.op_type for node in model.graph.node}
+    onnx.save(convert_float_to_float16(model, keep_io_types=True), tmp_path / "float16.onnx")
+    with noting_doubts() as doubts:
+        assert not build_network(str(tmp_path / "float16.onnx"), values="0..1").target_only
+    assert sum("seems to iterate" in doubt for doubt in doubts) == 1
+
+
+def test_a_matcher_for_both_directions_gets_the_left_view_first_unless_that_is_clearly_worse(tmp_path):
+    def flow(first, second):
+        backward = match(second, first)  # is right with the right view first
+        top_rows = (torch.arange(64) < 3).view(64, 1)
+        bottom_rows = (torch.arange(64) >= 44).view(64, 1)  # keep every way from fitting clearly
+        return torch.cat([match(first, second) + 9 * top_rows, backward], 1) + 9 * bottom_rows
+
+    with noting_doubts() as doubts:
+        network = build_network(export(flow, [COLOR, COLOR], tmp_path / "model.onnx"), values="0..1")
+    assert not network.options.right_first
+    assert sum("give the option right_first" in doubt for doubt in doubts) == 1
+
+
 def test_a_guess_of_bgr_that_moves_disparities_is_doubted(tmp_path):
     def by_color(left, right):  # the motorcycle is red
         top_rows = (torch.arange(64) < 12).view(64, 1)
