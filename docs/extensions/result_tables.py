@@ -20,6 +20,7 @@ from docs.extensions import (
     benchmark_tables,
     claim_table,
     defense_tables,
+    export_table,
     paper_tables,
     speed_table,
     study_tables,
@@ -122,6 +123,7 @@ MAKERS = {
     "sensor": defense_tables.sensor,
     "benchmark": benchmark_tables.ranking,
     "speed": speed_table.table,
+    "exports": export_table.table,
 }
 
 
