@@ -41,7 +41,8 @@ MOST_TIMES_WHITE_BOX = 1.2
 MOST_ABOVE_WHITE_BOX = 3.0
 
 # The lead of attacks by gradients over those without: that of per-image attacks plus that of SUPs, in points of D1.
-CLEAR_LEAD_OF_GRADIENTS = 33.0  # networks beyond the two limits: 38 or more, masking: 28 or less
+# MC-CNN on ETH3D has 31, and is warned of: there, plain stripes beat its white-box SUP.
+CLEAR_LEAD_OF_GRADIENTS = 33.0  # other networks beyond the two limits: 38 or more, masking: 28 or less
 # Where stripes already make most pixels wrong, gradients have no room for such a lead. It is enough if they do so, too.
 STRONG_WHITE_BOX = 70.0  # % of D1; masking: 53 or less
 

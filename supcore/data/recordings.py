@@ -79,8 +79,9 @@ def _zipped(left: Path, right: Path, every: int | None) -> Iterator[NamedPair]:
     """The pairs of two recordings, one for each view."""
     # Videos of which one frame a second is kept may have different rates. They must agree to within the slower frame.
     left_steps, right_steps = ([frame.step for frame in _frames(source, every)] for source in (left, right))
-    lengths = [sum(Fraction(1, step) for step in steps) for steps in (left_steps, right_steps)]
-    if abs(lengths[0] - lengths[1]) >= Fraction(1, min(*left_steps, *right_steps)):
+    left_length = sum((Fraction(1, step) for step in left_steps), Fraction(0))
+    right_length = sum((Fraction(1, step) for step in right_steps), Fraction(0))
+    if abs(left_length - right_length) >= Fraction(1, min(*left_steps, *right_steps)):
         text = f"{right}: has another number of frames than {left}, {len(right_steps)} and {len(left_steps)}"
         report(
             Doubt(f"{text}, so they may be of different moments; cut both to the same start and end", is_strong=True)

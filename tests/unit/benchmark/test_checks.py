@@ -116,10 +116,14 @@ def test_an_unsteady_gradient_that_makes_most_pixels_wrong_needs_no_lead():
 
 
 @pytest.mark.parametrize("table", ["open_data", "kitti2015", "leaderboard", "defend", "defenses"])
-def test_stored_results_have_the_warnings_of_todays_limits_with_room_to_spare(table, monkeypatch):
-    """Five released networks are beyond the limits of share or steadiness, and pass by the lead of their gradients."""
+def test_stored_results_have_the_warnings_of_todays_limits_and_one_is_a_close_call(table, monkeypatch):
+    """Five released networks are beyond the limits of share or steadiness. The lead of their gradients decides."""
     rows = read_json(REPOSITORY / f"reference_results/benchmark/{table}.json")
+    for row in rows:
+        assert checks.warnings(row["checks"]) == row["warnings"], row["target"]
+
+    close_calls = set()
     for limit in (checks.CLEAR_LEAD_OF_GRADIENTS - 5, checks.CLEAR_LEAD_OF_GRADIENTS + 5):
         monkeypatch.setattr(checks, "CLEAR_LEAD_OF_GRADIENTS", limit)
-        for row in rows:
-            assert checks.warnings(row["checks"]) == row["warnings"], row["target"]
+        close_calls |= {row["target"] for row in rows if checks.warnings(row["checks"]) != row["warnings"]}
+    assert close_calls == ({"mccnn"} if table == "open_data" else set())
