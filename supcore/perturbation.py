@@ -256,8 +256,8 @@ def clamp_unit(image: Tensor) -> Tensor:
         >>> image.grad.tolist()
         [0.0, 1.0, 1.0, 0.0]
     """
-    inside = (image >= 0) & (image <= 1)
-    return torch.where(inside, image, image.detach().clamp(0, 1))
+    clamped = image.detach().clamp(0, 1)
+    return torch.where(clamped == image, image, clamped)
 
 
 def _two_sides(name: str, sides: Any) -> tuple[int, int]:

@@ -167,9 +167,10 @@ class UniversalAttack:
         # The loss of each network, and its gradients with respect to both images.
         losses = []
         gradients = []
-        # With many pixels, `frozen` also saves memory in the backward pass.
-        with frozen(*self.networks, pixels=left[:, 0].numel()):
+        with frozen(*self.networks):
             targets = self.clean_targets(left, right, clean) if target is None else [target] * len(self.networks)
+        # With many pixels, `frozen` also saves memory in the backward pass, which costs time in every call of PyTorch.
+        with frozen(*self.networks, pixels=left[:, 0].numel()):
             for network, network_target in zip(self.networks, targets, strict=True):
                 loss, left_and_right = self._loss_and_gradients(network, left, right, network_target)
                 losses.append(loss)
@@ -265,7 +266,7 @@ def _share_beyond(alpha: float, gradients: Sequence[Sequence[Tensor]]) -> float:
     shares = []
     for left_and_right in gradients:
         for gradient in left_and_right:
-            shares.append((gradient.abs() > alpha).float().mean())
+            shares.append(gradient.abs().gt_(alpha).float().mean())
     return float(torch.stack(shares).mean())
 
 

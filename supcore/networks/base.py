@@ -235,6 +235,8 @@ class StereoNetwork(nn.Module, ABC):
 
     def _with_border(self, image: Tensor, padding: tuple[int, int, int, int]) -> Tensor:
         """A normalized image with its padding, see :meth:`_padding`."""
+        if not any(padding):  # F.pad would copy it
+            return image
         mode = "constant" if self.padding_mode == "zeros" else self.padding_mode
         return F.pad(image, padding, mode)
 

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable
 
+import torch
 from torch import Tensor, nn
 
 from supcore.networks.fast.compiled_convolution import CompiledConvolution, kernels_apply
@@ -65,11 +66,12 @@ def _run(steps: list[nn.Module], values: Tensor, plus: Tensor | None, then: Acti
     while steps:
         layer, *steps = steps
         if isinstance(layer, CompiledConvolution) and not _has_hooks(layer):
-            if not steps:
-                output = layer.by_kernels(values, plus, then)
-                return _finish(layer(values), plus, then) if output is None else output
-            activation = _as_activation(steps[0])
-            output = layer.by_kernels(values, None, activation)
+            shortcut, activation = (None, _as_activation(steps[0])) if steps else (plus, then)
+            # MemorySavingBackward has nothing to do here, but would be asked about every shape and address.
+            with torch._C.DisableTorchFunction():
+                output = layer.by_kernels(values, shortcut, activation)
+            if output is not None and not steps:
+                return output
             if output is not None:
                 values = output
                 steps = steps if activation is None else steps[1:]
