@@ -219,6 +219,7 @@ def finished(tmp_path_factory):
     return Finished(Workspace(tmp_path_factory.mktemp("keys")), FEW)
 
 
+@pytest.mark.promise
 def test_each_key_of_a_source_and_of_a_recipe(workspace):
     finished = Finished(workspace, EVERY)
     assert finished.rules(finished.config) == set()
@@ -284,6 +285,7 @@ def test_every_key_of_the_schema_is_changed_here():
         assert sections[section]["additionalProperties"]["properties"].keys() <= {*RECIPES, *FINETUNINGS}
 
 
+@pytest.mark.promise
 @pytest.mark.parametrize(
     ("changes", "rules"),
     COMMON,
