@@ -5,10 +5,12 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from supcore.cli.chosen_pairs import PairOptions, take_pair_options
 from supcore.cli.doubts import doubts_option
 from supcore.cli.options import (
     FileToRead,
     chosen_network,
+    dataset_options,
     examples,
     image_size_option,
     optional_network_options,
@@ -34,22 +36,15 @@ if TYPE_CHECKING:
 @click.option("--sup", type=FileToRead(), help="The SUP, as in other commands.")
 @optional_network_options
 @optional_pair_options
+@dataset_options
 @output_option("Picture to write: PNG, PDF or SVG.", ".png", ".pdf", ".svg")
 @image_size_option
 @doubts_option
-def show(
-    file: Path | None,
-    sup: Path | None,
-    left: Path | None,
-    right: Path | None,
-    output: Path | None,
-    image_size: tuple[int, int] | None,
-    **network_arguments: Any,
-) -> None:
+def show(file: Path | None, sup: Path | None, output: Path | None, **network_arguments: Any) -> None:
     """Show a SUP's header and norms, and optionally draw it.
 
-    The picture has the tiles and their spectra. With --network, --left and --right, it shows what the SUP does instead:
-    a photograph and its disparity, without and with the SUP.
+    The picture has the tiles and their spectra. With --network and pairs, it shows what the SUP does instead: the first
+    pair's photograph and its disparity, without and with the SUP.
     """
     from supcore.evaluation.released_sups import load_sup
     from supcore.imports import require_workflow
@@ -60,8 +55,11 @@ def show(
         raise click.UsageError("Name one SUP: supcore show sup.safetensors")
 
     # With one of these options, the picture shows an attack, which needs them all.
-    if network_arguments["network"] or left or right:
-        needed = {"--network": network_arguments["network"], "--left": left, "--right": right, "-o": output}
+    given = take_pair_options(network_arguments)
+    shows_attack = bool(network_arguments["network"] or given.left or given.right or given.dataset)
+    if shows_attack:
+        pairs = {} if given.dataset else {"--left": given.left, "--right": given.right}
+        needed = {"--network": network_arguments["network"], **pairs, "-o": output}
         missing = [option for option, value in needed.items() if not value]
         if missing:
             raise click.UsageError(f"To show what the SUP does to a pair, add {', '.join(missing)}.")
@@ -78,10 +76,7 @@ def show(
     # The picture.
     from supcore.reporting.style import save_figure
 
-    if left and right:
-        figure = _picture_of_attack(loaded, left, right, image_size, network_arguments)
-    else:
-        figure = _picture_of_tiles(loaded)
+    figure = _picture_of_attack(loaded, given, network_arguments) if shows_attack else _picture_of_tiles(loaded)
     save_figure(figure, [output])
     say_written(f"Wrote {output}")
 
@@ -123,20 +118,12 @@ def _picture_of_tiles(sup: "StereoPerturbation") -> "Figure":
     return sup_preview(sup.left.numpy(), sup.right.numpy(), sup.epsilon, image_size=sup.image_size)
 
 
-def _picture_of_attack(
-    sup: "StereoPerturbation",
-    left: Path,
-    right: Path,
-    image_size: tuple[int, int] | None,
-    network_arguments: dict[str, Any],
-) -> "Figure":
+def _picture_of_attack(sup: "StereoPerturbation", given: PairOptions, network_arguments: dict[str, Any]) -> "Figure":
     """The first of the pairs and its disparity, without and with the SUP."""
-    from supcore.data.dataset import find_pairs, read_pair
     from supcore.reporting.pictures import attack_picture
 
-    pair, *others = find_pairs(left, right)
-    if others:
-        log_line(f"Drawing the first of {1 + len(others)} pairs, {pair.left}")
+    pairs = given.pairs(network_arguments)
+    if len(pairs) > 1:
+        log_line(f"Drawing the first of {len(pairs)} pairs, {pairs.samples[0].left}")
     model = chosen_network(**network_arguments)
-    left_image, right_image = read_pair(pair.left, pair.right, image_size)
-    return attack_picture(model, sup.to(model.device), left_image.to(model.device), right_image.to(model.device))
+    return attack_picture(model, sup.to(model.device), *pairs[0].views(model.device))

@@ -166,8 +166,9 @@ def test_show_draws_what_a_sup_does_to_a_pair(sup, tmp_path):
     np.testing.assert_allclose(before, network.predict(*views)[0, 0])
     np.testing.assert_allclose(after, network.predict(*loaded(*views))[0, 0])
     save_figure(figure, [tmp_path / "expected.png"])
-    supcore("show", *DEMO, "--sup", sup, *PAIR, "-o", tmp_path / "picture.png")
-    assert (tmp_path / "picture.png").read_bytes() == (tmp_path / "expected.png").read_bytes()
+    for pairs in (PAIR, ("--dataset", "pairs", "--root", STREETS, "--split", ":2", "--image-size", "stored")):
+        supcore("show", *DEMO, "--sup", sup, *pairs, "-o", tmp_path / "picture.png")
+        assert (tmp_path / "picture.png").read_bytes() == (tmp_path / "expected.png").read_bytes()
     assert "add --right, -o" in run("show", sup, *DEMO, "--left", tmp_path).stderr
 
 
