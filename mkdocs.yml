@@ -22,6 +22,8 @@ theme:
       primary: indigo
       toggle: {icon: material/weather-sunny, name: Light}
 
+extra_css: [tables.css]
+
 # In the order of what a reader has come for.
 nav:
   - Guide:

@@ -31,6 +31,8 @@ networks:
   # `supcore networks` lists others.
   # psmnet:
   #   weights: {released: {registry: smdai_kitti15}}
+  # Your own ONNX file, which has its weights in it:
+  # my_network: {architecture: model.onnx, weights: {released: {untrained: true}}}
 
 sups:
   training: {dataset: mine, split: train}

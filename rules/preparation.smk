@@ -230,7 +230,8 @@ def missing_files_message(missing):
     """A message with a line for each missing file or folder, by the keys that name them."""
     lines = [f"  {key}: {path or '(not set)'}" for key, path in missing.items()]
     return (
-        "not found or not readable; correct the configuration or put links there:\n"
+        "not found or not readable; correct the configuration, put links there, "
+        "or leave out a data set or network by `NAME: null`:\n"
         + "\n".join(lines)
     )
 
