@@ -231,8 +231,7 @@ def missing_files_message(missing):
     lines = [f"  {key}: {path or '(not set)'}" for key, path in missing.items()]
     return (
         "not found or not readable; correct the configuration, put links there, "
-        "or leave out a data set or network by `NAME: null`:\n"
-        + "\n".join(lines)
+        "or leave out a data set or network by `NAME: null`:\n" + "\n".join(lines)
     )
 
 
