@@ -34,7 +34,7 @@ def accelerate(network: StereoNetwork) -> StereoNetwork:
         vars(network)["identifying_weights"] = known_weights
     if network.device.type != "cpu":
         return network
-    network.is_accelerated = True  # type: ignore[assignment]
+    network.is_accelerated = True
     # With channels last, PyTorch need not reorder inputs and outputs. Saves 18 % of the time and 11 % of the memory of
     # convolutions; without AVX-512, half the time of dilated ones with few channels.
     for module in network.modules():

@@ -3,6 +3,7 @@
 Layers have the names of the authors' code (``dres0``, ``classif0`` …), because their checkpoints have them.
 """
 
+from functools import partial
 from typing import Any
 
 import torch
@@ -83,12 +84,13 @@ class GwcNet(StereoNetwork):
 
         # Enlarge the logits of each volume to N×D×H×W, and take the mean disparity under their softmax.
         size = (self.options.max_disparity, *left.shape[-2:])
-        disparity3 = soft_argmin(self.classif3(out3), size, align_corners=False)
+        regress = partial(soft_argmin, size=size, align_corners=False, accelerated=self.is_accelerated)
+        disparity3 = regress(self.classif3(out3))
         if finest_only:
             return [disparity3]
-        disparity0 = soft_argmin(self.classif0(cost0), size, align_corners=False)
-        disparity1 = soft_argmin(self.classif1(out1), size, align_corners=False)
-        disparity2 = soft_argmin(self.classif2(out2), size, align_corners=False)
+        disparity0 = regress(self.classif0(cost0))
+        disparity1 = regress(self.classif1(out1))
+        disparity2 = regress(self.classif2(out2))
         return [disparity3, disparity0, disparity1, disparity2]
 
     def loss(self, output: StereoOutput, target: Tensor) -> Tensor:

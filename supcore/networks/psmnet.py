@@ -4,6 +4,7 @@ The steps of :meth:`PSMNet.estimate` are those of the paper, in its order. Layer
 (``dres0``, ``classif1`` …), because their checkpoints have them.
 """
 
+from functools import partial
 from typing import Any
 
 from torch import Tensor, nn
@@ -86,12 +87,14 @@ class PSMNet(StereoNetwork):
 
         # Disparity regression: enlarge the logits to N×D×H×W, and take the mean disparity under their softmax.
         size = (self.options.max_disparity, *left.shape[-2:])
-        align_corners = self.options.align_corners
-        disparity3 = soft_argmin(logits3, size, align_corners=align_corners)
+        regress = partial(
+            soft_argmin, size=size, align_corners=self.options.align_corners, accelerated=self.is_accelerated
+        )
+        disparity3 = regress(logits3)
         if finest_only:
             return [disparity3]
-        disparity1 = soft_argmin(logits1, size, align_corners=align_corners)
-        disparity2 = soft_argmin(logits2, size, align_corners=align_corners)
+        disparity1 = regress(logits1)
+        disparity2 = regress(logits2)
         return [disparity3, disparity1, disparity2]
 
     def loss(self, output: StereoOutput, target: Tensor) -> Tensor:

@@ -18,7 +18,7 @@ logger = logging.getLogger(__name__)
 
 VARIABLE = "SUPCORE_CONV_BACKEND"
 BACKENDS = ("auto", "torch", "cpp")
-INTERFACE_VERSION = 1
+INTERFACE_VERSION = 2
 LANES = {"avx2": 8, "avx512": 16}  # numbers in a vector
 PANEL = 2  # vectors of output channels whose weights lie side by side
 
@@ -47,6 +47,26 @@ class Shape(ctypes.Structure):
     _fields_ = (
         *((name, ctypes.c_int64) for name in ("method", "is_transposed", "batch", "inputs", "outputs")),
         *((name, Axis) for name in "zyx"),
+    )
+
+
+# csrc/convolution/soft_argmin.h has these two.
+class Interpolation(ctypes.Structure):
+    """Linear interpolation along one axis."""
+
+    _fields_ = (
+        *((name, ctypes.c_int64) for name in ("coarse", "fine")),
+        *((name, ctypes.c_void_p) for name in ("lower", "share")),
+    )
+
+
+class Volume(ctypes.Structure):
+    """Logits, and how they are enlarged."""
+
+    _fields_ = (
+        *((name, ctypes.c_int64) for name in ("batch", "columns")),
+        *((name, Interpolation) for name in ("depths", "rows")),
+        ("logits", ctypes.c_void_p),
     )
 
 
@@ -99,4 +119,8 @@ def kernels(instructions: str) -> ctypes.CDLL:
     library.convolve.restype = ctypes.c_bool
     library.activation_gradient.argtypes = [*[pointer] * 3, *[integer] * 3, ctypes.c_float, ctypes.c_int]
     library.activation_gradient.restype = None
+    library.regress.argtypes = [ctypes.POINTER(Volume), pointer, ctypes.c_int]
+    library.regress.restype = ctypes.c_bool
+    library.regression_gradient.argtypes = [ctypes.POINTER(Volume), pointer, pointer, ctypes.c_int]
+    library.regression_gradient.restype = ctypes.c_bool
     return library

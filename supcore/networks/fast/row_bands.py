@@ -17,7 +17,7 @@ SMALLEST_LOGIT = -60.0
 
 def works_in_bands(network: StereoNetwork) -> bool:
     """Whether a network takes bands. A GPU and a recorded graph are better off with few, large operations."""
-    return getattr(network, "is_accelerated", False) and network.device.type == "cpu" and not is_exporting()
+    return network.is_accelerated and network.device.type == "cpu" and not is_exporting()
 
 
 def expected_disparity_of_scores(scores: Tensor, scale: float, *, in_bands: bool) -> Tensor:

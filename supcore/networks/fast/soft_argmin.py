@@ -3,7 +3,7 @@
 The enlarged volume of a published network takes 126 MB for one pair, and PyTorch saves several of them for the backward
 pass. But linear interpolation along one axis is a product with a small matrix. Here these products are applied to a
 few rows of the image at a time, whose enlarged logits stay in the cache and are forgotten afterwards. The backward pass
-computes them again.
+computes them again. In an accelerated network on a CPU, a compiled kernel does the same for a few columns at a time.
 
 Sums have a fixed order, so results do not depend on the number of threads, and a GPU needs no atomic additions.
 """
@@ -16,15 +16,20 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from supcore.device import at_least_float32, full_precision, is_exporting
+from supcore.networks.fast.compiled_convolution import kernels_apply
 from supcore.networks.fast.row_bands import SMALLEST_LOGIT
 from supcore.networks.layers.regression import expected_disparity
+from supcore.ops.compiled_soft_argmin import compiled_soft_argmin
+from supcore.ops.convolution_kernels import convolution_backend
 
 # Enlarged logits that are computed at a time: what fits a CPU's cache, and what keeps a GPU busy.
 _BLOCK = {"cpu": 1 << 18}
 _LARGE_BLOCK = 1 << 25
 
 
-def soft_argmin(logits: Tensor, size: tuple[int, int, int], *, align_corners: bool) -> Tensor:
+def soft_argmin(
+    logits: Tensor, size: tuple[int, int, int], *, align_corners: bool, accelerated: bool = False
+) -> Tensor:
     """Mean of the disparities under the softmax of enlarged logits.
 
     It equals, up to rounding::
@@ -38,6 +43,7 @@ def soft_argmin(logits: Tensor, size: tuple[int, int, int], *, align_corners: bo
         logits: N×1×d×h×w, larger is better.
         size: (D, H, W), number of disparities and size of the images.
         align_corners: as in :func:`torch.nn.functional.interpolate`.
+        accelerated: whether our kernels may compute it, where they apply.
 
     Returns:
         N×1×H×W disparities in pixels, from 0 to D - 1, at least float32.
@@ -45,12 +51,16 @@ def soft_argmin(logits: Tensor, size: tuple[int, int, int], *, align_corners: bo
     if is_exporting():
         enlarged = F.interpolate(logits, size, mode="trilinear", align_corners=align_corners)
         return expected_disparity(enlarged.squeeze(1))
+    by_kernels = accelerated and kernels_apply(logits)
     with full_precision(logits):
         volume = at_least_float32(logits).squeeze(1)
         coarse_size = volume.shape[1:]
         matrices = []
         for coarse, fine in zip(coarse_size, size, strict=True):
             matrices.append(_interpolation(coarse, fine, align_corners, volume))
+        if by_kernels:
+            depths, rows, columns = matrices
+            return compiled_soft_argmin(torch.matmul(volume, columns.t()), depths, rows, convolution_backend())
         disparity: Tensor = _SoftArgmin.apply(volume, *matrices)
         return disparity
 

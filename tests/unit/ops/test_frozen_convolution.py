@@ -6,18 +6,10 @@ import pytest
 import torch
 import torch.nn.functional as F
 
-from supcore.ops.convolution_kernels import Method, convolution_backend
+from supcore.ops.convolution_kernels import Method
 from supcore.ops.frozen_convolution import ELU, RELU, Activation, FrozenConvolution
 
 CHANNELS = (1, 2, 3, 4, 5, 8, 9, 16, 17, 31, 40, 65)
-
-
-@pytest.fixture(params=["avx2", "avx512"])
-def instructions(request):
-    best = convolution_backend()
-    if best == "torch":
-        pytest.skip("no C++ compiler")
-    return min(request.param, best)  # a processor with AVX-512 has AVX2, too
 
 
 def random_case(seed, instructions):

@@ -1,4 +1,4 @@
-// Convolutions with frozen weights on the CPU, in float32: the functions that Python calls.
+// Convolutions with frozen weights and the soft-argmin after them, on the CPU in float32: what Python calls.
 //
 // No header of PyTorch is needed, so this compiles in seconds. The threads are OpenMP's, as PyTorch's are. Every output
 // is summed by one thread in a fixed order, so results do not depend on their number.
@@ -7,6 +7,7 @@
 #include <cstdlib>
 
 #include "direct.h"
+#include "soft_argmin.h"
 #include "winograd.h"
 
 namespace supcore {
@@ -68,7 +69,7 @@ void prefer_huge_pages(float* tensor, int64_t values) {
 }  // namespace
 
 // Raise it, here and in Python, when arguments change: a library in an editable installation outlives its sources.
-extern "C" int interface_version() { return 1; }
+extern "C" int interface_version() { return 2; }
 
 // See `Layer`. Returns false if there is not enough memory.
 extern "C" bool convolve(const Shape* shape, const float* input, const Vector* weight, const Vector* bias,
@@ -111,6 +112,22 @@ extern "C" void activation_gradient(const float* gradient, const void* saved, fl
         store(result + first, values, lanes);
       }
     }
+  });
+}
+
+// The disparities of a `Volume`. Returns false if there is not enough memory.
+extern "C" bool regress(const soft_argmin::Volume* volume, float* disparities, int threads) {
+  using soft_argmin::Strip;
+  return in_parallel(Strip::all_strips(*volume), Strip::memory(*volume), threads,
+                     [&](int64_t number, Vector* memory) { Strip(*volume, number, memory).regress(disparities); });
+}
+
+// The gradient of its logits, from that of the disparities. Returns false if there is not enough memory.
+extern "C" bool regression_gradient(const soft_argmin::Volume* volume, const float* gradient, float* result,
+                                    int threads) {
+  using soft_argmin::Strip;
+  return in_parallel(Strip::all_strips(*volume), Strip::memory(*volume), threads, [&](int64_t number, Vector* memory) {
+    Strip(*volume, number, memory).differentiate(gradient, result);
   });
 }
 

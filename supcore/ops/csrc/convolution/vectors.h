@@ -65,11 +65,10 @@ INLINE __m128 sums_of_lanes(const Vector* four) {
   return _mm256_castps256_ps128(halves) + _mm256_extractf128_ps(halves, 1);
 }
 
-// exp(x) - 1 for x <= 0. With x = n ln 2 + r, it is 2^n (exp(r) - 1) + 2^n - 1, and Taylor's series gives exp(r) - 1.
-INLINE Vector exp_minus_one(Vector x) {
+// With x = n ln 2 + r, exp(x) is 2^n (exp(r) - 1) + 2^n, and Taylor's series gives exp(r) - 1. For x from -87 to 0.
+INLINE Vector exponential_minus(Vector x, float subtrahend) {
   using Integers = uint32_t __attribute__((vector_size(sizeof(Vector))));
   constexpr float kRounding = 0x1.8p23f;  // a sum with this has no fraction, and its last bits are the integer
-  x = x < -30.f ? broadcast(-30.f) : x;
   const Vector shifted = x * 1.44269504f + kRounding;
   const Vector n = shifted - kRounding;
   const Vector r = x - n * 0.693147181f;
@@ -79,8 +78,11 @@ INLINE Vector exp_minus_one(Vector x) {
   series = series * r + 1.f / 24;
   series = series * r + 1.f / 6;
   series = series * r + 1.f / 2;
-  return power * (series * r * r + r) + (power - 1.f);
+  return power * (series * r * r + r) + (power - subtrahend);
 }
+INLINE Vector exponential(Vector x) { return exponential_minus(x, 0.f); }
+// For any x <= 0, and precise near 0.
+INLINE Vector exp_minus_one(Vector x) { return exponential_minus(x < -30.f ? broadcast(-30.f) : x, 1.f); }
 
 // Ask for the line of memory at an address, which need not be valid: into the first cache, or into the second.
 INLINE void fetch_now(const void* address) { __builtin_prefetch(address, 0, 3); }

@@ -1,0 +1,67 @@
+"""The soft-argmin of linearly enlarged logits by our kernels for CPUs, with its gradient."""
+
+from typing import Any
+
+import torch
+from torch import Tensor
+
+from supcore.ops.convolution_kernels import Interpolation, Volume, kernels
+
+
+def compiled_soft_argmin(logits: Tensor, depths: Tensor, rows: Tensor, instructions: str) -> Tensor:
+    """Mean of the disparities under the softmax of logits that are enlarged along the disparities and the rows.
+
+    Args:
+        logits: N×d×h×W, float32 on the CPU; larger is better.
+        depths: the matrix D×d that interpolates linearly along the disparities, float32 on the CPU.
+        rows: the matrix H×h that does so along the rows.
+        instructions: ``avx2`` or ``avx512``, which the processor must have.
+
+    Returns:
+        N×1×H×W disparities in pixels, from 0 to D - 1.
+    """
+    if logits.shape[1:-1] != (depths.shape[1], rows.shape[1]):
+        raise ValueError(f"soft-argmin: logits of {tuple(logits.shape)} do not fit the interpolation")
+    if not all(tensor.dtype == torch.float32 and tensor.is_cpu for tensor in (logits, depths, rows)):
+        raise ValueError("soft-argmin: the kernel needs torch.float32 on cpu")
+    disparity: Tensor = _SoftArgmin.apply(logits, _Neighbors(depths), _Neighbors(rows), instructions)
+    return disparity
+
+
+class _Neighbors:
+    """An interpolation as the kernel reads it. Holds the tensors that ``pointers`` points into."""
+
+    def __init__(self, matrix: Tensor) -> None:
+        fine, coarse = matrix.shape
+        self.lower = (matrix > 0).byte().argmax(dim=1)
+        self.share = 1 - matrix[torch.arange(fine, device="cpu"), self.lower]
+        self.pointers = Interpolation(coarse, fine, self.lower.data_ptr(), self.share.data_ptr())
+
+
+class _SoftArgmin(torch.autograd.Function):
+    """Saves the coarse logits alone; the backward pass computes their softmax again."""
+
+    @staticmethod
+    def forward(ctx: Any, logits: Tensor, depths: _Neighbors, rows: _Neighbors, instructions: str) -> Tensor:
+        ctx.save_for_backward(logits)
+        ctx.settings = (depths, rows, instructions)
+        disparity = logits.new_empty(len(logits), 1, len(rows.lower), logits.shape[-1])
+        _call(kernels(instructions).regress, logits, depths, rows, disparity)
+        return disparity
+
+    @staticmethod
+    @torch.autograd.function.once_differentiable
+    def backward(ctx: Any, grad: Tensor) -> tuple[Tensor | None, ...]:
+        (logits,) = ctx.saved_tensors
+        depths, rows, instructions = ctx.settings
+        grad_logits = logits.new_empty(logits.shape)
+        _call(kernels(instructions).regression_gradient, logits, depths, rows, grad.contiguous(), grad_logits)
+        return grad_logits, None, None, None
+
+
+def _call(kernel: Any, logits: Tensor, depths: _Neighbors, rows: _Neighbors, *tensors: Tensor) -> None:
+    """Run a kernel on the logits and on further contiguous tensors, of which it writes the last."""
+    logits = logits.contiguous()
+    volume = Volume(len(logits), logits.shape[-1], depths.pointers, rows.pointers, logits.data_ptr())
+    if not kernel(volume, *(tensor.data_ptr() for tensor in tensors), torch.get_num_threads()):
+        raise MemoryError("not enough memory for a soft-argmin")
