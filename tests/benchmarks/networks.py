@@ -25,11 +25,6 @@ from supcore.networks.registry import NETWORKS, ZOO_NETWORKS
 REPOSITORY = Path(__file__).resolve().parents[2]
 SUPS = 8  # evaluated: ours predict clean images once, the authors' code anew for each
 HEAD = "| network | parameters, M | forward, s | SUP step, s | step / floor | peak memory, MB |"
-# Their code cannot be distributed, so its measurement is quoted.
-AUTHORS = """
-**Against the authors' code.** Their step takes 3.3 times as long as ours for `psmnet`, 2.5 times for `deeppruner`, 3.4
-times for `aanet` and 7 times for `psmnet_deform25`. Both ran in float32 on a processor with AMX, with one thread and
-one pair of 256 × 640. Their deformable convolution needs CUDA, so torchvision's took its place."""
 
 
 def main() -> None:
@@ -49,7 +44,6 @@ def main() -> None:
             for precision in precisions(options):
                 chosen = argparse.Namespace(**{**vars(options), "precision": precision})
                 print(row(name, chosen, folder), flush=True)
-    print(AUTHORS)
 
 
 def precisions(options: argparse.Namespace) -> list[str]:
@@ -63,11 +57,11 @@ def intro(options: argparse.Namespace) -> str:
     """What was measured, and what the columns mean, in Markdown."""
     pairs = "one pair" if options.batch == 1 else f"{options.batch} pairs"
     threads = "one thread" if options.threads == 1 else f"{options.threads} threads"
-    device = "processor" if options.device == "cpu" else "GPU"
+    device = f"processor with {torch.backends.cpu.get_cpu_capability()}" if options.device == "cpu" else "GPU"
     kinds = " and ".join(precisions(options))
     return f"""\
-Each network has random weights and gets {pairs} of {options.height} × {options.width} in {kinds},
-on a {device}, with {threads}.
+Use this table to compare networks. Each has random weights and gets {pairs} of {options.height} × {options.width} in
+{kinds}, on {threads} of a {device} (`tests/benchmarks/networks.py`).
 
 - **SUP step**: a step of making a SUP. It predicts the clean pair, then the perturbed pair, and computes the gradient.
 - **Floor**: the time that the direct convolutions and matrix products of a step would take at the highest rate that
@@ -96,7 +90,7 @@ def row(name: str, options: argparse.Namespace, clone: str) -> str:
     """One network's row."""
     ours = measured(name, options, REPOSITORY)
     ratio = f"{ours['step'] / ours['floor']:.1f}" if ours["floor"] else "–"
-    digits = 1 if options.device == "cpu" else 3
+    digits = 2 if options.device == "cpu" else 3
     label = f"`{name}`" if options.precision == "float32" else f"`{name}` in bfloat16"
     text = f"| {label} | {ours['parameters'] / 1e6:.2f} | {ours['forward']:.{digits}f} | {ours['step']:.{digits}f} | "
     text += f"{ratio} | {ours['peak']:.0f} |"
