@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING
 import torch
 from torch import Tensor
 
-from supcore.corruptions import corrupt_pair
 from supcore.perturbation import StereoPerturbation
 from supcore.seeding import torch_generator
 from supcore.sup_names import tile_size
@@ -106,6 +105,7 @@ def corrupted(
         seed: the seed of the random numbers.
         shared_draws: use the same random numbers for both views; the paper draws them independently.
     """
+    from supcore.corruptions import corrupt_pair  # loads SciPy, which would cost every evaluation half a second
 
     def perturb_and_corrupt(batch: Batch) -> Views:
         left_images = []
