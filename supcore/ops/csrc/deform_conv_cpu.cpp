@@ -48,6 +48,14 @@ struct Tap {
   scalar mask;
 };
 
+// The offsets or the masks of one image, in either memory format. Without values, there are none.
+template <typename scalar>
+struct Maps {
+  const scalar* values;
+  int64_t channel_step, pixel_step;
+  scalar operator()(int channel, int pixel) const { return values[channel * channel_step + pixel * pixel_step]; }
+};
+
 // A run of output pixels, and the channels of one group of the weight.
 struct Block {
   int first, count;
@@ -68,7 +76,7 @@ class Image {  // the pointers of one image, and the steps on a block of its out
  public:
   using scalar = at::opmath_type<value>;
 
-  Image(const Geometry& g, const value* pixels, const scalar* offset, const scalar* mask)
+  Image(const Geometry& g, const value* pixels, Maps<scalar> offset, Maps<scalar> mask)
       : g_(g), pixels_(pixels), offset_(offset), mask_(mask) {}
 
   // columns[pixel][tap][channel] = masked samples.
@@ -149,17 +157,19 @@ class Image {  // the pointers of one image, and the steps on a block of its out
 
   // Fills taps_[pixel][offset group][tap].
   void locate(const Block& block, int64_t begin, int64_t end) {
-    const int taps = g_.taps(), per_pixel = g_.offset_groups * taps;
-    for (int group = 0; group < g_.offset_groups; ++group) {
-      const scalar* offset = offset_ + static_cast<int64_t>(2 * group * taps) * g_.pixels();
-      for (int tap = 0; tap < taps; ++tap) {
-        const scalar* mask = mask_ ? mask_ + static_cast<int64_t>(group * taps + tap) * g_.pixels() : nullptr;
-        for (int64_t t = begin; t < end; ++t) {
-          const int pixel = block.first + static_cast<int>(t);
-          taps_[t * per_pixel + group * taps + tap] = {
-              locate_tap(g_, offset, tap, pixel, g_.area()), mask ? mask[pixel] : scalar(1)};
-        }
-      }
+    // Copies, which the compiler need not read again after every store.
+    const Geometry g = g_;
+    const Maps<scalar> offset = offset_, mask = mask_;
+    Tap<scalar>* tap = &taps_[begin * g.offset_groups * g.taps()];
+    for (int pixel = block.first + begin; pixel < block.first + end; ++pixel) {
+      const int top = pixel / g.columns * g.stride_y - g.padding_y, left = pixel % g.columns * g.stride_x - g.padding_x;
+      for (int group = 0, index = 0; group < g.offset_groups; ++group)
+        for (int row = 0; row < g.kernel_height; ++row)
+          for (int column = 0; column < g.kernel_width; ++column, ++index) {
+            const scalar y = top + row * g.dilation_y + offset(2 * index, pixel);
+            const scalar x = left + column * g.dilation_x + offset(2 * index + 1, pixel);
+            *tap++ = {supcore::locate(y, x, g.height, g.width, g.area()), mask.values ? mask(index, pixel) : scalar(1)};
+          }
     }
   }
 
@@ -169,8 +179,8 @@ class Image {  // the pointers of one image, and the steps on a block of its out
     const int taps = g_.taps();
     const bool fresh = start(block);
     at::parallel_for(0, block.count, kGrain, [&](int64_t begin, int64_t end) {
-      if (fresh) locate(block, begin, end);
       for (int64_t t = begin; t < end; ++t) {
+        if (fresh) locate(block, t, t + 1);
         for_each_offset_group(g_, block.channel_begin, block.channel_end, [&](int group, int lo, int hi) {
           for (int k = 0; k < taps; ++k) {
             const int index = group * taps + k;
@@ -184,7 +194,7 @@ class Image {  // the pointers of one image, and the steps on a block of its out
 
   const Geometry& g_;
   const value* pixels_;
-  const scalar *offset_, *mask_;
+  const Maps<scalar> offset_, mask_;
   std::vector<Tap<scalar>> taps_;
   int located_ = -1;  // first pixel of the block that taps_ holds
 };
@@ -229,8 +239,10 @@ void for_each_block(const Geometry& g, int64_t value_bytes, const Body& body) {
 }
 
 template <typename scalar>
-const scalar* image_pointer(const OptionalTensor& tensor, int64_t image) {
-  return tensor ? tensor->const_data_ptr<scalar>() + image * tensor->stride(0) : nullptr;
+Maps<scalar> maps_of(const OptionalTensor& tensor, int64_t image) {
+  if (!tensor) return {};
+  const at::Tensor maps = (*tensor)[image].view({tensor->size(1), -1});
+  return {maps.const_data_ptr<scalar>(), maps.stride(0), maps.stride(1)};
 }
 
 template <typename scalar>
@@ -238,8 +250,9 @@ scalar* gradient_pointer(const at::Tensor& tensor, bool needed, int64_t image) {
   return needed ? tensor.mutable_data_ptr<scalar>() + image * tensor.stride(0) : nullptr;
 }
 
-OptionalTensor contiguous(const OptionalTensor& tensor) {
-  return tensor ? OptionalTensor(tensor->contiguous()) : std::nullopt;
+// Without gaps, and in its own memory format.
+OptionalTensor dense(const OptionalTensor& tensor) {
+  return tensor ? OptionalTensor(tensor->contiguous(memory_format(*tensor))) : std::nullopt;
 }
 
 at::Tensor forward(
@@ -249,15 +262,14 @@ at::Tensor forward(
   const c10::impl::ExcludeDispatchKeyGuard no_autocast(c10::autocast_dispatch_keyset);
   const at::MemoryFormat format = memory_format(input);
   const at::Tensor images = input.contiguous(format), matrices = group_matrices(g, weight);
-  const OptionalTensor offsets = offset.contiguous(), masks = contiguous(mask);
+  const OptionalTensor offsets = dense(offset), masks = dense(mask);
   at::Tensor output = at::empty({g.batch, g.outputs, g.rows, g.columns}, input.options().memory_format(format));
   AT_DISPATCH_FLOATING_TYPES_AND(at::kBFloat16, input.scalar_type(), "deform_conv2d", [&] {
     using real = at::opmath_type<scalar_t>;
     for (int64_t n = 0; n < g.batch; ++n) {
       const at::Tensor pixels = channels_last(images[n]);
       const at::Tensor results = by_pixel(output[n]).unflatten(1, {g.groups, g.outputs / g.groups});
-      Image<scalar_t> image(
-          g, pixels.const_data_ptr<scalar_t>(), image_pointer<real>(offsets, n), image_pointer<real>(masks, n));
+      Image<scalar_t> image(g, pixels.const_data_ptr<scalar_t>(), maps_of<real>(offsets, n), maps_of<real>(masks, n));
       at::Tensor columns;
       for_each_block(g, sizeof(scalar_t), [&](int group, const Block& block) {
         if (!columns.defined() || columns.size(0) != block.count)
@@ -281,7 +293,7 @@ Gradients backward(
   const at::MemoryFormat format = memory_format(input);
   const at::Tensor images = input.contiguous(format), grads = grad.contiguous(format);
   const at::Tensor matrices = group_matrices(g, weight);
-  const OptionalTensor offsets = offset.contiguous(), masks = contiguous(mask);
+  const OptionalTensor offsets = dense(offset), masks = dense(mask);
   const auto zeros = [&](bool needed, at::IntArrayRef sizes) {  // to sum in, so in float32 at least
     return at::zeros(needed ? sizes : at::IntArrayRef({0}), offset.options());
   };
@@ -295,8 +307,7 @@ Gradients backward(
       const at::Tensor pixels = channels_last(images[n]);
       const at::Tensor grad_rows = by_pixel(grads[n]).unflatten(1, {g.groups, g.outputs / g.groups});
       const at::Tensor grad_pixels = zeros(needs.input, pixels.sizes());
-      Image<scalar_t> image(
-          g, pixels.const_data_ptr<scalar_t>(), image_pointer<real>(offsets, n), image_pointer<real>(masks, n));
+      Image<scalar_t> image(g, pixels.const_data_ptr<scalar_t>(), maps_of<real>(offsets, n), maps_of<real>(masks, n));
       at::Tensor columns;
       for_each_block(g, sizeof(scalar_t), [&](int group, const Block& block) {
         if (!columns.defined() || columns.size(0) != block.count)

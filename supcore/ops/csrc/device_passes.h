@@ -40,6 +40,16 @@ SUPCORE_INLINE void accumulate(scalar* sum, scalar value) {
 #endif
 }
 
+// The sample of one kernel tap at one output pixel. `offset` points at the offsets of the tap's group.
+template <typename scalar>
+SUPCORE_INLINE Sample<scalar> locate_tap(const Geometry& g, const scalar* offset, int tap, int pixel, int outside) {
+  const int row = pixel / g.columns, column = pixel % g.columns;
+  const int base_y = row * g.stride_y - g.padding_y + tap / g.kernel_width * g.dilation_y;
+  const int base_x = column * g.stride_x - g.padding_x + tap % g.kernel_width * g.dilation_x;
+  const scalar* shift = offset + static_cast<int64_t>(2 * tap) * g.pixels() + pixel;
+  return locate<scalar>(base_y + shift[0], base_x + shift[g.pixels()], g.height, g.width, outside);
+}
+
 // The tap of one offset group at one output pixel that an index of the kernels below stands for.
 struct TapIndex {
   int pixel, tap, group, slice, image;
