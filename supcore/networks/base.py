@@ -77,7 +77,7 @@ class StereoNetwork(nn.Module, ABC):
         renamed_weights: prefixes of entries in released files, and the prefix that the network has instead of each;
             None for entries that the network does not need.
         target_only: the network has no gradients; perturbations can only be evaluated on it.
-        is_accelerated: :func:`~supcore.networks.accelerate` has prepared it for a CPU.
+        is_accelerated: ``accelerate`` has prepared it for a CPU.
         is_quantized: it rounds its activations to few bits, as many deployed networks do.
         takes_generator: a forward pass draws random numbers and has the option ``generator`` for their source.
         options: the options dataclass of the network.
