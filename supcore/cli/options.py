@@ -428,18 +428,23 @@ def chosen_network(
     as_published: bool = False,
     *,
     trains: bool = False,
+    only_predicts: bool = False,
 ) -> "StereoNetwork":
     """Load the network that the values of :func:`network_options` name, on its device.
 
     Unless the command ``trains`` it, the network is accelerated for predictions and attacks. That would slow down a
-    training.
+    training. A command that ``only_predicts`` also keeps the memory of the largest tensors for the next ones.
     """
     from supcore.device import use_full_float32
     from supcore.networks import load_pretrained
     from supcore.networks.acceleration import accelerate
+    from supcore.workflow.jobs.memory import keep_freed_memory
 
+    # Prepare the process as the jobs of the workflow do.
     check_device(device)
-    use_full_float32()  # as the jobs of the workflow do
+    use_full_float32()
+    keep_freed_memory(of_any_size=only_predicts)
+
     if ":" in network:
         make_own_code_importable()
     file = resolve_path(weights) if weights else weights

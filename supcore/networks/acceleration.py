@@ -4,11 +4,11 @@ from torch import nn
 
 from supcore.networks.base import StereoNetwork
 from supcore.networks.fast.batch_norm import CONVOLUTIONS, fold_batch_norm
-from supcore.networks.fast.channels_last import CHANNELS_LAST
 from supcore.networks.fast.compiled_convolution import compile_convolution
 from supcore.networks.fast.fusion import FusedSequential
 from supcore.networks.fast.instance_norm import InstanceNorm2d
 from supcore.networks.registry import NETWORKS
+from supcore.ops.allocation import CHANNELS_LAST
 
 
 def accelerate(network: StereoNetwork) -> StereoNetwork:

@@ -14,10 +14,9 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
+from supcore.ops.allocation import CHANNELS_LAST, empty_channels_last
 from supcore.ops.convolution_kernels import ACTIVATIONS, LANES, Method, Shape, kernels
 from supcore.ops.packed_weights import choose_method, filled_up, pack, side_by_side
-
-_CHANNELS_LAST = {4: torch.channels_last, 5: torch.channels_last_3d}
 
 
 class Activation(NamedTuple):
@@ -103,11 +102,11 @@ class FrozenConvolution:
         signs: Tensor | None = None,
     ) -> Tensor:
         """Call the kernel with checked arguments. It notes in ``signs`` which outputs are positive."""
-        order = _CHANNELS_LAST[input.dim()]
+        order = CHANNELS_LAST[input.dim()]
         input = input.contiguous(memory_format=order)
         shortcut = None if shortcut is None else shortcut.contiguous(memory_format=order)
         batch, _, *sides = input.shape
-        output = torch.empty((batch, len(self.weight), *size), dtype=torch.float32, device="cpu", memory_format=order)
+        output = empty_channels_last(batch, len(self.weight), *size)
         if output.numel() == 0:
             return output
 
@@ -225,11 +224,11 @@ class _BeforeActivation(torch.autograd.Function):
     @staticmethod
     def forward(ctx: Any, grad: Tensor, saved: Tensor, activation: Activation, instructions: str) -> Tensor:
         ctx.settings = (saved, activation, instructions)
-        order = _CHANNELS_LAST[grad.dim()]
+        order = CHANNELS_LAST[grad.dim()]
         grad = grad.contiguous(memory_format=order)
         # A hook for saved tensors may have given it back in another order.
         saved = saved.contiguous(memory_format=order if activation == ELU else torch.contiguous_format)
-        result = torch.empty_like(grad)
+        result = empty_channels_last(*grad.shape)
         pointers = (grad.data_ptr(), saved.data_ptr(), result.data_ptr())
         channels = grad.shape[1] if activation == ELU or len(saved) == 0 else grad.numel() // len(saved)
         settings = (ACTIVATIONS[activation.name], activation.slope, torch.get_num_threads())

@@ -3,8 +3,7 @@
 import torch
 from torch import Tensor
 
-# The format with the channels last, by the number of dimensions: N×C×H×W or N×C×D×H×W.
-CHANNELS_LAST = {4: torch.channels_last, 5: torch.channels_last_3d}
+from supcore.ops.allocation import CHANNELS_LAST
 
 
 def memory_format(tensor: Tensor, dimensions: int | None = None) -> torch.memory_format:

@@ -6,6 +6,7 @@ import pytest
 import torch
 import torch.nn.functional as F
 
+from supcore.ops.allocation import SMALL
 from supcore.ops.convolution_kernels import Method
 from supcore.ops.frozen_convolution import ELU, RELU, Activation, FrozenConvolution
 
@@ -131,3 +132,21 @@ def test_gradients_have_gradients(instructions, activation):
 def test_tensors_that_are_too_small_are_refused(input, shortcut):
     with pytest.raises(ValueError, match="convolution: the"):
         layer("avx2")(input, (4, 4), shortcut)
+
+
+@pytest.mark.parametrize("sides", [(180, 200), (5, 70, 100)])
+def test_a_large_result_is_a_tensor_like_any_other(instructions, sides):
+    convolution = layer(instructions, axes=len(sides))
+    input = torch.randn(2, 8, *sides, requires_grad=True)
+    ones = (1,) * len(sides)
+    expected = torch.convolution(input, convolution.weight, convolution.bias, ones, ones, ones, False, [0], 1).relu()
+
+    output = convolution(input, sides, activation=RELU)
+    assert output.nbytes > SMALL
+    assert output.data_ptr() % 64 == 0
+    assert output.movedim(1, -1).is_contiguous()
+    torch.testing.assert_close(output, expected, atol=1e-3, rtol=0)
+
+    grad = (expected > 1e-2).float()
+    (gradient,) = torch.autograd.grad(output.mul_(2), input, grad)  # a view could not be changed in place
+    torch.testing.assert_close(gradient, torch.autograd.grad(2 * expected, input, grad)[0], atol=1e-3, rtol=0)
