@@ -112,7 +112,9 @@ def compile_convolution(layer: nn.Module) -> None:
     """Let a layer use the kernels, if it is a convolution that they know. It keeps its parameters and its hooks."""
     if not isinstance(layer, nn.modules.conv._ConvNd):
         return
-    if layer.groups > 1 and layer.in_channels > MOST_GROUPED_CHANNELS:
+    # As one group, two have twice the products, of which Winograd's method leaves a quarter.
+    is_worth_joining = layer.groups == 2 and set(layer.kernel_size) == {3} and set(layer.stride) == {1}
+    if layer.groups > 1 and layer.in_channels > MOST_GROUPED_CHANNELS and not is_worth_joining:
         return
     if layer.padding_mode != "zeros" or isinstance(layer.padding, str):
         return

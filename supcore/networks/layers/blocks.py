@@ -8,6 +8,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
+from supcore.networks.fast.compiled_convolution import CompiledConvolution
 from supcore.networks.fast.convolution_3d import Convolution3d, TransposedConvolution3d
 from supcore.ops import deform_conv2d
 
@@ -114,10 +115,7 @@ class DeformableConvolution(nn.Module):
 
     def forward(self, features: Tensor) -> Tensor:
         """N×C×H×W to N×outputs×H/stride×W/stride."""
-        # Both groups have 27 channels. The 36 offsets end within the second one, and the 18 mask logits follow.
-        first, second = self._convolve_groups(features)
-        last_offsets, logits = second.split([9, 18], dim=1)
-        offsets = torch.cat((first, last_offsets), dim=1)
+        offsets, logits = self._offsets_and_logits(features)
         return deform_conv2d(
             features,
             offsets,
@@ -128,6 +126,21 @@ class DeformableConvolution(nn.Module):
             dilation=self.dilation,
             mask=torch.sigmoid(logits),
         )
+
+    def _offsets_and_logits(self, features: Tensor) -> tuple[Tensor, Tensor]:
+        """The offsets, N×36×H×W, and the logits of the masks, N×18×H×W."""
+        layer = self.offset_conv
+        both = layer.by_kernels(features) if isinstance(layer, CompiledConvolution) else None
+        if both is not None:
+            offsets, logits = (
+                part.contiguous(memory_format=torch.channels_last) for part in both.split([36, 18], dim=1)
+            )
+            return offsets, logits
+
+        # Both groups have 27 channels. The 36 offsets end within the second one, and the 18 mask logits follow.
+        first, second = self._convolve_groups(features)
+        last_offsets, logits = second.split([9, 18], dim=1)
+        return torch.cat((first, last_offsets), dim=1), logits
 
     def _convolve_groups(self, features: Tensor) -> list[Tensor]:
         """The offset convolution, N×27×H×W for each group.
