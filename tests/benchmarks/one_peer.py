@@ -9,7 +9,9 @@ import os
 import sys
 import tempfile
 import warnings
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
 
 import torch
 from timing import CLOCKS, peak_memory
@@ -94,10 +96,23 @@ def exported(network, left, right, folder: str) -> str:
     """The path of an ONNX file. The newer exporter takes longer, and is for what the older one cannot do."""
     arguments = (Prediction(network).eval(), (left, right), f"{folder}/network.onnx")
     try:
-        torch.onnx.export(*arguments, input_names=["left", "right"], dynamo=False, opset_version=17)
+        with silenced():  # a failure prints the whole graph
+            torch.onnx.export(*arguments, input_names=["left", "right"], dynamo=False, opset_version=17)
     except RuntimeError:
         torch.onnx.export(*arguments, input_names=["left", "right"], dynamo=True, verbose=False)
     return arguments[-1]
+
+
+@contextmanager
+def silenced() -> Iterator[None]:
+    """Context in which the standard output goes nowhere, also that of compiled code."""
+    before = os.dup(1)
+    with Path(os.devnull).open("w") as nowhere:
+        os.dup2(nowhere.fileno(), 1)
+    try:
+        yield
+    finally:
+        os.dup2(before, 1)
 
 
 def compiled(network, left, right, _threads: int) -> Tasks:
