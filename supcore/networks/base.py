@@ -209,9 +209,9 @@ class StereoNetwork(nn.Module, ABC):
 
     def __run_padded(self, left: Tensor, right: Tensor, extra_block: bool, **options: Any) -> list[Tensor]:
         """The maps of :meth:`estimate` for images in [0, 1], which are normalized and padded for it."""
-        # Normalize.
-        left = (left - self._mean) / self._std
-        right = (right - self._mean) / self._std
+        # Normalize. Dividing in place spares fresh memory, which matters to the smallest networks.
+        left = (left - self._mean).div_(self._std)
+        right = (right - self._mean).div_(self._std)
 
         # Pad.
         height, width = map(int, left.shape[-2:])  # they are tensors while a graph is traced
