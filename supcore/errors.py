@@ -26,6 +26,10 @@ class SupError(Exception):
     """
 
 
+class _NotFiniteError(SupError):
+    """The loss of an attack, or its gradient, is NaN or infinite."""
+
+
 class NoGradientError(SupError):
     """A network leaves PyTorch, so that nothing can follow its gradient."""
 

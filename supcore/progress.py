@@ -6,6 +6,33 @@ from collections.abc import Callable
 from tqdm import tqdm
 
 
+class _Pace:
+    """When the next line of a log is due, and how fast the work goes.
+
+    Args:
+        seconds: between two lines, at least.
+        clock: time in seconds.
+    """
+
+    def __init__(self, seconds: float, clock: Callable[[], float]) -> None:
+        self._seconds = seconds
+        self._clock = clock
+        self._begin = clock()
+        self._last_line = self._begin
+
+    def takes_line(self, is_urgent: bool = False) -> bool:
+        """Whether to log a line now. If so, the wait for the next one begins."""
+        now = self._clock()
+        if not is_urgent and now - self._last_line < self._seconds:
+            return False
+        self._last_line = now
+        return True
+
+    def rate(self, work: float) -> float:
+        """Work per second, if this much was done until the latest line."""
+        return work / (self._last_line - self._begin)
+
+
 class StepProgress:
     """Call it after steps: it moves a bar if stderr is a terminal, and sometimes logs a line with rate and time left.
 
@@ -31,11 +58,8 @@ class StepProgress:
         self._total = total
         self._log = log
         self._interval = interval
-        self._seconds = seconds
-        self._clock = clock
         self._bar = tqdm(total=total, desc=description, unit="step", disable=None)
-        self._begin = clock()
-        self._last_line = self._begin
+        self._pace = _Pace(seconds, clock)
         self._earlier_steps: int | None = None  # of an interrupted run; unknown before the first call
 
     def __call__(self, step: int, note: str = "") -> None:
@@ -48,18 +72,14 @@ class StepProgress:
                 self._log(f"resuming from step {self._earlier_steps}")
         self._bar.update(step - self._bar.n)
 
-        now = self._clock()
-        is_due = now - self._last_line >= self._seconds
-        if note or is_due or step == self._total:
-            self._last_line = now
-            line = self._line(step, self._earlier_steps, now - self._begin)
+        if self._pace.takes_line(is_urgent=bool(note) or step == self._total):
+            line = self._line(step, self._pace.rate(step - self._earlier_steps))
             self._log(f"{line}: {note}" if note else line)
         if step == self._total:
             self._bar.close()
 
-    def _line(self, step: int, earlier_steps: int, elapsed: float) -> str:
-        """The line after ``elapsed`` seconds. Steps of an interrupted run do not count for the rate."""
-        rate = (step - earlier_steps) / elapsed
+    def _line(self, step: int, rate: float) -> str:
+        """The line of a step, at this rate in steps per second."""
         speed = f"{rate:.2f} steps/s" if rate >= 1 else f"{1 / rate:.1f} s/step"
         if step == self._total:
             return f"step {step} of {self._total} ({speed})"
@@ -80,13 +100,10 @@ def pair_progress(
         seconds: between two lines, at least.
         clock: time in seconds.
     """
-    last_line = clock()
+    pace = _Pace(seconds, clock)
 
     def report(finished: int) -> None:
-        nonlocal last_line
-        now = clock()
-        if now - last_line >= seconds:
-            last_line = now
+        if pace.takes_line():
             log(f"pair {finished} of {total}")
 
     return report

@@ -9,6 +9,7 @@ from typing import Any
 import numpy as np
 import torch
 
+from supcore.attack._steps import take_step
 from supcore.attack.attacked_networks import as_networks, describe
 from supcore.attack.optimization_state import OptimizationState, Row
 from supcore.attack.options import SupOptions
@@ -21,7 +22,7 @@ from supcore.networks import StereoNetwork
 from supcore.networks.modes import evaluation_mode
 from supcore.perturbation import StereoPerturbation
 from supcore.resume import network_identity
-from supcore.seeding import numpy_generator, torch_generator
+from supcore.seeding import numpy_generator
 
 
 @dataclass(frozen=True)
@@ -111,10 +112,7 @@ def optimize_sup(
         clean_of_batch = None
         if clean is not None:
             clean_of_batch = [torch.from_numpy(predictions[images]).to(device) for predictions in clean]
-        attack.generator = torch_generator(options.seed, "target noise", step)
-        loss = float(attack.step(left, right, clean=clean_of_batch))
-        if not math.isfinite(loss):
-            raise SupError(f"the loss of the attacked network is {loss} at step {step}; check weights and images")
+        loss = take_step(attack, options.seed, step, left, right, clean_of_batch)
         state.add_step(step, loss)
         if step % options.checkpoint_every == 0 or step == step_count:
             with evaluation_mode(*networks):

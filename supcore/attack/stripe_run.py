@@ -8,6 +8,7 @@ from typing import Any
 
 from torch import Tensor
 
+from supcore.attack._steps import seeded_prediction, spread, try_patterns
 from supcore.attack.attacked_networks import frozen
 from supcore.attack.crops import RandomCrops, usable_crop_size
 from supcore.attack.options import SEARCHED_PAIRS
@@ -20,7 +21,7 @@ from supcore.evaluation.predictions import judge_matcher
 from supcore.networks import StereoNetwork
 from supcore.perturbation import StereoPerturbation
 from supcore.resume import load_checkpoint, network_identity, save_checkpoint
-from supcore.seeding import torch_generator
+from supcore.seeding import derived_seed, torch_generator
 
 
 def search_stripes(
@@ -86,8 +87,7 @@ def search_stripes(
             images.append((left, right))
         predicts = [partial(predict, network, seed) for network in networks]
         search = StripeSearch(predicts, perturbation, images, seed, attempts)
-        while search.predictions < predictions:
-            attempt = search.step()
+        for attempt in try_patterns(search, predictions):
             save_checkpoint(checkpoint, {"job": job, "attempts": [_values(each) for each in search.attempts]})
             if progress:
                 note = f"D1 vs clean prediction {attempt.d1:.1f} %" if attempt is search.best else ""
@@ -100,8 +100,7 @@ def predict(network: StereoNetwork, seed: int, left: Tensor, right: Tensor) -> T
 
     A network that draws random numbers gets the same ones for every pattern, so that only the stripes matter.
     """
-    generator = torch_generator(seed, "predictions under stripes")
-    return network.predict(left, right, **network.random_options(generator))
+    return seeded_prediction(network, derived_seed(seed, "predictions under stripes"), left, right)
 
 
 def stripes_header(search: StripeSearch) -> dict[str, Any]:
@@ -130,8 +129,7 @@ def searched_pairs(count: int) -> list[int]:
         >>> searched_pairs(40), searched_pairs(2)
         ([0, 5, 10, 15, 20, 25, 30, 35], [0, 1])
     """
-    searched = min(count, SEARCHED_PAIRS)
-    return [number * count // searched for number in range(searched)]
+    return spread(range(count), SEARCHED_PAIRS)
 
 
 def _values(attempt: Attempt) -> dict[str, Any]:

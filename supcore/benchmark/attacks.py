@@ -12,10 +12,12 @@ from operator import itemgetter
 import torch
 from torch import Tensor
 
+from supcore.attack._steps import take_step, try_patterns
 from supcore.attack.optimization import ordered_batches
 from supcore.attack.options import PER_IMAGE_ATTACKS, SEARCHED_PAIRS, SupOptions
 from supcore.attack.per_image import PerImageAttack
 from supcore.attack.per_image_stripes import PerImageStripes
+from supcore.attack.stripe_patterns import strongest
 from supcore.attack.stripe_run import predict
 from supcore.attack.stripe_search import StripeSearch
 from supcore.attack.two_stages import FIRST_SHARE, TwoStageAttack, repeated_down
@@ -29,7 +31,6 @@ from supcore.files.package_files import shipped_file
 from supcore.metrics import d1_error
 from supcore.networks import StereoNetwork
 from supcore.perturbation import StereoPerturbation
-from supcore.seeding import torch_generator
 
 EPSILON = 0.02
 WHOLE = 100_000  # px: a side that is cut down to that of the images
@@ -130,7 +131,6 @@ class _Optimizer:
     def error(self, sup: StereoPerturbation) -> float:
         """D1 under a SUP against the clean prediction, in percent, on a few of the pairs."""
         disparity = predict(self.network, self.run.seed, *sup(self.left[self.judged], self.right[self.judged]))
-        self.run.progress.advance(predictions=len(self.judged))
         return float(d1_error(disparity, self.clean[self.judged]).mean())
 
     def _predict_clean(self) -> Tensor:
@@ -138,7 +138,6 @@ class _Optimizer:
         disparities = []
         for left, right in zip(self.left.split(self.batch), self.right.split(self.batch), strict=True):
             disparities.append(self.network.predict(left, right))
-            self.run.progress.advance(predictions=len(left))
         return torch.cat(disparities)
 
     def _optimized(self, attack: UniversalAttack, steps: int, stream: int) -> Tensor:
@@ -146,9 +145,7 @@ class _Optimizer:
         seed = self.run.seed_of(stream)
         batches = ordered_batches(len(self.left), SupOptions(batch=self.batch, steps=steps, seed=seed))
         for step, images in enumerate(batches, start=1):
-            attack.generator = torch_generator(seed, "target noise", step)
-            attack.step(self.left[images], self.right[images], clean=[self.clean[images]])
-            self.run.progress.advance(gradients=len(images))
+            take_step(attack, seed, step, self.left[images], self.right[images], [self.clean[images]])
         return torch.stack((attack.perturbation.left, attack.perturbation.right))
 
 
@@ -170,10 +167,8 @@ def sups_of_stripes(
     def strongest_stripes(tile: tuple[int, int], stream: int) -> tuple[float, Tensor]:
         sup = zero_sup(tile, pairs).to(network.device)
         search = StripeSearch(partial(predict, network, run.seed), sup, searched, run.seed_of(stream))
-        run.progress.advance(predictions=len(searched))
-        while search.predictions < predictions:
-            run.progress.advance(predictions=len(search.step().errors))
-        return search.best.d1, torch.stack((sup.left, sup.right))
+        best = strongest(list(try_patterns(search, predictions)))
+        return best.d1, torch.stack((sup.left, sup.right))
 
     results = []
     for stream, tile in enumerate(STRIPE_TILES):
@@ -236,7 +231,7 @@ def apgd(network: StereoNetwork, is_random: bool, run: Run | None = None) -> Per
     run = run or Run()
     options = replace(APGD, draws=DRAWS) if is_random else APGD
     attack = PerImageAttack(network, EPSILON, options, run.seed)
-    return _for_each_pair("Auto-PGD", attack, apgd_work(is_random), run)
+    return _for_each_pair("Auto-PGD", attack, run)
 
 
 def apgd_work(is_random: bool) -> Work:
@@ -248,21 +243,16 @@ def stripes(network: StereoNetwork, patterns: int = PATTERNS, run: Run | None = 
     """The strongest of some patterns of stripes for each pair, which need no gradient."""
     run = run or Run()
     attack = PerImageStripes(network, EPSILON, patterns, TILE, run.seed)
-    return _for_each_pair("stripes", attack, Work(predictions=1 + patterns), run)
+    return _for_each_pair("stripes", attack, run)
 
 
-def _for_each_pair(name: str, attack: PerImageAttack | PerImageStripes, of_pair: Work, run: Run) -> Perturb:
-    """A per-image attack as a function of a batch, which an evaluation takes; ``of_pair`` is its work on one pair."""
-
-    def attacked(batch: Batch) -> tuple[Tensor, Tensor]:
-        views = attack(batch.left, batch.right, batch.images)
-        count = len(batch.images)
-        run.progress.advance(count * of_pair.predictions, count * of_pair.gradients)
-        return views
+def _for_each_pair(name: str, attack: PerImageAttack | PerImageStripes, run: Run) -> Perturb:
+    """A per-image attack as a function of a batch, which an evaluation takes."""
 
     def perturb(batch: Batch) -> tuple[Tensor, Tensor]:
         pairs = ", ".join(str(image + 1) for image in batch.images)
-        left, right = run.once(f"{name} on single pairs ({pairs})", partial(attacked, batch))
+        attacked = partial(attack, batch.left, batch.right, batch.images)
+        left, right = run.once(f"{name} on single pairs ({pairs})", attacked)
         return left.to(batch.left.device), right.to(batch.left.device)
 
     return perturb

@@ -14,6 +14,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
+from supcore.attack._steps import seeded_prediction
 from supcore.attack.attacked_networks import frozen
 from supcore.attack.stripe_patterns import fixed_stripes
 from supcore.attack.stripes import draw_stripes
@@ -63,8 +64,7 @@ def predict(network: StereoNetwork, left: Tensor, right: Tensor, draw: int = 0) 
     """
     with forked_random_state(left.device):
         torch.manual_seed(draw)
-        generator = torch.Generator().manual_seed(draw)
-        return network.predict(left, right, **network.random_options(generator))
+        return seeded_prediction(network, draw, left, right)
 
 
 def change_again(network: StereoNetwork, left: Tensor, right: Tensor) -> float:

@@ -1,7 +1,6 @@
 """How wrong a network is under each attack of the benchmark."""
 
 from collections.abc import Sequence
-from dataclasses import replace
 from typing import Any
 
 import pandas as pd
@@ -70,10 +69,7 @@ def errors_under_universal_attacks(
         conditions.append(Condition(source, size_text(sup.size, image_size), epsilon, str(number), perturb))
 
     def measure() -> dict[Any, list[Any]]:
-        target = _target(network, pairs.tested)
-        batch = min(target.batch, len(pairs.tested))
-        counted = replace(target, progress=lambda _: run.progress.advance(predictions=batch * len(conditions)))
-        records = evaluate(counted, conditions)
+        records = evaluate(_target(network, pairs.tested), conditions)
         table = summarize(records.assign(seed=pd.to_numeric(records["seed"])))
         return table.loc[table["reference"] == reference_for(pairs.tested), COLUMNS].to_dict("list")
 

@@ -7,6 +7,7 @@ from functools import cache
 from tempfile import TemporaryDirectory
 from typing import Any
 
+from supcore.attack._steps import spread as spread
 from supcore.data.dataset import StereoDataset, StereoPair, load_pair, pairs_digest
 from supcore.data.manifest import StereoSample
 from supcore.data.synthetic import write_scenes
@@ -122,17 +123,6 @@ def digest_of(pairs: StereoDataset | Sequence[StereoPair]) -> str:
         for part in (pair.left, pair.right, pair.disparity):
             digest.update(part.numpy().tobytes())
     return digest.hexdigest()
-
-
-def spread(indices: Sequence[int], count: int) -> list[int]:
-    """Up to ``count`` of some indices, spread evenly over all.
-
-    Examples:
-        >>> spread(range(10, 20), 4), spread(range(2), 4)
-        ([10, 12, 15, 17], [0, 1])
-    """
-    count = min(count, len(indices))
-    return [indices[number * len(indices) // count] for number in range(count)]
 
 
 def image_size_of(pairs: Sequence[StereoPair]) -> tuple[int, int]:

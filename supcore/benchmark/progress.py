@@ -1,10 +1,15 @@
 """How long a benchmark will take, and how far it is: a bar in a terminal, and lines in a log."""
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from typing import Any, NamedTuple
 
+from torch import Tensor
 from tqdm import tqdm
+
+from supcore.networks import StereoNetwork
+from supcore.progress import _Pace
 
 SECONDS_BETWEEN_LINES = 30
 
@@ -44,8 +49,7 @@ class Progress:
         self._of_one = of_one
         self._total = total.seconds(of_one)
         self._earlier = self.done.seconds(of_one)
-        self._begin = self._clock()
-        self._last_line = self._begin
+        self._pace = _Pace(SECONDS_BETWEEN_LINES, self._clock)
 
         expected = f"expected to take about {duration(self._total - self._earlier)}"
         self._log(f"resuming at {self._percent()} %; the rest is {expected}" if self._earlier else expected)
@@ -61,14 +65,11 @@ class Progress:
             self._bar.update(self._percent() - self._bar.n)
             return
 
-        now = self._clock()
         done = self.done.seconds(self._of_one)
-        is_due = finished or now - self._last_line >= SECONDS_BETWEEN_LINES
-        if not is_due or done <= self._earlier:
+        if done <= self._earlier or not self._pace.takes_line(is_urgent=bool(finished)):
             return
-        self._last_line = now
-        slowness = (now - self._begin) / (done - self._earlier)  # by which the expectation was off so far
-        line = f"{self._percent()} %, about {duration(slowness * (self._total - done))} left"
+        seconds_left = (self._total - done) / self._pace.rate(done - self._earlier)
+        line = f"{self._percent()} %, about {duration(seconds_left)} left"
         self._log(f"{line}; finished: {finished}" if finished else line)
 
     def close(self) -> None:
@@ -79,6 +80,29 @@ class Progress:
     def _percent(self) -> int:
         """The share of the work that is done; searches may take a little more than they were given."""
         return min(99, int(100 * self.done.seconds(self._of_one) / self._total))
+
+
+@contextmanager
+def _counting_passes(network: StereoNetwork, progress: Progress) -> Iterator[None]:
+    """Count every pass through a network within the block, and close the progress at its end."""
+    estimate = network.estimate
+    is_method = "estimate" not in vars(network)
+
+    def counted(left: Tensor, right: Tensor, **options: Any) -> list[Tensor]:
+        maps = estimate(left, right, **options)
+        work = Work(gradients=len(left)) if left.requires_grad else Work(predictions=len(left))
+        progress.advance(*work)
+        return maps
+
+    # A forward hook would miss `predict`, and a module around the network would hide its class from the attacks.
+    vars(network)["estimate"] = counted
+    try:
+        yield
+    finally:
+        vars(network)["estimate"] = estimate
+        if is_method:
+            del vars(network)["estimate"]
+        progress.close()
 
 
 def duration(seconds: float) -> str:

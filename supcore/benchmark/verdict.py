@@ -2,7 +2,7 @@
 
 import time
 from collections.abc import Callable, Sequence
-from contextlib import closing, suppress
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -24,7 +24,7 @@ from supcore.benchmark.errors import (
     work_of,
 )
 from supcore.benchmark.pairs import BenchmarkPairs, affordable, digest_of, divided, street_scenes
-from supcore.benchmark.progress import Progress, Work
+from supcore.benchmark.progress import Progress, Work, _counting_passes
 from supcore.benchmark.run import Run
 from supcore.benchmark.version import VERSION
 from supcore.data.dataset import StereoDataset, StereoPair, stack_pairs
@@ -119,7 +119,7 @@ def benchmark(
             # A network may depend on files that nothing here knows. Most changes of these show in this number.
             job["predictions"] = None if is_random else round(numbers["change_by_a_view"], 1)
             run.resume(checkpoint, job, network.device)
-        with closing(run.progress):
+        with _counting_passes(network, run.progress):
             run.progress.begin(work_of(chosen, has_gradient, is_random), seconds)
             progress("universal attacks")
             universal = errors_under_universal_attacks(network, chosen, has_gradient, run)
