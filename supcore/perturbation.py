@@ -12,6 +12,7 @@ from typing import Any, Literal
 import torch
 from torch import Tensor
 
+from supcore._compact_sups import FORMAT, unpacked
 from supcore.errors import SupError
 from supcore.files import atomic_path
 from supcore.files.tensors import is_safetensors, read_tensors, read_torch, write_tensors
@@ -212,9 +213,8 @@ class StereoPerturbation:
             (32, 64)
         """
         is_ours = Path(path).suffix == ".safetensors" or is_safetensors(path)
-        left, right, train_step, stated_size, stated_epsilon = (_read_safetensors if is_ours else _read_authors_file)(
-            path
-        )
+        content = _read_safetensors(path, image_size) if is_ours else _read_authors_file(path)
+        left, right, train_step, stated_size, stated_epsilon = content
         if epsilon is None:
             epsilon = _guess_epsilon(path, left, right) if stated_epsilon is None else stated_epsilon
         try:
@@ -274,13 +274,15 @@ def _two_sides(name: str, sides: Any) -> tuple[int, int]:
 _Content = tuple[Tensor, Tensor, int | None, tuple[int, int] | None, float | None]
 
 
-def _read_safetensors(path: str | Path) -> _Content:
+def _read_safetensors(path: str | Path, image_size: tuple[int, int] | None = None) -> _Content:
     tensors, header = read_tensors(path)
     try:
+        if "left" not in tensors and header.get("format") == FORMAT:
+            tensors["left"], tensors["right"] = unpacked(tensors, header, _size(image_size or header["image_size"]))
         step = header.get("train_step")
         train_step = None if step is None else int(step)
         return tensors["left"], tensors["right"], train_step, _size(header["image_size"]), float(header["epsilon"])
-    except (KeyError, TypeError, ValueError, OverflowError) as error:
+    except (LookupError, TypeError, ValueError, OverflowError) as error:
         raise SupError(
             f"{path}: not a perturbation file (without tiles, epsilon or image_size); choose a SUP's file"
         ) from error

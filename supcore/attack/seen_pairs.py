@@ -1,13 +1,17 @@
-"""Which stereo pairs a SUP was made on, so that nobody tests it on the same ones by mistake.
+"""Which stereo pairs a SUP or weights were optimized on, so that nobody tests them on the same ones by mistake.
 
-For each of these pairs, the file of the SUP has a short hash of the left image. So a pair is recognized in a copied or
+For each of these pairs, the file has a short hash of the left image. So a pair is recognized in a copied or
 renamed file, too.
 """
 
 import logging
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from hashlib import sha256
 from pathlib import Path
+from typing import Any
+
+import numpy as np
+from torch import nn
 
 from supcore.attack.optimization import ordered_batches
 from supcore.attack.options import SupOptions
@@ -62,5 +66,23 @@ def warn_of_seen_pairs(sup: str | Path, samples: Sequence[StereoSample]) -> None
 
 def _hash(sample: StereoSample) -> str:
     """The first twelve digits of a hash of the pair's left image."""
-    pixels = read_image(sample.left).tobytes()
-    return sha256(pixels).hexdigest()[:12]
+    return _pixel_hash(read_image(sample.left))
+
+
+def _pixel_hash(image: np.ndarray) -> str:
+    """The same for an image in memory, H×W×3 uint8."""
+    return sha256(image.tobytes()).hexdigest()[:12]
+
+
+def _recorded(header: Mapping[str, Any]) -> list[str]:
+    """The hashes in a header, which anybody may have written."""
+    hashes = header.get(HEADER)
+    return [str(value) for value in hashes] if isinstance(hashes, list) else []
+
+
+def _tuned_on(network: nn.Module) -> list[str]:
+    """The hashes in the files of weights that were loaded into a network, or into a part of it."""
+    hashes = []
+    for part in network.modules():
+        hashes += _recorded(vars(part).get("_weights_header", {}))
+    return hashes

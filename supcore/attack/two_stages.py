@@ -129,7 +129,7 @@ def repeated_down(tiles: Tensor, height: int) -> Tensor:
     return tiles.repeat(1, 1, repeats, 1)[:, :, :height]
 
 
-def smooth_d1(disparity: Tensor, reference: Tensor) -> Tensor:
+def smooth_d1(disparity: Tensor, reference: Tensor, softness: float = 1.0) -> Tensor:
     """The share of pixels that are more than 3 px off, from 0 to 1, with a sigmoid in place of the threshold.
 
     It counts errors in both directions, and has no gradient where a pixel is clearly wrong already.
@@ -137,6 +137,7 @@ def smooth_d1(disparity: Tensor, reference: Tensor) -> Tensor:
     Args:
         disparity: N×1×H×W, pixels.
         reference: N×1×H×W, pixels; where it is not positive, pixels do not count.
+        softness: the width of the sigmoid in pixels.
 
     Examples:
         >>> round(float(smooth_d1(torch.tensor([13.0, 90.0, 5.0]), torch.tensor([10.0, 10.0, 0.0]))), 3)
@@ -144,4 +145,4 @@ def smooth_d1(disparity: Tensor, reference: Tensor) -> Tensor:
     """
     valid = valid_pixels(reference)
     error = torch.where(valid, disparity - reference, 0).abs()
-    return (torch.sigmoid(error - _THRESHOLD) * valid).sum() / valid.sum().clamp(min=1)
+    return (torch.sigmoid((error - _THRESHOLD) / softness) * valid).sum() / valid.sum().clamp(min=1)

@@ -111,7 +111,7 @@ def _describe(path: Path) -> Description:
     if not is_safetensors(path):
         return _describe_sup(path, {})  # a file of the authors
     tensors, header = read_tensors(path)
-    if not tensors or tensors.keys() == {"left", "right"}:
+    if not tensors or tensors.keys() in ({"left", "right"}, {"signs"}):
         return _describe_sup(path, header)
     if "architecture" in header:
         count = sum(tensor.numel() for tensor in tensors.values())
