@@ -10,7 +10,7 @@ from matplotlib.lines import Line2D
 from matplotlib.transforms import Bbox
 
 from supcore.evaluation.labels import label
-from supcore.reporting.benchmark_rows import has_seen_the_data, matcher_name
+from supcore.reporting._row import distinct_name, has_seen_the_data
 from supcore.reporting.leaderboard import Row, standing
 from supcore.reporting.style import PAGE_WIDTH, legend_below, styled
 
@@ -51,10 +51,13 @@ def clean_against_worst(rows: Sequence[Row]) -> Figure:
 
     handles = [Line2D([], [], color=_COLOR, linewidth=0.7, alpha=0.35, label="95 % interval over images")]
     if any(map(has_seen_the_data, rows)):
-        handles.append(Line2D([], [], **_looks(False, True), label="trained on these data sets"))
+        handles.append(Line2D([], [], **_looks(False, True), label="trained on this data"))
     if any(map(standing, rows)):
         handles.append(Line2D([], [], **_looks(True, False), label="no gradients, or a warning"))
-    legend_below(figure, handles, at_most=3)
+    constant = rows[0].get("constant")
+    if constant is not None:
+        handles.append(axes.axhline(constant, color="0.4", linestyle="--", linewidth=0.8, label="best constant map"))
+    legend_below(figure, handles, at_most=4)
     _write_names(figure, axes, rows)
     return figure
 
@@ -77,7 +80,8 @@ def _write_names(figure: Figure, axes: Axes, rows: Sequence[Row]) -> None:
     radius = 3 * figure.dpi / 72
     taken = [Bbox([center - radius, center + radius]) for center in axes.transData.transform(points)]
     for row, point in zip(rows, points, strict=True):
-        name = axes.annotate(matcher_name(row), point, (0, 0), textcoords="offset points", va="center", fontsize=7)
+        text = distinct_name(row, rows)
+        name = axes.annotate(text, point, (0, 0), textcoords="offset points", va="center", fontsize=7)
         name.set(parse_math=False, in_layout=False)
         for offset, side in _PLACES:
             name.set(position=offset, horizontalalignment=side)

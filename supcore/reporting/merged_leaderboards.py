@@ -13,15 +13,11 @@ from supcore.errors import SupError
 from supcore.evaluation.columns import CLEAN, OWN
 from supcore.files import read_json
 from supcore.files.package_files import SHIPPED
-from supcore.reporting.intervals import FEWEST_IMAGES
-from supcore.reporting.leaderboard import ERRORS, Conditions, Row, leaderboard, rank, standing
-from supcore.reporting.merged_seeds import merge_seeds
+from supcore.reporting._row import checked, is_same_network, merge_seeds
+from supcore.reporting.leaderboard import Conditions, Row, leaderboard, rank, standing
 from supcore.reporting.selection import groups
 from supcore.reporting.summary import read_table
 from supcore.sup_names import epsilon_text
-
-# The values of a row that are text.
-_TEXTS = ("dataset", "reference", "target", "epsilon", "worst_source", "worst_size")
 
 
 def merged_leaderboard(paths: Sequence[str | Path]) -> list[Row]:
@@ -29,8 +25,8 @@ def merged_leaderboard(paths: Sequence[str | Path]) -> list[Row]:
 
     Args:
         paths: ``leaderboard.json`` of runs, verdicts of ``supcore benchmark``, or transfer tables. A network may be
-            in several of them if its weights or options differ; these are then added to its name. Results that differ
-            in the seed of the benchmark alone become one row, see :func:`~supcore.reporting.merged_seeds.merge_seeds`.
+            in several of them if its weights, options, precision or code differ; its name then says so. All runs of the
+            benchmark on one network become one row, see :func:`~supcore.reporting.merged_seeds.merge_seeds`.
 
     Raises:
         SupError: a file is no leaderboard, a network is in two of them, or networks were not evaluated under the same
@@ -44,6 +40,11 @@ def merged_leaderboard(paths: Sequence[str | Path]) -> list[Row]:
         for dataset, target in dict.fromkeys((row["dataset"], row["target"]) for row in rows_of_file):
             if (dataset, target) in file_of:
                 other = file_of[dataset, target]
+                first, *_, last = (
+                    row for row in rows + rows_of_file if (row["dataset"], row["target"]) == (dataset, target)
+                )
+                if "tested_by" in first:  # renaming would not help a result of another version
+                    _check_alike(first, last, path)
                 raise SupError(f"{path}: {target} on {dataset} is also in {other}; rename the network in one of them")
             file_of[dataset, target] = path
         rows += rows_of_file
@@ -55,7 +56,8 @@ def merged_leaderboard(paths: Sequence[str | Path]) -> list[Row]:
     for first, second in combinations(rows, 2):
         first_file = file_of[first["dataset"], first["target"]]
         second_file = file_of[second["dataset"], second["target"]]
-        if first_file != second_file and _are_compared(first, second):
+        is_of_other_run = first_file != second_file or "tested_by" in first
+        if is_of_other_run and _are_compared(first, second):
             _check_alike(first, second, second_file)
     return rank(rows)
 
@@ -68,12 +70,21 @@ def _tell_weights_apart(rows_by_file: Mapping[str, Sequence[Row]]) -> None:
             namesakes.setdefault((row["dataset"], row["target"]), []).append((path, row))
 
     for results in namesakes.values():
-        variants = {(row.get("weights_hash"), str(row.get("options"))) for _, row in results}
-        if len(variants) == 1:
+        _, first = results[0]
+        if all(is_same_network(first, row) for _, row in results):
             continue
-        have_other_names = len({row.get("weights") for _, row in results}) == len(results)
-        for path, row in results:
-            row["target"] += f" ({row.get('weights') or 'no weights' if have_other_names else path})"
+        weights = [str(row.get("weights") or "no weights") for _, row in results]
+        for (_, row), name, addition in zip(results, weights, _differences(results), strict=True):
+            row["target"] += f" ({name if weights.count(name) == 1 else addition})"
+
+
+def _differences(results: Sequence[tuple[str, Row]]) -> list[str]:
+    """What tells results with equally named weights apart: their precisions, or else their files and places."""
+    precisions = [str(row.get("precision", "float32")) for _, row in results]
+    if len(set(precisions)) == len(results):
+        return precisions
+    paths = [path for path, _ in results]
+    return [path if paths.count(path) == 1 else f"{path} {number}" for number, path in enumerate(paths, start=1)]
 
 
 def _are_compared(first: Row, second: Row) -> bool:
@@ -94,7 +105,7 @@ def read_leaderboard(path: str | Path) -> list[Row]:
     try:
         content = read_json(path)
         entries = [content] if isinstance(content, dict) else content  # a single verdict stands alone
-        rows = [_checked(entry) for entry in entries]
+        rows = [checked(entry) for entry in entries]
     except (OSError, ValueError, TypeError, KeyError, AttributeError) as error:
         raise SupError(
             f"{path}: not a leaderboard ({error}); choose the leaderboard.json of a run, or a file that "
@@ -111,38 +122,6 @@ def _read_rows(path: str) -> list[Row]:
     if not all(row["conditions"] for row in rows):
         raise SupError(f"{path}: not of a benchmark; make it with config/benchmark.yaml, or give tables/transfer.csv")
     return rows
-
-
-def _checked(entry: Row) -> Row:
-    """A row with values of the right kinds. Some rows lack a few, such as verdicts."""
-    row = dict(entry)
-    row.setdefault("waves", None)
-    row.setdefault("worst_seed", None)
-    row.setdefault("warnings", [])
-    row.setdefault("conditions", {})
-    if "seed" in row:
-        row["seed"] = int(row["seed"])
-    row["n_images"] = int(row["n_images"])
-    row["n_sups"] = int(row["n_sups"])
-    if row["n_images"] < FEWEST_IMAGES:
-        row["worst_ci"] = None  # which says nothing about so few
-
-    low, high = row["worst_ci"] or (row["worst"], row["worst"])
-    errors = [row["worst"], low, high]
-    errors += [row[name] for name in ERRORS if row[name] is not None]
-    if not all(0 <= error <= 100 for error in errors):  # NaN, too
-        raise ValueError("an error is no percentage")
-
-    for name in _TEXTS:
-        row[name] = str(row[name])
-    row["epsilon"] = epsilon_text(float(row["epsilon"]))
-    row["warnings"] = [str(warning) for warning in row["warnings"]]
-    for name in row.keys() & {"trained_on", "command"}:
-        row[name] = str(row[name])
-    if "doubts" in row:
-        row["doubts"] = [str(doubt) for doubt in row["doubts"]]
-    row["conditions"] = {str(name): str(value) for name, value in row["conditions"].items()}
-    return row
 
 
 def _rows_of_table(table: pd.DataFrame) -> list[Row]:

@@ -14,7 +14,7 @@ from PIL import Image
 from supcore.errors import SupError
 from supcore.evaluation.labels import label
 from supcore.files import read_json
-from supcore.reporting.benchmark_rows import matcher_name
+from supcore.reporting._row import distinct_name
 from supcore.reporting.intervals import FEWEST_IMAGES
 from supcore.reporting.leaderboard import Row, strongest
 from supcore.reporting.printed_leaderboard import WEAKER_TEST, is_benchmark, miniature_notes, notes, printed
@@ -88,7 +88,9 @@ def to_html(rows: list[Row], about: Mapping[str, str], *, stands_alone: bool = F
         "leaderboard.html.j2",
         boards=printed(rows),
         pictures=_leaderboard_pictures(rows) if is_benchmark(rows) else [],
-        commands=[(matcher_name(row), row["command"]) for row in rows if "command" in row],
+        commands=[
+            (distinct_name(row, rows), row["command"], row.get("proofs", [])) for row in rows if "command" in row
+        ],
         notes=notes(rows),
         miniatures=miniature_notes(rows),
         about=about,

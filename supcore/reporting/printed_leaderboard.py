@@ -7,7 +7,7 @@ import pandas as pd
 from supcore.evaluation.labels import label, miniature_note, miniature_of, network_label
 from supcore.evaluation.miniatures import Miniature, stored_miniature
 from supcore.files.tables import spreadsheet_text
-from supcore.reporting.benchmark_rows import matcher_name
+from supcore.reporting._row import distinct_name, error_cells, reservations, worst_cell
 from supcore.reporting.leaderboard import ERRORS, Row, boards, standing
 
 # The order of columns in print and in CSV files. Scripts take columns by their places, so add new ones at the end.
@@ -18,6 +18,8 @@ _CSV_COLUMNS += ["worst_source", "worst_size", "n_images", "n_sups", "rank", "fa
 _CSV_COLUMNS += ["worst_ci_low", "worst_ci_high", "last_rank", "waves", "worst_seed", "warnings"]
 _FURTHER_CSV_COLUMNS = ["per_image", "tested_by"]  # of `supcore benchmark`, before all others that rows may have
 _LAST_CSV_COLUMNS = ["seed", "n_seeds", "worst_lowest"]  # behind all others, if a row has them
+_LAST_CSV_COLUMNS += ["precision", "code_hash", "effort", "found", "found_blind", "worst_as_newcomer"]
+_LAST_CSV_COLUMNS += ["clean_bad1", "worst_bad1", "constant"]
 
 WEAKER_TEST = (
     "This ranks networks by the SUPs that a run happens to have. It is a weaker test than that of `supcore benchmark`, "
@@ -43,7 +45,7 @@ def printed(rows: Sequence[Row]) -> dict[str, pd.DataFrame]:
     for board in _sorted_boards(rows):
         table = pd.DataFrame([_cells(row) for row in board])
         if any("trained_on" in row for row in board):
-            table["network"] = [matcher_name(row) for row in board]
+            table["network"] = [distinct_name(row, rows) for row in board]
             table = table.drop(columns=["SUPs", "images", "year", "license", "bound"])  # so that its own ones fit
         tables[_title(board[0])] = _with_seeds_and_data(table, board, rows)
     return tables
@@ -83,6 +85,8 @@ def _with_seeds_and_data(table: pd.DataFrame, board: Sequence[Row], rows: Sequen
         table = table.assign(seeds=[row.get("n_seeds", 1) for row in board], spread=list(map(_spread, board)))
     if any("trained_on" in row for row in rows):
         table = table.assign(**{"trained on": [row.get("trained_on", "unknown") for row in board]})
+    if any("found" in row for row in rows):
+        table = table.join(pd.DataFrame([error_cells(row, ["found", "worst_bad1", "constant"]) for row in board]))
     return table
 
 
@@ -108,8 +112,7 @@ def notes(rows: Sequence[Row], name: Callable[[str], str] = label) -> list[str]:
     lines = []
     for row in rows:
         if standing(row) == "at least":
-            reasons = row["warnings"] or ["It has no gradients, so no SUP was made on it by them."]
-            lines += [f"{_network(row, name)}: {reason}" for reason in reasons]
+            lines += [f"{_network(row, name)}: {reason}" for reason in reservations(row)]
     if lines:
         lines.append("Their worst case may be far above the printed error: see docs/how-to/defense.md.")
     for row in rows:
@@ -152,25 +155,20 @@ def _title(row: Row) -> str:
 
 def _cells(row: Row, name: Callable[[str], str] = label) -> dict[str, str]:
     """A printed row by the headings of its columns. ``name`` gives the printed names of networks and sources."""
-    worst = f"{row['worst']:.1f}"
-    if row["worst_ci"]:
-        low, high = row["worst_ci"]
-        worst += f" [{low:.1f}, {high:.1f}]"
-    if standing(row) == "at least":
-        worst = f"at least {worst}"
     origin = f"{name(row['worst_source'])}, {row['worst_size']}"
     if row["worst_seed"] is not None:
         origin += f", seed {row['worst_seed']}"
+    if "proofs" in row and name is label:
+        origin = row.get("worst_attack", origin)
 
     cells = {
         "rank": "–" if standing(row) == "at least" else rank_text(row),
         "network": _network(row, name),
-        "worst SUP": worst,
+        "worst SUP": worst_cell(row),
         "from": origin,
         "family": row.get("family") or "–",
     }
-    for error, heading in ERRORS.items():
-        cells[heading] = "–" if row[error] is None else f"{row[error]:.1f}"
+    cells |= error_cells(row, list(ERRORS))
     cells["SUPs"] = str(row["n_sups"])
     cells["images"] = str(row["n_images"])
     for fact in ("year", "license"):
@@ -194,8 +192,11 @@ def to_table(rows: Sequence[Row], first_columns: Sequence[str] = ()) -> pd.DataF
             if isinstance(value, str):
                 cells[column] = spreadsheet_text(value)
         table_rows.append(cells)
-    table = pd.DataFrame(table_rows).drop(columns=["worst_ci", "conditions", "checks", "options"], errors="ignore")
+    nested = ["worst_ci", "conditions", "checks", "options", "proofs"]
+    table = pd.DataFrame(table_rows).drop(columns=nested, errors="ignore")
+    # Only on the open leaderboard does `command` have a place among the older columns.
+    last = _LAST_CSV_COLUMNS if "trained_on" in table else [*_LAST_CSV_COLUMNS, "command"]
     further = [column for column in _FURTHER_CSV_COLUMNS if column in table]
-    further += [column for column in table.columns if column not in _LAST_CSV_COLUMNS]
-    further += [column for column in _LAST_CSV_COLUMNS if column in table]
+    further += [column for column in table.columns if column not in last]
+    further += [column for column in last if column in table]
     return table.reindex(columns=list(dict.fromkeys([*first_columns, *_CSV_COLUMNS, *further])))
