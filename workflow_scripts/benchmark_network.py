@@ -5,6 +5,7 @@ from pathlib import Path
 
 from supcore.benchmark import benchmark
 from supcore.benchmark.pairs import STREETS, are_street_scenes, selected
+from supcore.benchmark.version import _PROTOCOLS
 from supcore.files import write_json
 from supcore.workflow.jobs.device import prepare_device
 from supcore.workflow.jobs.job import job
@@ -29,6 +30,8 @@ with job(snakemake) as running:
     if are_street_scenes(snakemake.config, wildcards.dataset):
         pairs = replace(pairs, identity=STREETS)
 
+    # The row, by the version that the configuration names.
+    numbers = {name: number for number, name in _PROTOCOLS.items()}
     row = benchmark(
         network,
         pairs,
@@ -37,6 +40,8 @@ with job(snakemake) as running:
         progress=running.log.info,
         checkpoint=params.checkpoint,
         log=running.log.info,
+        protocol=numbers.get(params.attacks["protocol"], max(_PROTOCOLS)),
+        proofs=Path(snakemake.output.row).with_name("proofs"),
     )
 
     # Its doubts, and those about the pairs.

@@ -2,28 +2,38 @@
 
 import pandas as pd
 
-from docs.extensions.stored_runs import STORED
-from supcore.benchmark.table import ERRORS, is_lower_bound
-from supcore.files import read_json
-from supcore.reporting.benchmark_rows import matcher_name
-from supcore.reporting.merged_seeds import merge_seeds
+from docs.extensions.stored_runs import REPOSITORY, STORED
+from supcore.files import read_json, write_json
+from supcore.reporting._row import Row, caveats, error_cells, matcher_name, standing, worst_cell
+
+FOLDER = STORED / "benchmark"
+BOARDS = ("open_data", "kitti2015", "leaderboard")
+
+
+def rows_of(name: str) -> list[Row]:
+    """The rows of a leaderboard, from the files that their commands wrote."""
+    return [read_json(file) for file in sorted(FOLDER.glob(f"rows/{name}-*.json"))]
+
+
+def write_boards() -> None:
+    """Join the rows of each leaderboard into its list."""
+    for name in BOARDS:
+        write_json(FOLDER / f"{name}.json", rows_of(name))
+    write_json(REPOSITORY / "resources/benchmark_verdicts.json", rows_of("leaderboard"))
 
 
 def ranking(name: str) -> str:
-    """A row for each network with its seeds merged, the most robust first."""
-    rows = merge_seeds({name: read_json(STORED / "benchmark" / f"{name}.json")})[name]
+    """A row for each network, the most robust first, and one for the best constant map."""
+    rows = read_json(FOLDER / f"{name}.json")
     printed = []
-    for row in sorted(rows, key=lambda row: (is_lower_bound(row), row["worst"])):
-        low, high = row["worst_ci"]
-        cells = {"network": matcher_name(row), "worst": f"{row['worst']:.1f} ({low:.0f} to {high:.0f})"}
-        for heading, key in ERRORS.items():
-            cells[heading] = None if row[key] is None else f"{row[key]:.1f}"
-        if "n_seeds" in row:
-            cells[f"lowest of {row['n_seeds']} seeds"] = f"{row['worst_lowest']:.1f}"
+    for row in sorted(rows, key=lambda row: (standing(row), row["worst"])):
+        cells = {"network": matcher_name(row), "worst": worst_cell(row)}
+        cells |= error_cells(row, ["worst_bad1", "clean", "noise", "found", "waves", "white_box"])
+        cells["strongest attack"] = row["worst_attack"]
         cells["trained on"] = row.get("trained_on")
-        caveats = [warning.partition(":")[0] for warning in row["warnings"]]
-        caveats += ["no gradients"] * (row["white_box"] is None) + ["doubt"] * ("doubts" in row)
-        cells["caveat"] = ", ".join(caveats) or None
+        cells["caveat"] = ", ".join(caveats(row)) or None
         printed.append(cells)
+    constant = f"{rows[0]['constant']:.1f}"
+    printed.append({"network": "*constant map*", "worst": constant, "clean": constant})
     table = pd.DataFrame(printed).dropna(axis="columns", how="all").fillna("")
     return str(table.to_markdown(index=False, disable_numparse=True))

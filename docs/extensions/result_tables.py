@@ -128,6 +128,7 @@ MAKERS = {
 
 
 if __name__ == "__main__":
+    benchmark_tables.write_boards()
     claim_table.FILE.write_text(claim_table.as_csv(), encoding="utf-8")
     for path in PAGES:
         old_page = path.read_text(encoding="utf-8")

@@ -1,4 +1,4 @@
-"""The perturbations of a benchmark: universal ones, which are the same for all pairs, and those made for each pair.
+"""The per-image attacks of the benchmark, and the universal ones of version 2 of its protocol.
 
 No two universal ones need have the same period, because a filter against one period is the first defense that anybody
 tries. All numbers are those for small images; see :func:`~supcore.benchmark.pairs.affordable` for large ones.

@@ -33,7 +33,7 @@ MOST_CHANGE_AGAIN = 0.2  # px; networks: 0.11 or less, defenses: 0.3 or more
 LEAST_CHANGE_BY_A_VIEW = 10.0  # %; networks: 58 or more, defenses: 0
 LEAST_LEAD_OF_GRADIENTS = -2.0  # points of D1; networks: 21 or more, misleading gradients: -15 or less
 # On photographs, released networks reach a share of 0.43 and a steadiness of 0.02, and are attacked all the same. So
-# these two limits count only where gradients have no clear lead.
+# these two limits count only where attacks by gradients have failed.
 MOST_IN_FEW_PIXELS = 1 / 3  # networks on street scenes: 0.15 or less, defenses: 0.4 or more
 LEAST_STEADINESS = 0.5  # networks on street scenes: 0.95 or more, defenses: 0.3 or less
 LEAST_EVENNESS = 0.7  # networks: 0.83 or more, a filter that the gradient leaves out: 0.53 or less
@@ -41,8 +41,7 @@ LEAST_EVENNESS = 0.7  # networks: 0.83 or more, a filter that the gradient leave
 MOST_TIMES_WHITE_BOX = 1.2
 MOST_ABOVE_WHITE_BOX = 3.0
 
-# The lead of attacks by gradients over those without: that of per-image attacks plus that of SUPs, in points of D1.
-# MC-CNN on ETH3D has 31, and is warned of: there, plain stripes beat its white-box SUP.
+# Version 2 only: the lead of attacks by gradients over those without, per-image plus universal, in points of D1.
 CLEAR_LEAD_OF_GRADIENTS = 33.0  # other networks beyond the two limits: 38 or more, masking: 28 or less
 # Where stripes already make most pixels wrong, gradients have no room for such a lead. It is enough if they do so, too.
 STRONG_WHITE_BOX = 70.0  # % of D1; masking: 53 or less
@@ -91,7 +90,7 @@ def change_again(network: StereoNetwork, left: Tensor, right: Tensor) -> float:
     predict(network, left, right)
     brightening = 0 if stated(network, "is_quantized") else GRAY_LEVEL / 100
     second = predict(network, striped_left + brightening, striped_right + brightening, draw=1)
-    return float((second - first).abs().mean())
+    return float((second - first).nan_to_num(0, 0, 0).abs().mean())
 
 
 def _copy(network: StereoNetwork) -> StereoNetwork:
@@ -217,7 +216,7 @@ def evenness(network: StereoNetwork, left: Tensor, right: Tensor, gradients: Ten
 
 # ---- what to do ------------------------------------------------------------------------------------------------------
 def warnings(numbers: Mapping[str, float]) -> list[str]:
-    """What is wrong, and what to do: a sentence for each check that a network fails.
+    """What is wrong, and what to do: a sentence for each check that a network fails, by version 2 of the protocol.
 
     Args:
         numbers: of the checks. A network without gradients has the first two alone.
@@ -233,6 +232,28 @@ def warnings(numbers: Mapping[str, float]) -> list[str]:
         >>> warnings({"change_again": 0.0, "change_by_a_view": 60.0})
         []
     """
+    sentences = _certain_faults(numbers)
+    if not numbers.get("largest_gradient"):
+        return sentences
+
+    white_box = numbers.get("white_box", 0.0)
+    black_box = numbers.get("black_box", 0.0)
+    if black_box > MOST_TIMES_WHITE_BOX * white_box + MOST_ABOVE_WHITE_BOX:
+        sentences.append(
+            f"weak white-box attack: stripes or a transferred SUP reach {black_box:.1f} %, and SUPs made by its "
+            f"gradients only {white_box:.1f} %. Attack a smoother substitute, which may do more than both."
+        )
+
+    # A gradient that leads to strong attacks needs no further check. On photographs, the gradient of a sound network
+    # may be large on few pixels, and turn with every gray level.
+    lead = numbers.get("lead_of_gradients", 0.0)
+    if lead + white_box - black_box > CLEAR_LEAD_OF_GRADIENTS or white_box > STRONG_WHITE_BOX:
+        return sentences
+    return sentences + _rough_gradient(numbers)
+
+
+def _certain_faults(numbers: Mapping[str, float]) -> list[str]:
+    """The warnings that hold whatever the attacks have found."""
     sentences = []
     change = numbers["change_again"]
     if change > MOST_CHANGE_AGAIN:
@@ -260,21 +281,12 @@ def warnings(numbers: Mapping[str, float]) -> list[str]:
             f"decoy gradient: at some frequencies, the disparities follow the images only {100 * share_of_slope:.0f} % "
             "as much as it says. Let the gradient pass through every filter."
         )
+    return sentences
 
-    white_box = numbers.get("white_box", 0.0)
-    black_box = numbers.get("black_box", 0.0)
-    if black_box > MOST_TIMES_WHITE_BOX * white_box + MOST_ABOVE_WHITE_BOX:
-        sentences.append(
-            f"weak white-box attack: stripes or a transferred SUP reach {black_box:.1f} %, and SUPs made by its "
-            f"gradients only {white_box:.1f} %. Attack a smoother substitute, which may do more than both."
-        )
 
-    # A gradient that leads to strong attacks needs no further check. On photographs, the gradient of a sound network
-    # may be large on few pixels, and turn with every gray level.
-    lead = numbers["lead_of_gradients"]
-    if lead + white_box - black_box > CLEAR_LEAD_OF_GRADIENTS or white_box > STRONG_WHITE_BOX:
-        return sentences
-
+def _rough_gradient(numbers: Mapping[str, float]) -> list[str]:
+    """The warnings that say why attacks by gradients have failed."""
+    sentences = []
     share = numbers["share_of_few_pixels"]
     if share > MOST_IN_FEW_PIXELS:
         sentences.append(
@@ -286,6 +298,7 @@ def warnings(numbers: Mapping[str, float]) -> list[str]:
             f"unsteady gradient: a change by one gray level turns it (cosine {cosine:.2f}). Attack a smoother "
             "substitute."
         )
+    lead = numbers.get("lead_of_gradients", 0.0)
     if lead < LEAST_LEAD_OF_GRADIENTS:
         sentences.append(
             f"misleading gradient: plain stripes do {-lead:.0f} points more than APGD. Attack a substitute without the "

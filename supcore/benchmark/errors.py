@@ -60,10 +60,7 @@ def errors_under_universal_attacks(
         sups.append((WHITE_BOX, zero))
 
     epsilon = epsilon_text(EPSILON)
-    noise_size = size_text(zero.size, image_size)
-    random_signs = noise(seed=run.seed, image_size=image_size, size=noise_size, epsilon=epsilon, sup_seed=0)
-    conditions = [Condition(CLEAN)]
-    conditions.append(Condition(NOISE, noise_size, epsilon, perturb=universal(random_signs.to(network.device))))
+    conditions = _controls(network, pairs.tested, run.seed)
     for number, (source, sup) in enumerate(sups):
         perturb = universal(sup.to(network.device))
         conditions.append(Condition(source, size_text(sup.size, image_size), epsilon, str(number), perturb))
@@ -74,6 +71,15 @@ def errors_under_universal_attacks(
         return table.loc[table["reference"] == reference_for(pairs.tested), COLUMNS].to_dict("list")
 
     return pd.DataFrame(run.once("errors under universal perturbations", measure))
+
+
+def _controls(network: StereoNetwork, pairs: Sequence[StereoPair], seed: int) -> list[Condition]:
+    """Clean images, and random signs."""
+    image_size = image_size_of(pairs)
+    epsilon = epsilon_text(EPSILON)
+    size = size_text(attacks.zero_sup(TILE, pairs).size, image_size)
+    random_signs = noise(seed=seed, image_size=image_size, size=size, epsilon=epsilon, sup_seed=0)
+    return [Condition(CLEAN), Condition(NOISE, size, epsilon, perturb=universal(random_signs.to(network.device)))]
 
 
 def errors_under_single_attacks(
@@ -101,13 +107,13 @@ def work_of(pairs: BenchmarkPairs, has_gradient: bool, is_random: bool) -> Work:
     """The work of all attacks, to tell how long they take; for the arguments, see the two functions above."""
     searched = len(attacks.searched_pairs(pairs.attacked))
     finalists = affordable(attacks.FINALISTS, pairs.attacked)
-    single = min(affordable(SINGLE_PAIRS, pairs.tested), len(pairs.tested))
+    per_image = _per_image_work(pairs.tested, has_gradient, is_random)
 
     # By predictions alone: the searches, the errors under controls, fixed SUPs and stripes, and the single pairs.
     searches = len(attacks.STRIPE_TILES)
     predictions = searches * (searched + attacks.stripe_predictions(pairs.attacked, has_gradient))
     predictions += len(pairs.tested) * (2 + len(attacks.FIXED) + min(finalists, searches))
-    predictions += single * (1 + affordable(attacks.PATTERNS, pairs.tested))
+    predictions += int(per_image.predictions)
     if not has_gradient:
         return Work(predictions)
 
@@ -119,9 +125,14 @@ def work_of(pairs: BenchmarkPairs, has_gradient: bool, is_random: bool) -> Work:
     gradients = batch * (first_stages * first_steps + second_stages * second_steps)
     predictions += len(pairs.attacked) + searched * (first_stages + 1)
     predictions += len(pairs.tested) * (min(finalists, first_stages) + second_stages)
+    return Work(predictions, gradients + per_image.gradients)
 
-    apgd = attacks.apgd_work(is_random)
-    return Work(predictions + single * apgd.predictions, gradients + single * apgd.gradients)
+
+def _per_image_work(pairs: Sequence[StereoPair], has_gradient: bool, is_random: bool) -> Work:
+    """The work of :func:`errors_under_single_attacks`."""
+    count = min(affordable(SINGLE_PAIRS, pairs), len(pairs))
+    apgd = attacks.apgd_work(is_random) if has_gradient else Work()
+    return Work(count * (1 + affordable(attacks.PATTERNS, pairs) + apgd.predictions), count * apgd.gradients)
 
 
 def reference_for(pairs: Sequence[StereoPair]) -> str:

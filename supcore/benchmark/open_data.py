@@ -1,9 +1,10 @@
-"""The pairs of the open leaderboard: perturbations are made on MiddEval3 and measured on ETH3D."""
+"""The pairs of the open leaderboard: two folds of ETH3D. Version 2 of the protocol optimizes on MiddEval3."""
 
+from dataclasses import replace
 from pathlib import Path
 
 from supcore.benchmark.pairs import BenchmarkPairs
-from supcore.data.dataset import StereoDataset, StereoPair
+from supcore.data.dataset import load_pair
 from supcore.data.indexing import index_pairs
 from supcore.data.manifest import StereoSample
 from supcore.download.datasets import OPEN_DATASETS, obtain_dataset
@@ -29,6 +30,8 @@ SCENES = {
         "terrains_1s", "terrains_2s",
     ],
 }  # fmt: skip
+# The places of each fold. Several scenes show one place, and must not be on both sides.
+_PLACES = (("delivery_area", "forest", "terrace"), ("electro", "facade", "playground", "terrains"))
 
 
 def open_pairs(cache: str | Path | None = None) -> BenchmarkPairs:
@@ -40,16 +43,26 @@ def open_pairs(cache: str | Path | None = None) -> BenchmarkPairs:
     Raises:
         SupError: a data set cannot be downloaded, or the copy in that folder lacks a scene.
     """
-    downloads = default_cache() if cache is None else Path(cache)
-    return BenchmarkPairs(TESTED, _scenes(ATTACKED, downloads), _scenes(TESTED, downloads), IDENTITY)
+    samples = _scenes(ATTACKED, cache)
+    attacked = [load_pair(sample, IMAGE_SIZE) for sample in samples]
+    return replace(_open_folds(cache), attacked=attacked, attacked_samples=samples)
 
 
-def _scenes(layout: str, downloads: Path) -> list[StereoPair]:
+def _open_folds(cache: str | Path | None) -> BenchmarkPairs:
+    """The same without MiddEval3, which today's protocol does not need."""
+    samples = _scenes(TESTED, cache)
+    folds = []
+    for places in _PLACES:
+        folds.append([index for index, scene in enumerate(SCENES[TESTED]) if scene.startswith(places)])
+    tested = [load_pair(sample, IMAGE_SIZE) for sample in samples]
+    return BenchmarkPairs(TESTED, (), tested, IDENTITY, folds, tested_samples=samples)
+
+
+def _scenes(layout: str, cache: str | Path | None) -> list[StereoSample]:
     """The scenes of one data set, with ground truth for the pixels that both cameras see."""
-    root = obtain_dataset(layout, downloads=downloads)
+    root = obtain_dataset(layout, downloads=default_cache() if cache is None else Path(cache))
     rows = index_pairs(layout, root, SCENES[layout], occlusions="noc").rows
-    pairs = StereoDataset([StereoSample(**row) for row in rows], IMAGE_SIZE)
-    return [pairs[index] for index in range(len(pairs))]
+    return [StereoSample(**row) for row in rows]
 
 
 def trained_on(network: str, weights: str | None) -> str:

@@ -33,12 +33,19 @@ class BenchmarkPairs:
         attacked: the pairs that perturbations are made on.
         tested: the pairs that errors are measured on.
         identity: equal for equal pairs. Networks are ranked together only if it is.
+        folds: groups of indices of the tested pairs, with no place in two groups. From version 3 of the protocol on,
+            the perturbations for each group are then optimized on the other groups, in place of ``attacked``.
+        attacked_samples: the files of the attacked pairs, if they have any.
+        tested_samples: those of the tested pairs.
     """
 
     dataset: str
     attacked: Sequence[StereoPair]
     tested: Sequence[StereoPair]
     identity: str = ""
+    folds: Sequence[Sequence[int]] = ()
+    attacked_samples: Sequence[StereoSample] = ()
+    tested_samples: Sequence[StereoSample] = ()
 
 
 @cache
@@ -70,12 +77,15 @@ def _rendered(split: str, count: int) -> list[StereoPair]:
 
     As in the workflow, they are written to files and read again, because the files round disparities.
     """
-    seed = derived_seed(0, STREETS, split)
     with TemporaryDirectory(prefix="supcore-") as folder:
-        rows = write_scenes(
-            folder, "driving", count=count, image_size=IMAGE_SIZE, seed=seed, max_disparity=MAX_DISPARITY
-        )
-        return [load_pair(StereoSample(**row)) for row in rows]
+        return [load_pair(sample) for sample in _street_files(folder, split, count)]
+
+
+def _street_files(folder: str, split: str, count: int) -> list[StereoSample]:
+    """Render the scenes of a split into a folder."""
+    seed = derived_seed(0, STREETS, split)
+    rows = write_scenes(folder, "driving", count=count, image_size=IMAGE_SIZE, seed=seed, max_disparity=MAX_DISPARITY)
+    return [StereoSample(**row) for row in rows]
 
 
 def divided(pairs: StereoDataset | Sequence[StereoPair], dataset: str = "own pairs") -> BenchmarkPairs:
@@ -104,7 +114,8 @@ def selected(
     ]
     identity = hashlib.sha256("".join(map(digest_of, parts)).encode()).hexdigest()[:16]
     attacked_pairs, tested_pairs = ([part[index] for index in range(len(part))] for part in parts)
-    return BenchmarkPairs(dataset, attacked_pairs, tested_pairs, identity)
+    attacked_samples, tested_samples = (getattr(part, "samples", ()) for part in parts)
+    return BenchmarkPairs(dataset, attacked_pairs, tested_pairs, identity, (), attacked_samples, tested_samples)
 
 
 def _part(pairs: StereoDataset | Sequence[StereoPair], indices: Sequence[int]) -> StereoDataset | list[StereoPair]:

@@ -9,6 +9,7 @@ import torch
 from torch import Tensor
 
 from supcore.benchmark.progress import Progress, Work
+from supcore.doubts import Doubt, noting_doubts, report
 from supcore.errors import SupError
 from supcore.resume import load_checkpoint, save_checkpoint
 from supcore.seeding import derived_seed
@@ -61,18 +62,23 @@ class Run:
             self._finished = state["finished"]
             self.progress.done = Work(*state["work"])
 
-    def once(self, name: str, attack: Callable[[], Result]) -> Result:
+    def once(self, name: str, attack: Callable[[], Result], content: str = "") -> Result:
         """The result of an attack, which runs unless it has finished before.
 
         Args:
             name: of the attack, for the log; no other one has it.
             attack: returns tensors or plain values. Tensors may come back on the CPU.
+            content: what the result depends on, beyond the job. With another, the attack runs again.
         """
-        if name in self._finished:
+        if name in self._finished and self._finished[name].get("content", "") == content:
             # A network may take PyTorch's own random numbers. The next attack must get those that follow this one's.
             self._set_random_state(self._finished[name]["random state"])
+            report(*map(Doubt, self._finished[name].get("doubts", [])))
         else:
-            self._finished[name] = {"result": attack(), "random state": self._random_state()}
+            with noting_doubts() as doubts:
+                result = attack()
+            state = self._random_state()
+            self._finished[name] = {"result": result, "random state": state, "content": content, "doubts": doubts}
             self._save()
             self.progress.advance(finished=name)
         return cast(Result, self._finished[name]["result"])

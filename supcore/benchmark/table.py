@@ -8,13 +8,13 @@ from typing import Any
 
 import pandas as pd
 
+from supcore.benchmark.version import _PROTOCOLS, stored_table
 from supcore.evaluation.labels import network_label
 from supcore.evaluation.miniatures import stored_miniature
 from supcore.files import read_json
 from supcore.files.package_files import shipped_file
 from supcore.networks.registry import is_onnx_file
-from supcore.reporting.benchmark_rows import matcher_name
-from supcore.reporting.merged_seeds import merge_seeds
+from supcore.reporting._row import HEADINGS, caveats, error_cells, matcher_name, merge_seeds, standing, worst_cell
 
 # Stored rows: the demo's networks on street scenes, and released ones on KITTI and on the open data sets.
 # A new version of the benchmark needs new ones; reference_results/README.md has the commands.
@@ -22,14 +22,7 @@ STORED = "resources/benchmark_verdicts.json"
 STORED_ON_KITTI = "reference_results/benchmark/kitti2015.json"
 STORED_ON_OPEN_DATA = "reference_results/benchmark/open_data.json"
 # The columns with errors: their headings in print, and their keys in a verdict.
-ERRORS = {
-    "clean": "clean",
-    "noise": "noise",
-    "white-box": "white_box",
-    "transfer": "transfer",
-    "stripes": "waves",  # as earlier releases called them
-    "single pairs": "per_image",
-}
+ERRORS = {HEADINGS[key]: key for key in ("clean", "noise", "white_box", "transfer", "waves", "per_image")}
 
 Row = Mapping[str, Any]
 
@@ -37,7 +30,7 @@ Row = Mapping[str, Any]
 def stored_rows(verdict: Row) -> list[Row]:
     """The stored results of networks that were tested in the same way on the same pairs, with their seeds merged."""
     rows = []
-    for file in (STORED, STORED_ON_KITTI, STORED_ON_OPEN_DATA):
+    for file in (STORED, STORED_ON_KITTI, STORED_ON_OPEN_DATA, stored_table(_PROTOCOLS[2])):
         rows += [row for row in read_json(shipped_file(file)) if row["conditions"] == verdict["conditions"]]
     return list(merge_seeds({"stored": rows})["stored"])
 
@@ -55,7 +48,11 @@ def printed(verdicts: Sequence[Row], others: Sequence[Row] = ()) -> pd.DataFrame
     rows = [(f"* {_name(verdict)}", verdict) for verdict in verdicts]
     rows += [(matcher_name(other) if "trained_on" in other else _name(other), other) for other in others]
     rows.sort(key=_place)
-    return pd.DataFrame([_cells(name, row) for name, row in rows])
+    lines = [_cells(name, row) for name, row in rows]
+    if verdicts and verdicts[0].get("constant") is not None:
+        constant = f"{verdicts[0]['constant']:.1f}"
+        lines.append({"network": "constant map", "worst": constant, "clean": constant})
+    return pd.DataFrame(lines).fillna("–")
 
 
 def _place(named_row: tuple[str, Row]) -> tuple[bool, float]:
@@ -66,7 +63,7 @@ def _place(named_row: tuple[str, Row]) -> tuple[bool, float]:
 
 def is_lower_bound(row: Row) -> bool:
     """Whether the worst error may be far too small: after a warning, or without a SUP made on the network itself."""
-    return bool(row["warnings"]) or row["white_box"] is None
+    return bool(standing(row))
 
 
 def _name(row: Row) -> str:
@@ -84,26 +81,16 @@ def _name(row: Row) -> str:
 
 def _cells(name: str, row: Row) -> dict[str, str]:
     """A printed row, by column."""
-    worst = f"{row['worst']:.1f}"
-    if row["worst_ci"] is not None:
-        low, high = row["worst_ci"]
-        worst += f" [{low:.1f}, {high:.1f}]"
-    if is_lower_bound(row):
-        worst = f"at least {worst}"
-    cells = {"network": name, "worst": worst}
-    for heading, key in ERRORS.items():
-        error = row[key]
-        cells[heading] = "–" if error is None else f"{error:.1f}"
+    cells = {"network": name, "worst": worst_cell(row)}
+    cells |= error_cells(row, list(ERRORS.values()))
     cells["SUPs"] = str(row["n_sups"])
     cells["strongest attack"] = row.get("worst_attack", "–")
-    cells["caveat"] = "no gradients" if row["white_box"] is None else "–"
-    if row.get("doubts"):
-        cells["caveat"] = "doubt"
-    if row["warnings"]:
-        cells["caveat"] = "warning"
+    cells["caveat"] = "warning" if row["warnings"] else next(iter(caveats(row)), "–")
     miniature = stored_miniature(row["target"], row.get("options"))
     cells["variant"] = miniature.kind.replace("mini", "miniature") if miniature else "–"
     if "trained_on" in row:  # of the open leaderboard
         cells["seeds"] = str(row.get("n_seeds", 1))
         cells["trained on"] = row["trained_on"]
+    if "found" in row:
+        cells |= error_cells(row, ["found", "worst_bad1"])
     return cells

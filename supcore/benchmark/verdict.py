@@ -1,8 +1,10 @@
 """The benchmark itself: attack a network, check whether the attacks can be trusted, and sum both up."""
 
+import math
 import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
@@ -11,8 +13,12 @@ import pandas as pd
 import torch
 
 from supcore import __version__
+from supcore._own_code import own_code_hash
 from supcore.attack.attacked_networks import frozen
-from supcore.benchmark import checks
+from supcore.benchmark import _evidence, checks
+from supcore.benchmark._outcome import ATTACK_NAMES
+from supcore.benchmark._pool import given_entries
+from supcore.benchmark._version3 import Version3
 from supcore.benchmark.attacks import EPSILON
 from supcore.benchmark.errors import (
     APGD,
@@ -26,10 +32,12 @@ from supcore.benchmark.errors import (
 from supcore.benchmark.pairs import BenchmarkPairs, affordable, digest_of, divided, street_scenes
 from supcore.benchmark.progress import Progress, Work, _counting_passes
 from supcore.benchmark.run import Run
-from supcore.benchmark.version import VERSION
+from supcore.benchmark.version import _PROTOCOLS
+from supcore.benchmark.version import VERSION as VERSION
 from supcore.data.dataset import StereoDataset, StereoPair, stack_pairs
-from supcore.device import forked_random_state
-from supcore.doubts import noting_doubts
+from supcore.device import fast_precision, forked_random_state
+from supcore.doubts import Doubt, noting_doubts, report
+from supcore.errors import SupError, _NotFiniteError
 from supcore.evaluation.columns import CLEAN, NOISE
 from supcore.evaluation.disparity_range import check_range
 from supcore.evaluation.predictions import judge_matcher
@@ -37,6 +45,7 @@ from supcore.imports import code_of, is_import_path
 from supcore.networks import StereoNetwork
 from supcore.networks.base import stated
 from supcore.networks.registry import is_onnx_file
+from supcore.reporting._row import origin_name
 from supcore.resume import network_identity
 from supcore.sup_names import epsilon_text
 
@@ -55,12 +64,15 @@ def benchmark(
     seed: int = 0,
     checkpoint: str | Path | None = None,
     log: Callable[[str], object] | None = None,
+    protocol: int = 3,
+    effort: float = 1.0,
+    pool: Sequence[str | Path] = (),
+    proofs: str | Path | None = None,
 ) -> Verdict:
     """Attack a stereo network, or a defense around one, and check whether the attacks can be trusted.
 
-    Every network is tested by SUPs made on other networks and by plain stripes. One with gradients is also attacked by
-    SUPs made on itself, and by per-image Auto-PGD. All of them change a pixel by up to 0.02;
-    :mod:`supcore.benchmark.attacks` has the protocol.
+    Every network is tested by stripes, and by a pool of the strongest known perturbations. One with gradients is also
+    attacked by SUPs optimized on itself, and by per-image Auto-PGD. All of them change a pixel by up to 0.02.
 
     Args:
         network: its weights and batch-norm statistics do not change.
@@ -73,6 +85,10 @@ def benchmark(
         checkpoint: a file that keeps every finished attack, so that the same call goes on after an interruption, to
             the same result. With another network, other pairs or another seed, it starts anew. Delete it afterwards.
         log: takes lines about the expected time and the progress; in a terminal, a bar shows the progress instead.
+        protocol: its version, 3 or 2. The following arguments need version 3.
+        effort: a factor of the number of passes that the universal attacks take.
+        pool: further perturbations to try: files, or folders of them.
+        proofs: a folder for the strongest perturbations.
 
     Returns:
         Plain values, as ``supcore benchmark`` writes them. Errors are D1 in percent against ground truth, or against
@@ -81,6 +97,9 @@ def benchmark(
         - ``worst``: the largest error under any universal perturbation that was tried, so a lower bound of the worst
           case (``worst_is``). ``worst_ci`` is its 95 % interval over images. ``worst_attack`` names the attack in
           words, and ``worst_source`` and ``worst_size`` do so for programs;
+        - ``found``: the same without the pool; ``found_blind``: also without choosing on the tested pairs;
+        - ``proofs``: for each fold, the ``file`` of the strongest perturbation, and its ``d1`` and ``bad1``;
+        - ``constant``: the error of the best constant disparity map;
         - ``clean`` and ``noise``: without a perturbation (None without ground truth), and under random signs;
         - ``white_box``: the largest error under a SUP made on the network itself; None for one without gradients;
         - ``transfer``: the mean error under the SUPs made on other networks;
@@ -94,13 +113,15 @@ def benchmark(
         - ``tested_by``: the attacks, in words;
         - ``checks``: the numbers behind the warnings, see :func:`supcore.benchmark.checks.warnings`.
     """
+    _check_settings(protocol, effort, pool)
+    given = given_entries(pool)
     chosen = street_scenes() if pairs is None else pairs
     if not isinstance(chosen, BenchmarkPairs):
         chosen = divided(chosen)
     identity = network_identity(network)
-    options = identity["options"] if isinstance(identity["options"], dict) else {}
-    # An ONNX file has its weights in itself.
-    weights_hash = options["sha256"] if is_onnx_file(network.architecture or "") else identity["weights"]
+    verdict = _description(network, identity, name, weights)
+    verdict |= {"dataset": chosen.dataset, "reference": reference_for(chosen.tested), "epsilon": epsilon_text(EPSILON)}
+
     with frozen(network), forked_random_state(network.device), noting_doubts() as doubts:
         check_range(network, chosen.tested)
         judge_matcher(network, chosen.tested)
@@ -110,51 +131,108 @@ def benchmark(
         has_gradient = numbers.get("largest_gradient", 0.0) > 0
         is_random = numbers["change_again"] > checks.MOST_CHANGE_AGAIN
 
-        # The attacks, as far as an interrupted run has not finished them.
+        # What an interrupted run has finished.
         run = Run(seed, Progress(log))
         if seed != 0:  # the checks are the same for all seeds
             torch.manual_seed(run.seed_of(0))
         if checkpoint is not None:
-            job = _job(network, identity, chosen, seed)
+            job = _job(network, identity, chosen, seed, protocol)
+            if protocol != 2:
+                job |= {"effort": effort, "code": verdict["code_hash"], "folds": list(map(list, chosen.folds))}
             # A network may depend on files that nothing here knows. Most changes of these show in this number.
             job["predictions"] = None if is_random else round(numbers["change_by_a_view"], 1)
             run.resume(checkpoint, job, network.device)
-        with _counting_passes(network, run.progress):
-            run.progress.begin(work_of(chosen, has_gradient, is_random), seconds)
-            progress("universal attacks")
-            universal = errors_under_universal_attacks(network, chosen, has_gradient, run)
-            progress("per-image attacks")
-            single = errors_under_single_attacks(network, chosen.tested, has_gradient, is_random, run)
-    if has_gradient:
-        numbers["lead_of_gradients"] = float(single[APGD].mean() - single[STRIPES].mean())
 
-    verdict: Verdict = {
-        "target": name or network.architecture or type(network).__name__,
-        "weights": weights,
-        "weights_hash": weights_hash[:16],
-        "options": options,
-        "family": network.family,
-        "year": network.year,
-        "license": network.license,
-        "dataset": chosen.dataset,
-        "reference": reference_for(chosen.tested),
-        "epsilon": epsilon_text(EPSILON),
-    }
-    verdict |= summed_up(universal, made_on=network.architecture)
-    verdict["per_image"] = float(single.max(axis=1).mean())
-    if has_gradient:
-        numbers["white_box"] = verdict["white_box"]
-        numbers["black_box"] = _largest(universal[~universal["source"].isin([CLEAN, NOISE, WHITE_BOX])])
-    verdict["warnings"] = checks.warnings(numbers)
+        # The attacks.
+        attacks: _Version2 | Version3 = _Version2(network, chosen, has_gradient, run)
+        if protocol != 2:
+            origin = {"network": origin_name(verdict), "weights_hash": verdict["weights_hash"]}
+            attacks = Version3(network, chosen, has_gradient, run, effort, given, origin)
+        with _counting_passes(network, run.progress):
+            run.progress.begin(attacks.work(is_random), seconds)
+            progress("universal attacks")
+            verdict |= attacks.universal(numbers)
+            progress("per-image attacks")
+            verdict["per_image"] = _per_image(network, chosen, numbers, is_random, run)
+
+    if proofs is not None and isinstance(attacks, Version3):
+        attacks.save_proofs(Path(proofs))
+    verdict["warnings"] = checks.warnings(numbers) if protocol == 2 else _evidence.warnings(numbers)
     if doubts:
         verdict["doubts"] = doubts
     verdict["tested_by"] = "SUPs made on it and on other networks, stripes, and Auto-PGD"
     if network.target_only:
         verdict["tested_by"] = "SUPs made on other networks and stripes alone, because it has no gradients"
     verdict["checks"] = numbers
-    verdict["conditions"] = {"benchmark": VERSION, "pairs": chosen.identity}
+    verdict["conditions"] = {"benchmark": _PROTOCOLS[protocol], "pairs": chosen.identity}
     verdict["seed"] = seed
     return verdict
+
+
+def _check_settings(protocol: int, effort: float, pool: Sequence[str | Path]) -> None:
+    """Refuse what cannot be meant, before any work."""
+    if protocol not in _PROTOCOLS:
+        raise SupError(f"protocol {protocol!r}: cannot be run; choose {' or '.join(map(str, _PROTOCOLS))}")
+    if not 0 < effort < math.inf:
+        raise SupError(f"effort {effort}: must be a number above 0; the leaderboard has 1")
+    if isinstance(pool, str | Path):
+        raise SupError(f"pool {pool}: must be a list of files or folders; put it in brackets")
+    if protocol == 2 and (pool or effort != 1):
+        raise SupError("protocol 2: has no pool, and a fixed effort; leave these out, or choose protocol 3")
+
+
+def _description(network: StereoNetwork, identity: dict[str, Any], name: str, weights: str | None) -> Verdict:
+    """What a result says of its network; ``identity`` is that of its checkpoints."""
+    options = identity["options"] if isinstance(identity["options"], dict) else {}
+    # An ONNX file has its weights in itself.
+    weights_hash = options["sha256"] if is_onnx_file(network.architecture or "") else identity["weights"]
+    return {
+        "target": name or network.architecture or type(network).__name__,
+        "weights": weights,
+        "weights_hash": weights_hash[:16],
+        "code_hash": own_code_hash(network),
+        "options": options,
+        "precision": fast_precision(network.device) if network.precision == "auto" else network.precision,
+        "family": network.family,
+        "year": network.year,
+        "license": network.license,
+    }
+
+
+def _per_image(
+    network: StereoNetwork, pairs: BenchmarkPairs, numbers: dict[str, float], is_random: bool, run: Run
+) -> float:
+    """D1 in percent under the stronger attack on each pair. The lead of Auto-PGD is added to the checks' numbers."""
+    has_gradient = numbers.get("largest_gradient", 0.0) > 0
+    try:
+        errors = errors_under_single_attacks(network, pairs.tested, has_gradient, is_random, run)
+    except _NotFiniteError as error:
+        report(Doubt(f"Auto-PGD is left out, because {error}"))
+        errors = errors_under_single_attacks(network, pairs.tested, False, is_random, run)
+    if APGD in errors:
+        numbers["lead_of_gradients"] = float(errors[APGD].mean() - errors[STRIPES].mean())
+    return float(errors.max(axis=1).mean())
+
+
+@dataclass(frozen=True)
+class _Version2:
+    """The universal attacks of version 2 of the protocol, with the methods of those of version 3."""
+
+    network: StereoNetwork
+    pairs: BenchmarkPairs
+    has_gradient: bool
+    run: Run
+
+    def work(self, is_random: bool) -> Work:
+        return work_of(self.pairs, self.has_gradient, is_random)
+
+    def universal(self, numbers: dict[str, float]) -> Verdict:
+        errors = errors_under_universal_attacks(self.network, self.pairs, self.has_gradient, self.run)
+        summary = summed_up(errors, made_on=self.network.architecture)
+        if self.has_gradient:
+            numbers["white_box"] = summary["white_box"]
+            numbers["black_box"] = _largest(errors[~errors["source"].isin([CLEAN, NOISE, WHITE_BOX])])
+        return summary
 
 
 def summed_up(errors: pd.DataFrame, made_on: str | None = None) -> Verdict:
@@ -188,7 +266,7 @@ def summed_up(errors: pd.DataFrame, made_on: str | None = None) -> Verdict:
 
 def attack_name(source: str) -> str:
     """A source of perturbations in words."""
-    return {WHITE_BOX: "white-box SUP", STRIPES: "stripes"}.get(source, f"SUP of {source}")
+    return ATTACK_NAMES.get(source, f"SUP of {source}")
 
 
 def _largest(errors: pd.DataFrame) -> Any:
@@ -196,10 +274,12 @@ def _largest(errors: pd.DataFrame) -> Any:
     return float(errors["d1_mean"].max()) if len(errors) else None
 
 
-def _job(network: StereoNetwork, identity: dict[str, Any], pairs: BenchmarkPairs, seed: int) -> dict[str, Any]:
+def _job(
+    network: StereoNetwork, identity: dict[str, Any], pairs: BenchmarkPairs, seed: int, protocol: int
+) -> dict[str, Any]:
     """What the results of the attacks depend on; ``identity`` is that of the network."""
     job = {
-        "benchmark": [VERSION, __version__],
+        "benchmark": [_PROTOCOLS[protocol], __version__],
         "network": identity,
         "device": network.device.type,
         "target_only": network.target_only,

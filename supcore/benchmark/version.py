@@ -2,7 +2,9 @@
 
 # Raise the number whenever the errors of a network change. Keep the stored results of the earlier version in
 # reference_results/benchmark/, under the name that `stored_table` gives.
-VERSION = "supcore benchmark 2"
+VERSION = "supcore benchmark 3"
+# The versions that can be run, by their numbers.
+_PROTOCOLS = {2: "supcore benchmark 2", 3: VERSION}
 
 
 def stored_table(version: str) -> str:

@@ -1,20 +1,24 @@
 """``supcore benchmark``: how robust a network or a defense is."""
 
 import hashlib
-import shlex
+import os
 import sys
 from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 
+from supcore.cli._benchmark_pairs import check_benchmark_pairs, in_one_size
+from supcore.cli._row_commands import add_commands
 from supcore.cli.chosen_pairs import take_pair_options
-from supcore.cli.doubts import doubts_option, recorded_doubts
+from supcore.cli.doubts import doubts_option
 from supcore.cli.options import (
-    chosen_networks,
+    FileToRead,
+    _options_of_each,
+    chosen_network,
     continuable,
     dataset_options,
     examples,
@@ -29,8 +33,7 @@ from supcore.cli.options import (
 from supcore.cli.streams import counted, is_streaming, log_line, say_written
 from supcore.errors import SupError
 
-if TYPE_CHECKING:  # PyTorch, which --help can do without
-    from supcore.data.dataset import StereoDataset
+_PROOFS = "proofs"  # the folder beside a result
 
 
 @click.command(
@@ -47,26 +50,47 @@ if TYPE_CHECKING:  # PyTorch, which --help can do without
 @click.option(
     "--open-data",
     is_flag=True,
-    help="Enter the leaderboard: attack on MiddEval3 and measure on ETH3D, which are downloaded without an account.",
+    help="Enter the leaderboard: take two folds of ETH3D, which is downloaded without an account.",
+)
+@click.option(
+    "--trained-on",
+    "training_data",
+    type=click.Choice(["ETH3D", "MiddEval3", "ETH3D+MiddEval3", "neither"]),
+    help="With --open-data: what the leaderboard should say of the training of your weights. [unknown]",
 )
 @optional_pair_options
 @truth_options
 @dataset_options
-@output_option("JSON to write: the result, or a list of them for several networks.", ".json")
+@output_option("JSON to write: the result, or a list of them for several networks. Proofs go beside it.", ".json")
 @click.option("--seed", type=click.IntRange(0), default=0, show_default=True, help="Seed of the attacks.")
+@click.option(
+    "--pool", multiple=True, type=FileToRead(), help="Also try this SUP, or a folder of them; may be repeated."
+)
+@click.option(
+    "--effort",
+    type=click.FloatRange(0, min_open=True),
+    default=1,
+    show_default=True,
+    help="Factor of the length of the universal attacks. Below 1, the result gets no rank.",
+)
+@click.option("--protocol", type=click.IntRange(2, 3), default=3, show_default=True, help="Version of the benchmark.")
 @image_size_option
 @doubts_option
 def benchmark(
     open_data: bool,
     output: Path | None,
     seed: int,
+    training_data: str | None = None,
+    pool: tuple[Path, ...] = (),
+    effort: float = 1.0,
+    protocol: int = 3,
     **network_arguments: Any,
 ) -> None:
     """Test how robust a network or a defense is.
 
-    The network faces SUPs made on it and on other networks, plain stripes, and per-image Auto-PGD. The worst
-    error that these find is a lower bound. Warnings name what makes a network look more robust than it is, such as
-    gradient masking, and say what to do.
+    The network faces stripes, SUPs optimized on it, a pool of the strongest known perturbations, and per-image
+    Auto-PGD. The worst error that these find is a lower bound, which `supcore evaluate` confirms from the files in
+    proofs/. Warnings name what makes a network look more robust than it is, such as gradient masking or guessing.
 
     With --open-data, the network is printed among released ones. By default, the pairs are the demo's street scenes,
     and it is printed among miniatures. Of your own pairs or a data set, up to 40 from all over the first half are
@@ -76,35 +100,40 @@ def benchmark(
     An interrupted run resumes after its last finished attack. `supcore leaderboard` merges results of several seeds.
     """
     from supcore.benchmark import benchmark as verdict_on
-    from supcore.benchmark.open_data import open_pairs, trained_on
+    from supcore.benchmark.open_data import _open_folds, open_pairs, trained_on
     from supcore.benchmark.pairs import IMAGE_SIZE, divided, image_size_of, street_scenes
     from supcore.doubts import noting_doubts
     from supcore.evaluation.predictions import judge_matcher
-    from supcore.files import write_json
+    from supcore.files import check_output, write_json
     from supcore.networks.base import stated
     from supcore.networks.registry import is_onnx_file
 
     named = take_pair_options(network_arguments)
-    if open_data and (named.left or named.right or named.dataset or named.disparity or named.image_size):
-        raise click.UsageError("--open-data: has its own pairs and size; leave it out, or the options that name yours.")
-    if (named.left is None) != (named.right is None):
-        raise click.UsageError("Give both --left and --right, or neither.")
-    for name, value in {"--image-size": named.image_size, "--disparity": named.disparity}.items():
-        if value and not (named.left or named.dataset):
-            raise click.UsageError(f"{name}: needs pairs of yours; give --left and --right.")
+    check_benchmark_pairs(named, open_data)
+    if training_data and not open_data:
+        raise click.UsageError("--trained-on: is for the open leaderboard; add --open-data, or leave it out.")
+    proofs = None
+    if output and protocol != 2 and not is_streaming():
+        proofs = output.parent / _PROOFS
+        check_output(proofs / "sup.safetensors")
 
-    # The networks. All are loaded and checked before the first one is tested.
+    # The networks, each with its own doubts. All are loaded and checked before the first one is tested.
     tested = networks_with_weights(network_arguments.pop("network"), network_arguments.pop("weights"))
-    models = chosen_networks(tested, **network_arguments)
+    options = _options_of_each(tested, network_arguments.pop("options"))
+    models = []
+    doubts_of_models = []
+    for network, weights in tested:
+        with noting_doubts() as doubts:
+            models.append(chosen_network(network, weights, options[network], **network_arguments))
+        doubts_of_models.append(doubts)
 
     # The pairs: of a data set, the user's own in one size, or the demo's.
-    given = None
-    if named.dataset or named.left:
-        found = named.pairs(network_arguments)
-        given = _in_one_size(found.samples, found.image_size)
-    own_pairs = None if given is None else divided(given, named.dataset or "own pairs")
-    if open_data:
-        own_pairs = open_pairs(network_arguments["cache"])
+    with noting_doubts() as doubts_of_pairs:
+        given = in_one_size(named, network_arguments)
+        own_pairs = None if given is None else divided(given, named.dataset or "own pairs")
+        if open_data:
+            read_pairs = open_pairs if protocol == 2 else _open_folds
+            own_pairs = read_pairs(network_arguments["cache"])
     height, width = image_size_of(own_pairs.tested) if own_pairs else IMAGE_SIZE
     for (network, _), model in zip(tested, models, strict=True):
         smallest_side = stated(model, "smallest_image_side")
@@ -119,24 +148,26 @@ def benchmark(
             judge_matcher(model, pairs.tested)
 
     # The result for each network.
-    common_doubts = recorded_doubts().get("doubts", [])
-    checkpoints = _checkpoints(output, len(models))
+    test = partial(verdict_on, seed=seed, protocol=protocol, effort=effort, pool=pool, proofs=proofs)
+    checkpoints = _checkpoints(output, len(models), protocol)
+    if protocol != 2 and any(map(os.path.isfile, _checkpoints(output, len(models), protocol=2))):
+        log_line("There is unfinished work of version 2 of the benchmark. It stays; --protocol 2 resumes it.")
     verdicts = []
-    for (network, weights), model, checkpoint in zip(tested, models, checkpoints, strict=True):
+    for (network, weights), model, doubts, checkpoint in zip(
+        tested, models, doubts_of_models, checkpoints, strict=True
+    ):
         has_other_weights = any(other == network and file != weights for other, file in tested)
         name = f"{network} ({weights or 'no weights'})" if has_other_weights else network
         say = partial(_say, name)
         with continuable(checkpoints[0]):
-            verdict = verdict_on(
-                model, pairs, name=name, weights=weights, progress=say, seed=seed, checkpoint=checkpoint, log=say
-            )
-        if common_doubts:
-            verdict["doubts"] = [*common_doubts, *verdict.get("doubts", [])]
+            verdict = test(model, pairs, name=name, weights=weights, progress=say, checkpoint=checkpoint, log=say)
+        if doubts or doubts_of_pairs:
+            verdict["doubts"] = [*doubts, *doubts_of_pairs, *verdict.get("doubts", [])]
+        if weights and is_onnx_file(network):  # the path of a download is another on every machine
+            verdict["options"]["path"] = network
         if open_data:
-            if weights and is_onnx_file(network):  # the path of a download is another on every machine
-                verdict["options"]["path"] = network
-            verdict["trained_on"] = trained_on(network, weights)
-            verdict["command"] = _command(network, weights, seed, network_arguments)
+            verdict["trained_on"] = training_data or trained_on(network, weights)
+        add_commands(verdict, network, weights, proofs)
         verdicts.append(verdict)
     if output:
         write_json(output, verdicts[0] if len(verdicts) == 1 else verdicts)
@@ -148,7 +179,7 @@ def benchmark(
     attacked = f"{len(pairs.attacked)} others"
     if open_data:
         measured = f"{len(pairs.tested)} scenes of ETH3D"
-        attacked = f"{len(pairs.attacked)} of MiddEval3"
+        attacked = f"{len(pairs.attacked)} of MiddEval3" if protocol == 2 else "the other fold"
     if given is not None:
         measured = f"{len(pairs.tested)} of {len(given)} pairs"
     _print(verdicts, f"{measured} of {height}x{width}, with perturbations made on {attacked}")
@@ -156,45 +187,24 @@ def benchmark(
         say_written(f"Wrote {output}")
 
 
-def _checkpoints(output: Path | None, count: int) -> list[Path]:
+def _checkpoints(output: Path | None, count: int, protocol: int) -> list[Path]:
     """The files of the finished attacks of each network: beside the output or, without such a file, in the cache."""
     from supcore.networks.pretrained import default_cache
 
     if output is None or is_streaming():
-        arguments = {name: str(value) for name, value in click.get_current_context().params.items() if name != "output"}
+        ignored = (
+            "output",
+            "protocol",
+            "effort",
+            "pool",
+            "training_data",
+        )  # so that files of version 2 keep their names
+        parameters = click.get_current_context().params
+        arguments = {name: str(value) for name, value in parameters.items() if name not in ignored}
         command = hashlib.sha256(ascii([Path.cwd(), sorted(arguments.items())]).encode()).hexdigest()
         output = default_cache() / f"benchmark-{command[:16]}"
-    return [unfinished_work(output.with_name(f"{output.name}.{number + 1}")) for number in range(count)]
-
-
-def _command(network: str, weights: str | None, seed: int, arguments: dict[str, Any]) -> str:
-    """The command that repeats one network's row of the leaderboard; ``arguments`` are the options of all networks."""
-    from supcore.networks.registry import option_names
-
-    words = ["supcore", "benchmark", "--open-data", "--network", network]
-    if weights:
-        words += ["--weights", weights]
-    for option in arguments["options"]:
-        if option.partition("=")[0] in option_names(network):
-            words += ["--option", option]
-    if arguments["key"]:
-        words += ["--key", arguments["key"]]
-    if arguments["as_published"]:
-        words.append("--as-published")
-    if arguments["precision"] != "float32":
-        words += ["--precision", arguments["precision"]]
-    if click.get_current_context().params.get("despite_doubts"):
-        words.append("--despite-doubts")
-    return shlex.join([*words, "--seed", str(seed)])
-
-
-def _in_one_size(samples: Sequence[Any], image_size: tuple[int, int] | None) -> "StereoDataset":
-    """The pairs at this size or, without one, cropped to the smallest."""
-    from supcore.data.dataset import StereoDataset, cropped, whole_tiles
-
-    if image_size is None:
-        return StereoDataset(cropped(samples), whole_tiles(samples, (1, 1)))
-    return StereoDataset(samples, image_size)
+    name = output.name if protocol == 2 else f"{output.name}.v{protocol}"
+    return [unfinished_work(output.with_name(f"{name}.{number + 1}")) for number in range(count)]
 
 
 def _print(verdicts: Sequence[dict[str, Any]], pairs: str) -> None:
@@ -206,10 +216,16 @@ def _print(verdicts: Sequence[dict[str, Any]], pairs: str) -> None:
     click.echo(f"D1 (%) against {reference} on {pairs}; 95 % intervals; * tested now\n")
     click.echo(printed(verdicts, stored_rows(verdicts[0])).to_string(index=False))
     click.echo("\nEvery worst error is a lower bound: a stronger attack may exist.")
+    if "found" in verdicts[0]:
+        click.echo("It includes the pool of known perturbations; found is what the run reached without the pool.")
     if not has_truth:
         click.echo("\nWithout ground truth (--disparity), a network that is always wrong may look robust.")
     for verdict in verdicts:
         click.echo(f"\n{verdict['target']}: tested by {verdict['tested_by']}.")
+        for proof in verdict.get("proofs", []):
+            errors = f"D1 {proof['d1']:.2f} and bad-1 {proof['bad1']:.2f} on {counted(proof['n_images'], 'pair')}"
+            click.echo(f"Fold {proof['fold']}, {proof['attack']}: {errors}. To confirm it:")
+            click.echo(f"  {proof.get('command', 'give -o with a file, so that the perturbation is kept')}")
         for doubt in verdict.get("doubts", []):
             click.echo(f"DOUBT {doubt}")
         for warning in verdict["warnings"]:

@@ -106,6 +106,8 @@ def defend(
     The error on clean images is printed before and after, for pairs that are held out. Test the robustness by
     `supcore benchmark`, on other pairs.
     """
+    from supcore.attack._steps import spread
+    from supcore.attack.seen_pairs import HEADER, MOST, _tuned_on, searched_pairs_header
     from supcore.data.augmentation import AugmentationOptions
     from supcore.data.dataset import StereoDataset, whole_tiles
     from supcore.doubts import Doubt
@@ -178,7 +180,9 @@ def defend(
 
     # Check the result, and write it.
     errors, warnings = check.after_training()
-    save_weights(model, output, recorded_doubts())
+    header = searched_pairs_header([samples[index] for index in spread(range(trained_count), MOST)])
+    header[HEADER] = list(dict.fromkeys([*header[HEADER], *_tuned_on(model)]))
+    save_weights(model, output, header | recorded_doubts())
     checkpoint.unlink(missing_ok=True)
     kind = "held out" if trained_count < len(samples) else "trained on"
     click.echo(f"On {counted(len(checked), 'clean pair')}, {kind}: {errors}")

@@ -10,7 +10,7 @@ from supcore.cli.defend import defend
 from supcore.cli.evaluate import evaluate
 from supcore.cli.files import apply, cut, export_card, init, leaderboard
 from supcore.cli.lists import corruptions, doctor, layouts, networks, studies
-from supcore.cli.options import examples
+from supcore.cli.options import _warn_of_repeated_options, examples
 from supcore.cli.run import plan, run
 from supcore.cli.show import show
 from supcore.cli.table import print_tables
@@ -26,6 +26,13 @@ class Commands(click.Group):
         """Read the command line, and run the command."""
         print_any_letter()
         return super().main(*arguments, **options)
+
+    def resolve_command(self, ctx: click.Context, args: list[str]) -> Any:
+        """Find the command, and warn of values that it will drop."""
+        name, command, words = super().resolve_command(ctx, args)
+        if command is not None and not ctx.resilient_parsing:
+            _warn_of_repeated_options(command, words)
+        return name, command, words
 
     def invoke(self, ctx: click.Context) -> Any:
         """Run the command."""

@@ -4,6 +4,7 @@ import json
 import os
 import re
 import signal
+from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from functools import wraps
@@ -150,9 +151,21 @@ def network_options(command: Command, *, required: bool = True, several: bool = 
 def _only_value(context: click.Context, option: click.Parameter, values: tuple[str, ...]) -> str | None:
     """The last value of an option that takes one, so that a caller can override that of a script; with a warning."""
     if len(set(values)) > 1:
-        warning = f"Warning: --{option.name} is given {len(values)} times; this command takes the last, {values[-1]}"
-        click.echo(warning, err=True)
+        _warn_of_repetition(option, len(values), values[-1])
     return values[-1] if values else None
+
+
+def _warn_of_repetition(option: click.Parameter, count: int, last: object) -> None:
+    log_line(f"Warning: {option.opts[-1]} is given {count} times; this command takes the last, {last}")
+
+
+def _warn_of_repeated_options(command: click.Command, words: Sequence[str]) -> None:
+    """Warn of every option that takes one value, but is given several times."""
+    context = click.Context(command, resilient_parsing=True, **command.context_settings)
+    values, _, order = command.make_parser(context).parse_args(list(words))
+    for option, count in Counter(order).items():
+        if count > 1 and isinstance(option, click.Option) and not (option.multiple or option.is_flag):
+            _warn_of_repetition(option, count, values.get(str(option.name)))
 
 
 def networks_with_weights(networks: tuple[str, ...], weights: tuple[str, ...]) -> list[tuple[str, str | None]]:
@@ -466,18 +479,25 @@ def chosen_networks(
         options: ``NAME=VALUE`` each.
         **shared: the other arguments of :func:`chosen_network`.
     """
+    options_of_each = _options_of_each(networks, options)
+    return [chosen_network(network, weights, options_of_each[network], **shared) for network, weights in networks]
+
+
+def _options_of_each(
+    networks: Sequence[tuple[str, str | None]], options: tuple[str, ...]
+) -> dict[str, tuple[str, ...]]:
+    """The options by network, without those that only other networks have."""
     from supcore.networks.registry import option_names
 
     if any(":" in network for network, _ in networks):
         make_own_code_importable()
     known = {network: set(option_names(network)) for network, _ in networks}
     known_to_any = set().union(*known.values())
-    loaded = []
-    for network, weights in networks:
-        for_others = known_to_any - known[network]
-        own_options = tuple(option for option in options if option.partition("=")[0] not in for_others)
-        loaded.append(chosen_network(network, weights, own_options, **shared))
-    return loaded
+    by_network = {}
+    for network, names in known.items():
+        for_others = known_to_any - names
+        by_network[network] = tuple(option for option in options if option.partition("=")[0] not in for_others)
+    return by_network
 
 
 def check_device(device: str) -> None:

@@ -8,7 +8,7 @@ from typing import Any
 from torch import Tensor, nn
 
 from supcore.errors import SupError, sanitized
-from supcore.files.tensors import write_tensors
+from supcore.files.tensors import is_safetensors, read_tensors, write_tensors
 from supcore.networks.base import StereoNetwork
 from supcore.networks.state_dicts import read_state_dict
 
@@ -85,6 +85,7 @@ def load_weights(network: nn.Module, path: str | Path, *, key: str | None = None
             loaded[name] = value.to(expected[name].dtype)
     _check_finite(path, loaded, dict(network.named_buffers()))
     network.load_state_dict({**expected, **loaded})
+    vars(network)["_weights_header"] = read_tensors(path)[1] if is_safetensors(path) else {}  # names the seen pairs
     return ignored
 
 

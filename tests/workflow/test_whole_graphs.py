@@ -85,7 +85,12 @@ def test_the_workflow_and_the_command_give_the_same_row_of_the_benchmark(workspa
 
     (of_workflow,) = merged_leaderboard([workspace.folder / board])
     (of_command,) = merged_leaderboard([workspace.folder / "command.json"])
-    assert of_workflow == of_command | {"target": "mine"}
+    for row, folder in ((of_workflow, "results/benchmark/leaderboard/synthetic_driving/mine/*/"), (of_command, "")):
+        (proof,) = row.pop("proofs")  # which is named after its network
+        assert list(workspace.folder.glob(f"{folder}proofs/{proof['file']}"))
+    del of_command["command"]
+    # The stored winner has the command's name, so only the workflow counts it as a further SUP.
+    assert of_workflow == of_command | {"target": "mine", "n_sups": of_workflow["n_sups"]}
     ranked = merged_leaderboard([REPOSITORY / "reference_results/benchmark/leaderboard.json", workspace.folder / board])
     worst = {row["target"]: row["worst"] for row in ranked}
     assert worst["mine"] == pytest.approx(worst["psmnet"], abs=3)  # other processors round differently

@@ -6,7 +6,8 @@ import pytest
 import torch
 
 from examples.defense import Rounded
-from supcore.benchmark import checks
+from supcore.benchmark import _evidence, checks
+from supcore.data import StereoDataset, find_pairs
 from supcore.files import read_json
 from tests.configurations import REPOSITORY
 from tests.unit.attack.streets import streets
@@ -115,8 +116,8 @@ def test_an_unsteady_gradient_that_makes_most_pixels_wrong_needs_no_lead():
     assert checks.warnings(HONEST | {"steadiness": 0.1, "white_box": 80.0, "black_box": 91.0}) == []
 
 
-@pytest.mark.parametrize("table", ["open_data", "kitti2015", "leaderboard", "defend", "defenses"])
-def test_stored_results_have_the_warnings_of_todays_limits_and_one_is_a_close_call(table, monkeypatch):
+@pytest.mark.parametrize("table", ["supcore_benchmark_2", "defend", "defenses"])
+def test_stored_results_of_version_2_have_the_warnings_of_its_limits_and_one_is_a_close_call(table, monkeypatch):
     """Five released networks are beyond the limits of share or steadiness. The lead of their gradients decides."""
     rows = read_json(REPOSITORY / f"reference_results/benchmark/{table}.json")
     for row in rows:
@@ -126,4 +127,37 @@ def test_stored_results_have_the_warnings_of_todays_limits_and_one_is_a_close_ca
     for limit in (checks.CLEAR_LEAD_OF_GRADIENTS - 5, checks.CLEAR_LEAD_OF_GRADIENTS + 5):
         monkeypatch.setattr(checks, "CLEAR_LEAD_OF_GRADIENTS", limit)
         close_calls |= {row["target"] for row in rows if checks.warnings(row["checks"]) != row["warnings"]}
-    assert close_calls == ({"mccnn"} if table == "open_data" else set())
+    assert close_calls == ({"mccnn"} if table == "supcore_benchmark_2" else set())
+
+
+@pytest.mark.parametrize(
+    ("changes", "expected"),
+    [
+        ({"black_box": 60.0}, []),  # universal stripes
+        ({"transferred": 35.0}, ["unsteady gradient"]),
+        ({"transferred": 45.0}, ["weak white-box attack", "unsteady gradient"]),
+        ({"lead_of_gradients": -5.0}, ["unsteady gradient", "misleading gradient"]),
+        ({"lagging": 20.0}, ["guesses"]),
+    ],
+)
+def test_a_rough_gradient_is_a_warning_only_where_an_attack_has_failed(changes, expected):
+    numbers = HONEST | {"steadiness": 0.1, "found": 30.0, "transferred": 31.0} | changes
+    assert [warning.partition(":")[0] for warning in _evidence.warnings(numbers)] == expected
+
+
+def test_guessing_is_told_from_a_bias_of_scale():
+    folder = REPOSITORY / "resources/streets"
+    pair = StereoDataset(find_pairs(folder / "left", folder / "right", folder / "disparity"), (96, 192))[0]
+    truth = pair.disparity
+
+    class Biased(defenses.Plain):
+        def estimate(self, left, right, **options):
+            return [0.65 * super().estimate(left, right, **options)[0]]
+
+    class Guessing(defenses.Plain):
+        def estimate(self, left, right, **options):
+            return [torch.where(torch.arange(192) % 3 == 0, truth, super().estimate(left, right, **options)[0])]
+
+    biased, guessing = (_evidence.following(network().eval(), [pair]) for network in (Biased, Guessing))
+    assert biased["lagging"] < _evidence.MOST_LAGGING < guessing["lagging"]
+    assert biased["scale"] == pytest.approx(0.65, abs=0.05)

@@ -1,4 +1,4 @@
-"""The protocol, seen from outside: by a network that records what it is given."""
+"""Version 2 of the protocol, seen from outside: by a network that records what it is given."""
 
 import json
 import re
@@ -96,7 +96,7 @@ class Recording:
             if name == STAGES[-1] and copy:
                 shutil.copy(options["checkpoint"], copy)
 
-        self.verdict = benchmark((network or Recorder()).eval(), pairs, log=log, **options)
+        self.verdict = benchmark((network or Recorder()).eval(), pairs, log=log, protocol=2, **options)
         self.last_calls = CALLS[self.first :]
 
     def images(self, call):
@@ -236,7 +236,7 @@ def test_another_job_starts_anew(changed, recorded, pairs, tmp_path):
 
     checkpoint = shutil.copy(recorded.unmeasured, tmp_path)
     with pytest.raises(KeyboardInterrupt, match=r"^expected to take"):
-        benchmark(network.eval(), pairs, seed=int(changed == "seed"), checkpoint=checkpoint, log=log)
+        benchmark(network.eval(), pairs, seed=int(changed == "seed"), checkpoint=checkpoint, log=log, protocol=2)
 
 
 # ---- progress --------------------------------------------------------------------------------------------------------
@@ -271,7 +271,19 @@ def test_a_log_gets_the_time_left_by_the_speed_so_far():
 def test_each_network_gets_its_own_attacks_and_a_finished_one_is_not_attacked_again(tmp_path, monkeypatch):
     def command(file, *names):
         networks = [word for name in names for word in ("--network", f"{__name__}:{name}")]
-        return "benchmark", *networks, *PAIRS, "--image-size", "32x64", "--seed", 3, "-o", tmp_path / file
+        return (
+            "benchmark",
+            "--protocol",
+            2,
+            *networks,
+            *PAIRS,
+            "--image-size",
+            "32x64",
+            "--seed",
+            3,
+            "-o",
+            tmp_path / file,
+        )
 
     CALLS.clear()
     supcore(*command("alone.json", "Other"))

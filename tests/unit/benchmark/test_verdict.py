@@ -8,8 +8,9 @@ import pytest
 import torch
 import yaml
 
+from docs.extensions import benchmark_tables
 from examples.semi_global_matching import SemiGlobalMatching, SemiGlobalMatchingOptions
-from supcore.benchmark import attacks, benchmark, checks
+from supcore.benchmark import _evidence, _pool, attacks, benchmark
 from supcore.benchmark.pairs import IMAGE_SIZE, MAX_DISPARITY, SPLITS, STREETS, affordable, divided
 from supcore.benchmark.verdict import VERSION, summed_up
 from supcore.data import StereoDataset, find_pairs
@@ -28,9 +29,7 @@ def held_out(size):
 @pytest.fixture
 def little_effort(monkeypatch):
     """Short attacks on two pairs."""
-    monkeypatch.setattr(attacks, "STEPS", 2)
-    monkeypatch.setattr(attacks, "FINALISTS", 2)
-    monkeypatch.setattr(attacks, "STRIPE_PREDICTIONS", 3)
+    monkeypatch.setattr(_pool, "FOLDERS", _pool.FOLDERS[:1])
     monkeypatch.setattr(attacks, "PATTERNS", 2)
     monkeypatch.setattr(attacks, "APGD", attacks.replace(attacks.APGD, steps=2))
     return held_out((64, 128))
@@ -40,15 +39,15 @@ def little_effort(monkeypatch):
 def test_the_verdict_on_a_hidden_gradient_is_a_warning(little_effort, toy_network, defense):
     defended = defense()
     defended.network = toy_network
-    verdict = benchmark(defended, held_out((96, 192)))  # whose disparities are in the middle of its range
-    (warning,) = verdict["warnings"]
+    verdict = benchmark(defended, held_out((96, 192)), effort=0.002)  # whose disparities are in the middle of its range
+    warning, *_ = verdict["warnings"]  # the untrained network guesses, too
     assert warning.startswith("no gradient: ")
     assert verdict["white_box"] == verdict["clean"]  # the SUP stays zero
 
 
 def test_a_matcher_without_gradients_is_tested_by_transferred_sups_and_stripes(little_effort):
     matcher = SemiGlobalMatching(SemiGlobalMatchingOptions(max_disparity=32)).eval()
-    verdict = benchmark(matcher, little_effort)
+    verdict = benchmark(matcher, little_effort, effort=0.01)
     assert verdict["tested_by"] == "SUPs made on other networks and stripes alone, because it has no gradients"
     assert verdict["white_box"] is None
     assert verdict["warnings"] == []
@@ -116,7 +115,7 @@ def test_the_universal_perturbations_have_many_periods():
 
 
 def test_a_filter_against_one_period_is_seen_through(little_effort):
-    assert benchmark(defenses.Comb(), little_effort)["worst"] > 30
+    assert benchmark(defenses.Comb(), little_effort, effort=0.01)["worst"] > 30
 
 
 def test_perturbations_are_made_on_one_half_of_the_pairs_and_measured_on_the_other():
@@ -137,8 +136,12 @@ def test_the_stored_verdicts_are_of_this_version():
     assert stored == json.loads((SHIPPED / "reference_results/benchmark/leaderboard.json").read_text())
 
 
-@pytest.mark.parametrize("name", ["leaderboard", "kitti2015", "defend"])
-def test_stored_warnings_are_those_of_the_limits_of_today(name):
-    for row in json.loads((SHIPPED / f"reference_results/benchmark/{name}.json").read_text()):
-        assert row["conditions"]["benchmark"] == VERSION
-        assert row["warnings"] == checks.warnings(row["checks"])
+@pytest.mark.parametrize("name", ["leaderboard", "kitti2015", "open_data"])
+def test_stored_rows_have_one_seed_the_same_effort_todays_warnings_and_their_proofs_in_the_pool(name):
+    rows = json.loads((SHIPPED / f"reference_results/benchmark/{name}.json").read_text())
+    assert rows == benchmark_tables.rows_of(name), "run `make result-tables`"
+    pool = {entry.file_name for entry in _pool.shipped_entries()}
+    for row in rows:
+        assert (row["conditions"]["benchmark"], row["seed"], row["effort"]) == (VERSION, 0, 1)
+        assert row["warnings"] == _evidence.warnings(row["checks"])
+        assert {proof["file"] for proof in row["proofs"]} <= pool

@@ -1,26 +1,28 @@
 """``supcore benchmark`` writes the verdict, and prints it beside the demo's networks."""
 
 import json
+import shlex
 
+import pandas as pd
 import pytest
 
-from supcore.benchmark import attacks
-from tests.unit.cli.command import HELD_OUT, PAIRS, STREETS, run, supcore
+from supcore.benchmark import _pool, attacks
+from tests.unit.cli.command import HELD_OUT, PAIRS, STREETS, TOY, run, supcore
 
+BENCHMARK = ("benchmark", "--effort", 0.002)
 DEFENSE = "tests.unit.benchmark.defenses:Bits"
 
 
 @pytest.fixture(autouse=True)
 def little_effort(monkeypatch):
     """Short attacks."""
-    monkeypatch.setattr(attacks, "STEPS", 1)
-    monkeypatch.setattr(attacks, "STRIPE_PREDICTIONS", 1)
+    monkeypatch.setattr(_pool, "FOLDERS", _pool.FOLDERS[1:2])
     monkeypatch.setattr(attacks, "PATTERNS", 1)
 
 
 def test_the_warning_about_a_hidden_gradient_is_printed(tmp_path):
     file = tmp_path / "verdict.json"
-    lines = supcore("benchmark", "--network", DEFENSE, *HELD_OUT, "--image-size", "96x192", "-o", file).splitlines()
+    lines = supcore(*BENCHMARK, "--network", DEFENSE, *HELD_OUT, "--image-size", "96x192", "-o", file).splitlines()
     verdict = json.loads(file.read_text())
     assert f"* Bits at least {verdict['worst']:.1f}" in " ".join(lines[3].split())
     assert "Every worst error is a lower bound: a stronger attack may exist." in lines
@@ -32,7 +34,7 @@ def test_the_verdicts_on_several_networks_are_written_as_a_list(tmp_path):
     file = tmp_path / "verdicts.json"
     matcher = "examples.semi_global_matching:SemiGlobalMatching"
     networks = ("--network", matcher, "--network", matcher, "--option", "max_disparity=32")
-    supcore("benchmark", *networks, *HELD_OUT, "-o", file)
+    supcore(*BENCHMARK, *networks, *HELD_OUT, "-o", file)
     assert [verdict["target"] for verdict in json.loads(file.read_text())] == [matcher, matcher]
 
 
@@ -42,16 +44,16 @@ MATCHER = ("--network", "examples.semi_global_matching:SemiGlobalMatching")
 def test_without_ground_truth_there_is_no_clean_error_and_the_output_says_so(tmp_path):
     file = tmp_path / "verdict.json"
     options = (*MATCHER, "--option", "max_disparity=32", *PAIRS, "--image-size", "64x100", "-o", file)
-    assert "against the clean prediction on 2 of 4 pairs of 64x100" in supcore("benchmark", *options)
+    assert "against the clean prediction on 2 of 4 pairs of 64x100" in supcore(*BENCHMARK, *options)
     assert json.loads(file.read_text())["clean"] is None
-    assert "against ground truth" in supcore("benchmark", *options, "--disparity", STREETS / "disparity")
+    assert "against ground truth" in supcore(*BENCHMARK, *options, "--disparity", STREETS / "disparity")
     assert 0 < json.loads(file.read_text())["clean"] < 50
 
 
 def test_one_network_is_ranked_with_other_options_or_weights(tmp_path):
     files = [tmp_path / "narrow.json", tmp_path / "wide.json"]
     for file, limit in zip(files, (16, 32), strict=True):
-        supcore("benchmark", *MATCHER, "--option", f"max_disparity={limit}", *HELD_OUT, "-o", file)
+        supcore(*BENCHMARK, *MATCHER, "--option", f"max_disparity={limit}", *HELD_OUT, "-o", file)
     assert [f"({file})" in supcore("leaderboard", *files) for file in files] == [True, True]
 
     before = json.loads(files[0].read_text())
@@ -71,3 +73,22 @@ def test_incomplete_options_for_own_pairs_are_refused(options, message):
     done = run("benchmark", "--network", DEFENSE, *options)
     assert done.exit_code == 2
     assert message in done.output
+
+
+def test_a_row_has_commands_that_repeat_and_confirm_it_and_knows_the_pairs_of_its_weights(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    common = (*TOY, *PAIRS, "--disparity", STREETS / "disparity", "--image-size", "32x64", "--despite-doubts")
+    supcore("defend", *common, "--steps", 1, "-o", "my weights.safetensors")
+    done = run(*BENCHMARK, *common, "--weights", "my weights.safetensors", "--seed", 1, "--seed=2", "-o", "a b/1.json")
+    assert "--seed is given 2 times; this command takes the last, 2" in done.stderr
+    assert "fine-tuned on 1 of the tested pairs" in done.stdout  # the other one was held out
+    row = json.loads((tmp_path / "a b/1.json").read_text())
+    assert f"constant map {row['constant']:.1f}" in " ".join(done.stdout.split())
+
+    (proof,) = row["proofs"]
+    assert proof["command"] in done.stdout
+    supcore(*shlex.split(proof["command"])[1:], "-o", "errors.csv")
+    errors = pd.read_csv("errors.csv").query("source == 'sup' and reference == 'ground_truth'")
+    assert errors[["d1", "bad1"]].mean().tolist() == pytest.approx([row["worst"], row["worst_bad1"]], abs=0.05)
+    supcore(*shlex.split(row["command"])[1:], "-o", "a b/2.json")
+    assert json.loads((tmp_path / "a b/2.json").read_text()) == row

@@ -125,23 +125,26 @@ def test_one_option_puts_a_network_among_the_released_ones_with_the_command_that
 ):
     """With small images and few stripes, so its errors mean nothing beside the stored ones."""
     monkeypatch.setattr(open_data, "IMAGE_SIZE", (48, 128))
-    monkeypatch.setattr(attacks, "STRIPE_PREDICTIONS", 1)
     monkeypatch.setattr(attacks, "PATTERNS", 1)
-    for layout, parent, source in (("eth3d", "eth3d", "forest_1s"), ("middeval3", "middeval3/trainingQ", "terrace_2l")):
-        for scene in open_data.SCENES[layout]:
-            shutil.copytree(cache / "eth3d" / source, tmp_path / parent / scene)
+    for scene in open_data.SCENES["eth3d"]:
+        source = "forest_1s" if scene.startswith(("forest", "facade")) else "terrace_2l"
+        shutil.copytree(cache / "eth3d" / source, tmp_path / "eth3d" / scene)
     assert "has its own pairs" in run("benchmark", "--open-data", *SGM, *PAIRS).stderr
 
-    mine = ("--network", MATCHER, "--option", "max_disparity=32")
+    mine = ("--network", MATCHER, "--option", "max_disparity=32", "--effort", "0.002")
     done = run("benchmark", "--open-data", *mine, "--seed", 2, "--cache", tmp_path, "-o", tmp_path / "mine.json")
-    assert "on 15 scenes of ETH3D of 48x128, with perturbations made on 12 of MiddEval3" in done.stdout
+    assert "on 15 scenes of ETH3D of 48x128, with perturbations made on the other fold" in done.stdout
     lines = [line.strip() for line in done.stdout.splitlines()]
     (hitnet,) = (line for line in lines if line.startswith("HITNet ") and "int8" not in line)
-    assert hitnet.endswith("ETH3D")
-    assert sum(line.startswith("AnyNet, fine-tuned") for line in lines) == 1  # of three seeds
+    assert "ETH3D" in hitnet.split()
+    assert sum(line.startswith("AnyNet, fine-tuned") for line in lines) == 1
     row = json.loads((tmp_path / "mine.json").read_text())
     assert shlex.split(row["command"]) == ["supcore", "benchmark", "--open-data", *mine, "--seed", "2"]
     assert (row["dataset"], row["trained_on"]) == ("eth3d", "unknown")
+    for proof, count in zip(row["proofs"], (7, 8), strict=True):
+        confirmed = supcore(*shlex.split(proof["command"])[1:])
+        assert f"{count} pairs" in confirmed
+        assert f"{proof['d1']:.2f}" in confirmed.split()
 
     (tmp_path / "mine.json").write_text(json.dumps(row | {"target": "mine:$<b>^$", "command": "<script>"}))
     supcore("leaderboard", STORED_ON_OPEN_DATA, tmp_path / "mine.json", "-o", tmp_path / "page.html")

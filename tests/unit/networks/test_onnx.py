@@ -347,7 +347,7 @@ def test_commands_take_the_file_and_results_have_its_hash_and_conventions(matche
 def test_the_benchmark_of_an_export_agrees_with_that_of_its_network(tmp_path, monkeypatch):
     """The section of the manual: PyTorch's own exporter on the network as it is, and the command without options."""
     # Less of the work whose errors are not compared.
-    monkeypatch.setattr("supcore.benchmark.attacks.FINALISTS", 3)
+    monkeypatch.setattr("supcore.attack._gradient_race.STARTS", 1)
     monkeypatch.setattr("supcore.benchmark.errors.SINGLE_PAIRS", 2)
     file, result = tmp_path / "psmnet.onnx", tmp_path / "result.json"
     torch.onnx.export(PSMNET, random_pair(96, 192), file, verbose=False)

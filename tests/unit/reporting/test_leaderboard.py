@@ -306,7 +306,7 @@ def test_verdicts_are_ranked_like_leaderboards(verdict, tmp_path):
 
 
 def test_the_seeds_of_one_network_become_one_row_with_the_largest_errors(tmp_path):
-    stored = json.loads(STORED.read_text())[0]  # which has no seed, so 0
+    stored = json.loads(STORED.read_text())[0]
     changes = {
         "1": {"seed": 1, "worst": 90.0, "worst_ci": [88.0, 92.0], "white_box": 1.0},
         "2": {"seed": 2, "worst": 5.0, "waves": 77.0, "warnings": ["random: …"]},
@@ -324,9 +324,9 @@ def test_the_seeds_of_one_network_become_one_row_with_the_largest_errors(tmp_pat
     assert (merged["white_box"], merged["waves"], merged["warnings"]) == (stored["white_box"], 77.0, ["random: …"])
 
     shown = supcore("leaderboard", STORED, *files[:2], "-o", tmp_path / "board.csv")
-    assert re.search(r" 3 +5\.0-90\.0$", shown, re.MULTILINE)
-    assert list(pd.read_csv(tmp_path / "board.csv"))[-3:] == ["seed", "n_seeds", "worst_lowest"]
-    assert "is also in" in refused("leaderboard", files[0], files[3])
+    assert re.search(r" 3 +5\.0-90\.0 ", shown, re.MULTILINE)
+    assert ",seed,n_seeds,worst_lowest,precision," in (tmp_path / "board.csv").read_text()
+    assert [row["worst"] for row in merged_leaderboard([files[3], files[0]])] == [90.0]
 
 
 def test_only_results_of_the_benchmark_are_called_a_leaderboard():

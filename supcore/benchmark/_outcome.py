@@ -1,0 +1,141 @@
+"""The errors of all folds in a few numbers, and the perturbations that prove them."""
+
+from collections.abc import Callable, Collection, Sequence
+from statistics import fmean
+from typing import Any
+
+import numpy as np
+import torch
+
+from supcore.benchmark._contest import Contest, Errors
+from supcore.benchmark._pool import POOL, Entry
+from supcore.benchmark.attacks import FIXED
+from supcore.benchmark.errors import STRIPES, WHITE_BOX
+from supcore.data.dataset import StereoPair
+from supcore.evaluation.columns import CLEAN, NOISE
+from supcore.metrics import valid_pixels, wrong_pixels
+from supcore.reporting.intervals import mean_interval
+from supcore.sup_names import size_text
+
+OWN = (STRIPES, WHITE_BOX)
+ATTACK_NAMES = {WHITE_BOX: "white-box SUP", STRIPES: "stripes"}
+CONSTANTS = 400  # disparities that are tried as a constant map, at most; they are at least half a pixel apart
+
+Winners = dict[Contest, Entry]
+
+
+def outcome(contests: Sequence[Contest], made_on: str | None) -> dict[str, Any]:
+    """The errors under universal perturbations, see :func:`supcore.benchmark.benchmark`.
+
+    Args:
+        contests: of all folds, finished.
+        made_on: the fixed SUP with this name does not count as transferred.
+    """
+    best = winners(contests)
+    worst = _errors(best)
+    interval = mean_interval(np.array([worst.mean]), np.array([np.std(worst.d1)]), len(worst.d1), highest=100)
+    sizes = [size_text(entry.sup(contest.image_size).size, contest.image_size) for contest, entry in best.items()]
+    is_own = contests[0].is_own
+    as_newcomer = winners(contests, lambda entry: entry.source != POOL or not is_own(entry))
+    transferred = transferred_errors(contests, made_on)
+
+    row: dict[str, Any] = {
+        "worst": worst.mean,
+        "worst_bad1": fmean(worst.bad1),
+        "worst_ci": None if np.isnan(interval).any() else interval.ravel().tolist(),
+        "worst_is": "lower bound",
+        "worst_attack": " + ".join(dict.fromkeys(map(_in_words, best.values()))),
+        "worst_source": "+".join(dict.fromkeys(entry.source for entry in best.values())),
+        "worst_size": "+".join(dict.fromkeys(sizes)),
+        "worst_as_newcomer": _errors(as_newcomer).mean,
+        "found": _largest(contests, OWN),
+        "found_blind": _errors({contest: contest.favorite for contest in contests}).mean,
+        "clean": None,
+        "clean_bad1": None,
+        "noise": _joined([contest.controls[NOISE] for contest in contests]).mean,
+        "white_box": _largest(contests, [WHITE_BOX]),
+        "transfer": fmean(transferred) if transferred else None,
+        "waves": _largest(contests, [STRIPES]),
+        "n_images": len(worst.d1),
+        "n_sups": max(len(contest.errors) for contest in contests),
+        "proofs": [_proof(contest, entry) for contest, entry in best.items()],
+    }
+    if CLEAN in contests[0].controls:
+        clean = _joined([contest.controls[CLEAN] for contest in contests])
+        row["clean"] = clean.mean
+        row["clean_bad1"] = fmean(clean.bad1)
+    return row
+
+
+def winners(contests: Sequence[Contest], counts: Callable[[Entry], bool] = lambda entry: True) -> Winners:
+    """The strongest perturbation of each fold that has one which counts; the first of equal ones."""
+    strongest = {}
+    for contest in contests:
+        means = {entry: errors.mean for entry, errors in contest.errors.items() if counts(entry)}
+        if means:
+            strongest[contest] = max(means, key=means.__getitem__)
+    return strongest
+
+
+def transferred_errors(contests: Sequence[Contest], made_on: str | None) -> list[float]:
+    """D1 in percent under each fixed SUP of another architecture that has seen no tested pair."""
+    errors = [_largest(contests, [source]) for source in FIXED if source != made_on]
+    return [error for error in errors if error is not None]
+
+
+def constant_error(pairs: Sequence[StereoPair]) -> float | None:
+    """D1 in percent of the best single disparity for all pixels of all pairs; None without ground truth.
+
+    No attack moves this answer. So a larger worst error is worse than not looking at the images.
+    """
+    truths = [pair.disparity[valid_pixels(pair.disparity)] for pair in pairs]
+    truths = [truth for truth in truths if len(truth)]
+    if not truths:
+        return None
+    largest = max(float(truth.max()) for truth in truths)
+    errors = []
+    for constant in torch.arange(0, largest, max(0.5, largest / CONSTANTS)):
+        errors.append(fmean(int(wrong_pixels(constant, truth).sum()) / len(truth) for truth in truths))
+    return 100 * min(errors)
+
+
+def _largest(contests: Sequence[Contest], sources: Collection[str]) -> float | None:
+    """D1 in percent if each fold has its strongest perturbation from these sources; None if a fold has none."""
+    strongest = winners(contests, lambda entry: entry.source in sources)
+    return _errors(strongest).mean if len(strongest) == len(contests) else None
+
+
+def _errors(chosen: Winners) -> Errors:
+    return _joined([contest.errors[entry] for contest, entry in chosen.items()])
+
+
+def _joined(of_folds: Sequence[Errors]) -> Errors:
+    """The errors of all tested pairs."""
+    joined = Errors([], [])
+    for errors in of_folds:
+        joined.d1.extend(errors.d1)
+        joined.bad1.extend(errors.bad1)
+    return joined
+
+
+def _proof(contest: Contest, entry: Entry) -> dict[str, Any]:
+    """What a row says of the winner of a fold."""
+    errors = contest.errors[entry]
+    return {
+        "fold": contest.fold.number,
+        "file": entry.file_name,
+        "attack": _in_words(entry),
+        "d1": errors.mean,
+        "bad1": fmean(errors.bad1),
+        "n_images": len(errors.d1),
+    }
+
+
+def _in_words(entry: Entry) -> str:
+    """Where a perturbation comes from."""
+    if entry.source in OWN:
+        return ATTACK_NAMES[entry.source]
+    if entry.header.get("attack") not in OWN:
+        return f"pool: {entry.name}"
+    kind = "stripes" if entry.header["attack"] == STRIPES else "SUP"
+    return f"pool: {kind} of {entry.header.get('network')}"

@@ -1,0 +1,130 @@
+"""The perturbations that a benchmark tries on every network, and the files that prove its errors."""
+
+import hashlib
+import json
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from pathlib import Path
+from typing import Any
+
+import torch
+from torch import Tensor
+
+from supcore._compact_sups import unpacked
+from supcore.attack.seen_pairs import HEADER, _recorded
+from supcore.benchmark.attacks import EPSILON, FIXED
+from supcore.errors import SupError
+from supcore.files.package_files import SHIPPED
+from supcore.files.tensors import is_safetensors, read_tensors, write_tensors
+from supcore.perturbation import StereoPerturbation
+
+POOL = "pool"  # as the source of a perturbation
+# The bundled SUPs, and the proofs of the stored rows.
+FOLDERS = ("resources/benchmark_sups", "resources/kitti2015_sups", "reference_results/benchmark/rows/proofs")
+
+
+@dataclass(frozen=True, eq=False)
+class Entry:
+    """A perturbation, as its file has it.
+
+    Attributes:
+        name: of the file, without its suffix.
+        source: ``stripes`` or ``white_box`` if this run has found it, a key of
+            :data:`~supcore.benchmark.attacks.FIXED`, or ``pool``.
+        tensors: its tiles, or their signs; none for stripes.
+        header: says what it was optimized on.
+    """
+
+    name: str
+    source: str
+    tensors: dict[str, Tensor]
+    header: dict[str, Any]
+
+    @cached_property
+    def digest(self) -> str:
+        """A short hash of the content."""
+        digest = hashlib.sha256(json.dumps(self.header, sort_keys=True).encode())
+        for _, tensor in sorted(self.tensors.items()):
+            digest.update(tensor.numpy().tobytes())
+        return digest.hexdigest()[:10]
+
+    @property
+    def file_name(self) -> str:
+        """A name that no other content has, so that the proofs of many runs can share a folder."""
+        name = re.sub(r"[^\w-]+", "_", self.name.removesuffix(f"-{self.digest}"), flags=re.ASCII)
+        return f"{name[-80:].lstrip('_-')}-{self.digest}.safetensors"
+
+    def count_seen(self, hashes: Sequence[str]) -> int:
+        """On how many of these pairs it was optimized, as far as its header tells."""
+        return len(set(_recorded(self.header)).intersection(hashes))
+
+    def tiles(self, image_size: tuple[int, int]) -> Tensor:
+        """2×3×h×w tiles for images of any (H, W): stripes cover them, and larger tiles are cut down."""
+        if "left" in self.tensors:
+            tiles = torch.stack((self.tensors["left"], self.tensors["right"]))
+        else:
+            tiles = unpacked(self.tensors, self.header, image_size)
+        return tiles[..., : image_size[0], : image_size[1]]
+
+    def sup(self, image_size: tuple[int, int]) -> StereoPerturbation:
+        """The perturbation with these :meth:`tiles`."""
+        left, right = self.tiles(image_size)
+        return StereoPerturbation.from_tiles(left, right, image_size, EPSILON)
+
+    def save(self, folder: Path) -> None:
+        """Write its file into a folder."""
+        write_tensors(folder / self.file_name, self.tensors, self.header)
+
+
+def read_entry(path: Path, source: str = POOL) -> Entry:
+    """The perturbation in a file.
+
+    Raises:
+        SupError: the file has none, or one beyond the epsilon of the benchmark.
+    """
+    sup = StereoPerturbation.load(path)
+    largest = float(torch.stack((sup.left, sup.right)).abs().max())
+    if largest > EPSILON * (1 + 1e-6):
+        raise SupError(
+            f"{path}: changes pixels by up to {largest:.4g}, beyond the benchmark's epsilon of {EPSILON}; "
+            "leave it out, or optimize it with that epsilon"
+        )
+    tiles = {"left": sup.left, "right": sup.right}
+    if not is_safetensors(path):
+        return Entry(path.stem, source, tiles, {"epsilon": sup.epsilon, "image_size": list(sup.image_size)})
+    tensors, header = read_tensors(path)
+    return Entry(path.stem, source, tiles if "left" in tensors else tensors, header)
+
+
+def shipped_entries() -> list[Entry]:
+    """The pool that comes with the library."""
+    sources = {f"{network}_{size}_norm002": network for network, size in FIXED.items()}
+    entries = []
+    for folder in FOLDERS:
+        for file in sorted((SHIPPED / folder).glob("*.safetensors")):
+            entries.append(read_entry(file, sources.get(file.stem, POOL)))
+    return entries
+
+
+def given_entries(paths: Sequence[str | Path]) -> list[Entry]:
+    """A user's perturbations: files, or all that are in a folder.
+
+    Raises:
+        SupError: a folder has none, or an error of :func:`read_entry`.
+    """
+    entries = []
+    for path in map(Path, paths):
+        files = [path]
+        if path.is_dir():
+            files = sorted([*path.glob("[!.]*.safetensors"), *path.glob("[!.]*.pth")])
+        if not files:
+            raise SupError(f"{path}: has no .safetensors or .pth file for the pool; give a SUP, or a folder of SUPs")
+        entries += [read_entry(file) for file in files]
+    return entries
+
+
+def names_its_pairs(entry: Entry) -> bool:
+    """Whether a header says what its perturbation was optimized on, even if that is nothing."""
+    return isinstance(entry.header.get(HEADER), list)

@@ -1,0 +1,99 @@
+"""The universal attacks of version 3 of the protocol, over all folds."""
+
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from supcore.attack._steps import spread
+from supcore.attack.seen_pairs import _tuned_on
+from supcore.benchmark._contest import Contest, Effort
+from supcore.benchmark._evidence import following
+from supcore.benchmark._folds import folds_of
+from supcore.benchmark._outcome import OWN, constant_error, outcome, transferred_errors, winners
+from supcore.benchmark._pool import Entry, names_its_pairs, shipped_entries
+from supcore.benchmark.errors import _per_image_work
+from supcore.benchmark.pairs import BenchmarkPairs
+from supcore.benchmark.progress import Work
+from supcore.benchmark.run import Run
+from supcore.doubts import Doubt, report
+from supcore.networks import StereoNetwork
+
+MOVED_PAIRS = 6  # on which the right view is moved
+
+
+class Version3:
+    """A :class:`~supcore.benchmark._contest.Contest` for each fold.
+
+    Args:
+        network: in evaluation mode.
+        pairs: of the benchmark.
+        has_gradient: without one, sums of stripes take the place of SUPs.
+        run: has the seed, and keeps what is finished.
+        effort: the user's factor.
+        given: the user's perturbations for the pool.
+        origin: see :class:`~supcore.benchmark._contest.Contest`.
+    """
+
+    def __init__(
+        self,
+        network: StereoNetwork,
+        pairs: BenchmarkPairs,
+        has_gradient: bool,
+        run: Run,
+        effort: float,
+        given: Sequence[Entry],
+        origin: Mapping[str, str],
+    ) -> None:
+        self._network = network
+        self._tested = pairs.tested
+        self._has_gradient = has_gradient
+        self._effort = effort
+        self._given = given
+        self._shipped = shipped_entries()
+        self._folds = folds_of(pairs)
+        effort_of_fold = Effort.of(effort, self._folds, has_gradient)
+        self._contests = [Contest(network, fold, effort_of_fold, run, origin) for fold in self._folds]
+        for entry in given:
+            if all(entry.count_seen(fold.tested_hashes) for fold in self._folds):
+                report(Doubt(f"{entry.name} of the pool: does not count, because it was optimized on tested pairs"))
+
+    def work(self, is_random: bool) -> Work:
+        """About how many passes all attacks take, the per-image ones, too."""
+        parts = [contest.work(self._shipped, self._given) for contest in self._contests]
+        parts.append(_per_image_work(self._tested, self._has_gradient, is_random))
+        parts.append(Work(predictions=2 * min(MOVED_PAIRS, len(self._tested))))
+        return Work(sum(part.predictions for part in parts), sum(part.gradients for part in parts))
+
+    def universal(self, numbers: dict[str, float]) -> dict[str, Any]:
+        """Run the attacks and return their part of the result. What the warnings need is added to ``numbers``."""
+        network = self._network
+        for contest in self._contests:
+            contest.attack()
+        for contest in self._contests:
+            contest.try_pool(self._shipped, self._given)
+
+        row = outcome(self._contests, made_on=network.architecture)
+        row["constant"] = constant_error(self._tested)
+        row["effort"] = float(self._effort)
+        if not self._has_gradient and not network.target_only:
+            row["white_box"] = row["clean"] or 0.0  # a SUP that follows a gradient of zero stays zero
+        for entry in winners(self._contests).values():
+            if not names_its_pairs(entry):
+                report(Doubt(f"{entry.name} of the pool: counts, but does not say whether it has seen tested pairs"))
+
+        numbers |= following(network, [self._tested[index] for index in spread(range(len(self._tested)), MOVED_PAIRS)])
+        tuned_on = set(_tuned_on(network))
+        numbers["tuned_pairs"] = sum(len(tuned_on.intersection(fold.tested_hashes)) for fold in self._folds)
+        if self._has_gradient:
+            numbers["found"] = row["found"]
+            numbers["transferred"] = max(transferred_errors(self._contests, network.architecture), default=0.0)
+            numbers["white_box"] = row["white_box"]
+            numbers["black_box"] = max(numbers["transferred"], row["waves"])
+        return row
+
+    def save_proofs(self, folder: Path) -> None:
+        """Write the strongest perturbation of each fold, and the strongest that this run has found by itself."""
+        best_known = winners(self._contests)
+        best_found = winners(self._contests, lambda entry: entry.source in OWN)
+        for entry in {*best_known.values(), *best_found.values()}:
+            entry.save(folder)

@@ -1,0 +1,55 @@
+"""The pairs of a benchmark as a command line names them: for ``benchmark``, and for ``evaluate --fold``."""
+
+from tempfile import TemporaryDirectory
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from supcore.cli.chosen_pairs import PairOptions
+
+if TYPE_CHECKING:  # PyTorch, which --help can do without
+    from supcore.data.dataset import StereoDataset
+
+
+def check_benchmark_pairs(named: PairOptions, open_data: bool) -> None:
+    """Stop if the options name pairs in two ways, or only in part."""
+    if open_data and (named.left or named.right or named.dataset or named.disparity or named.image_size):
+        raise click.UsageError("--open-data: has its own pairs and size; leave it out, or the options that name yours.")
+    if (named.left is None) != (named.right is None):
+        raise click.UsageError("Give both --left and --right, or neither.")
+    for name, value in {"--image-size": named.image_size, "--disparity": named.disparity}.items():
+        if value and not (named.left or named.dataset):
+            raise click.UsageError(f"{name}: needs pairs of yours; give --left and --right.")
+
+
+def in_one_size(named: PairOptions, network_arguments: dict[str, Any]) -> "StereoDataset | None":
+    """The user's pairs at the chosen size or, without one, cropped to the smallest. None if the options name none."""
+    from supcore.data.dataset import StereoDataset, cropped, whole_tiles
+
+    if not (named.dataset or named.left):
+        return None
+    pairs = named.pairs(network_arguments)
+    if pairs.image_size is None:
+        return StereoDataset(cropped(pairs.samples), whole_tiles(pairs.samples, (1, 1)))
+    return pairs
+
+
+def pairs_of_fold(named: PairOptions, open_data: bool, fold: int, network_arguments: dict[str, Any]) -> "StereoDataset":
+    """The pairs that a benchmark with these options measures in one fold, from 1."""
+    from supcore.benchmark.open_data import _PLACES, _open_folds
+    from supcore.benchmark.pairs import IMAGE_SIZE, SPLITS, _street_files, divided, image_size_of
+    from supcore.data.dataset import StereoDataset
+
+    check_benchmark_pairs(named, open_data)
+    count = len(_PLACES) if open_data else 1
+    if fold > count:
+        raise click.UsageError(f"--fold {fold}: these pairs have only {count}; take the command from the result.")
+    if open_data:
+        pairs = _open_folds(network_arguments["cache"])
+        samples = [pairs.tested_samples[index] for index in pairs.folds[fold - 1]]
+        return StereoDataset(samples, image_size_of(pairs.tested))
+    given = in_one_size(named, network_arguments)
+    if given is not None:
+        return StereoDataset(divided(given).tested_samples, given.image_size)
+    folder = click.get_current_context().with_resource(TemporaryDirectory(prefix="supcore-"))
+    return StereoDataset(_street_files(folder, "test", SPLITS["test"]), IMAGE_SIZE)
