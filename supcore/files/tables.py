@@ -219,7 +219,7 @@ def _separator_of_files(lines: Sequence[str], fewest: int) -> str | None:
     if not lines:
         return None
     for separator in _SEPARATORS:
-        cells = _split(lines[0], separator)
+        cells = _split(lines[0].rstrip(" ,;\t"), separator)
         if len(cells) >= fewest and all(_FILE_SUFFIX.search(cell) for cell in cells):
             return separator
     return None

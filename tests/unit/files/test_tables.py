@@ -128,3 +128,10 @@ def test_a_sign_that_may_separate_thousands_is_understood_or_refused(table, cont
             rows.number(2, column)
     else:
         assert rows.number(2, column) == value
+
+
+@pytest.mark.parametrize("separator", " ,;\t")
+def test_the_lines_of_a_list_may_end_with_its_separator(separator, tmp_path):
+    (tmp_path / "list.txt").write_text(f"a.png{separator}b.png{separator}\n")
+    (row,) = read_rows(tmp_path / "list.txt", ["left", "right"], files=["left", "right"]).values()
+    assert row == {"left": "a.png", "right": "b.png"}
