@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict
+from os.path import commonprefix
 from pathlib import Path
 from typing import Any
 
@@ -121,6 +122,12 @@ def _matched(
     if not prefix:
         stored = _without_wrapper(path, stored, expected)
         prefix = _prefix_of_module(stored, expected)
+        if not prefix and not stored.keys() & expected.keys():
+            # The user's wrapper has one name for the network, and the file another, or further entries.
+            shared, dot, _ = commonprefix(list(expected)).rpartition(".")  # noqa: RUF071 (no paths)
+            prefix = shared + dot
+            inner = {name.removeprefix(prefix): value for name, value in expected.items()}
+            stored = _without_wrapper(path, stored, inner)
     elif not any(prefix + name in expected for name in stored):
         # The prefix may be the name of a module, without the dot behind it.
         prefix = f"{prefix.removesuffix('.')}."

@@ -1,11 +1,14 @@
 """Networks with their weights: demo weights that come with the library, released ones, or a file."""
 
 import functools
+import json
 import logging
 import os
+from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from supcore.doubts import Doubt, report
 from supcore.earlier.adapters import adapted_by
 from supcore.errors import SupError, sanitized
 from supcore.files import is_sha256, read_json, sha256
@@ -84,7 +87,10 @@ def load_pretrained(
     # A file. One without a suffix may have the name of released weights, which come first.
     path = Path(chosen)
     if path.is_file() and (path.suffix or chosen not in _registry(registry).weights.get(name, {})):
-        return _from_file(name, path, options, key, prefix)
+        network = _from_file(name, path, options, key, prefix)
+        if name in NETWORKS and path.suffix != ".safetensors":  # those state their options
+            _compare_with_release(network, path, _registry(registry).weights.get(name, {}), as_published, options)
+        return network
     if path.suffix or len(path.parts) > 1:  # no name of released weights has a suffix or a folder
         problem = "is a folder; give the path of a file in it" if path.is_dir() else "file not found; check the path"
         raise SupError(f"{path}: {problem}")
@@ -94,6 +100,28 @@ def load_pretrained(
     if is_import_path(name) and name not in known.weights:
         raise SupError(f"network {name}: has no weights called {chosen!r}; give the path of a file (--weights)")
     return _released(name, known.entry(name, chosen), chosen, downloads, as_published, options)
+
+
+def _compare_with_release(
+    network: "StereoNetwork",
+    path: Path,
+    releases: Mapping[str, "WeightsEntry"],
+    as_published: bool,
+    given: dict[str, Any],
+) -> None:
+    """Doubt a released file that lacks options which it gets by its name, unless the user has ``given`` them."""
+    digest = sha256(path)
+    for weights, entry in releases.items():
+        if not (entry.sha256 and digest.startswith(entry.sha256)):
+            continue
+        lacking = []
+        for option, value in entry.network_options(as_published=as_published).items():
+            text = json.dumps(value)  # as --option takes it; a list then equals a tuple
+            if option not in given and text != json.dumps(getattr(network.options, option, value)):
+                lacking.append(f"{option}={text}")
+        if lacking:
+            report(Doubt(f"{path}: has the released weights {weights}, which need {', '.join(lacking)}; add --option"))
+        return
 
 
 def _without_weights(name: str, options: dict[str, Any]) -> "StereoNetwork":

@@ -226,6 +226,9 @@ def find_network(name: str) -> NetworkEntry:
         known = [*NETWORKS, *ZOO_NETWORKS, "an ONNX file", "or an import path package.module:ClassName"]
         raise SupError(f"unknown network {name!r}; {known_names(name, known)}")
     module, _, network = name.partition(":")
+    if module.endswith(".py") or module.startswith(".") or "/" in module:
+        stem = module.rpartition("/")[2].removesuffix(".py").lstrip(".")
+        raise SupError(f"network {name}: is a path; write {stem}:{network}, and run the command in the file's folder")
     return NetworkEntry(module, network)
 
 

@@ -163,3 +163,14 @@ def test_a_mask_of_attention_is_saved_and_loaded_but_no_other_infinite_buffer(tm
     assert network.mask.tolist() == [2, -torch.inf]
     with pytest.raises(SupError, match=r"not finite, e\.g\. mask"):
         load_weights(masked(0.0, 0.0), tmp_path / "weights.safetensors")
+
+
+def test_a_wrapper_takes_weights_with_another_prefix_and_names_a_further_entry(tmp_path):
+    saved, inner = (torch.nn.Sequential(torch.nn.Linear(1, 1), torch.nn.Linear(1, 1)) for _ in range(2))
+    wrapper = torch.nn.ModuleDict({"net": inner})
+    torch.save(saved.state_dict(prefix="model._orig_mod."), tmp_path / "lightning.pth")
+    load_weights(wrapper, tmp_path / "lightning.pth")
+    assert inner[1].weight.equal(saved[1].weight)
+    torch.save(saved.state_dict() | {"n_averaged": torch.tensor(3)}, tmp_path / "averaged.pth")
+    with pytest.raises(SupError, match=r"1 unexpected entries, e.g. net.n_averaged"):
+        load_weights(wrapper, tmp_path / "averaged.pth")

@@ -8,7 +8,9 @@ import pytest
 import torch
 import yaml
 
+from supcore.doubts import noting_doubts
 from supcore.errors import SupError
+from supcore.files import sha256, write_json
 from supcore.files.package_files import SHIPPED, shipped_file
 from supcore.networks import build_network, load_pretrained, load_weights, save_weights
 from supcore.networks.pretrained import bundled_networks, verify_hash
@@ -144,3 +146,20 @@ def test_a_path_is_no_name_of_released_weights(name, tmp_path):
 def test_a_missing_file_of_the_library_is_named():
     with pytest.raises(SupError, match=r"config/other.yaml: not found in the installation"):
         shipped_file("config/other.yaml")
+
+
+def test_a_released_file_given_by_its_path_names_the_options_that_it_lacks(tmp_path):
+    file, registry = tmp_path / "copy.pth", tmp_path / "weights.yaml"
+    torch.save(build_network("rtstereonet").state_dict(), file)
+    entry = {"path": str(file), "sha256": sha256(file), "corrected": {"max_disparity": 96}}
+    write_json(registry, {"weights": {"rtstereonet": {"theirs": entry}}})
+    for options in ({}, {"max_disparity": 192}, {"as_published": True}):
+        with noting_doubts() as doubts:
+            load_pretrained("rtstereonet", file, registry=registry, **options)
+        assert ("theirs, which need max_disparity=96" in str(doubts)) == (not options)
+
+
+@pytest.mark.parametrize("path", ["./mine.py", "mine.py", "code/mine.py"])
+def test_the_path_of_a_module_is_answered_with_its_name(path):
+    with pytest.raises(SupError, match="write mine:Network, and"):
+        load_pretrained(f"{path}:Network")
