@@ -7,12 +7,14 @@ import pytest
 import torch
 
 from supcore.data import read_pair
+from supcore.doubts import noting_doubts
 from supcore.errors import SupError
 from supcore.evaluation.conditions import Condition, corrupted, universal, unperturbed
 from supcore.evaluation.own_pairs import evaluate_pairs
 from supcore.evaluation.own_pairs_summary import summary
 from supcore.evaluation.records import evaluate
 from supcore.metrics import d1_error
+from tests.toy_network import build_toy
 
 
 def test_errors_are_those_of_each_pair_and_means_leave_out_those_without_ground_truth(small_network, sup, make_samples):
@@ -85,3 +87,11 @@ def test_a_corruption_is_that_of_a_whole_data_set(small_network, sup, make_sampl
 
     rows = summary(records).index.tolist()
     assert rows == ["clean images", "shot_noise", "random noise, shot_noise", "SUP, shot_noise"]
+
+
+def test_a_network_in_training_mode_learns_nothing_from_its_evaluation(sup, make_samples):
+    samples = make_samples(1)
+    network = build_toy().train()
+    with noting_doubts(despite_doubts=True):
+        assert evaluate_pairs(network, sup, samples).equals(evaluate_pairs(build_toy(), sup, samples))
+    assert network.training
