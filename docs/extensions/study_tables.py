@@ -71,7 +71,7 @@ def errors_of_trainings(folder: str) -> pd.DataFrame:
         "clean": by_network(errors[errors["source"] == "none"]),
         "own SUP": by_network(errors[is_own]),
         "SUPs of plain PSMNets": by_network(errors[is_control]),
-        "rise of EPE under corruptions (%)": by_network(corrupted, "epe_change"),
+        "rise of D1 under corruptions (%)": by_network(corrupted, "d1_change"),
         "offsets": by_network(offsets[offsets["layer"] == 0], "offset_mean"),
     }
     trainings = pd.DataFrame(columns)

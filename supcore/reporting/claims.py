@@ -107,7 +107,7 @@ CLAIMS = [
     ),
     Claim(
         claim="They resist common image corruptions better, too (by 70 % on average)",
-        formula="share by which the mean increase of that design's EPE under the corruptions is smaller than PSMNet's",
+        formula="share by which the mean increase of that design's D1 under the corruptions is smaller than PSMNet's",
         more="metric == 'percent_change' and target == 'psmnet'",
         less=f"metric == 'percent_change' and target == '{_DESIGN}'",
         needs=f"studies.corruptions with the networks psmnet and {_DESIGN}",
