@@ -34,23 +34,24 @@ SCENES = {
 _PLACES = (("delivery_area", "forest", "terrace"), ("electro", "facade", "playground", "terrains"))
 
 
-def open_pairs(cache: str | Path | None = None) -> BenchmarkPairs:
+def open_pairs(cache: str | Path | None = None, root: Path | None = None) -> BenchmarkPairs:
     """The pairs of the open leaderboard, which are downloaded at first use.
 
     Args:
         cache: folder of downloads, as for :func:`~supcore.networks.load_pretrained`.
+        root: a folder with your own copies, which take the place of the downloads.
 
     Raises:
         SupError: a data set cannot be downloaded, or the copy in that folder lacks a scene.
     """
-    samples = _scenes(ATTACKED, cache)
+    samples = _scenes(ATTACKED, cache, root)
     attacked = [load_pair(sample, IMAGE_SIZE) for sample in samples]
-    return replace(_open_folds(cache), attacked=attacked, attacked_samples=samples)
+    return replace(_open_folds(cache, root), attacked=attacked, attacked_samples=samples)
 
 
-def _open_folds(cache: str | Path | None) -> BenchmarkPairs:
+def _open_folds(cache: str | Path | None, root: Path | None = None) -> BenchmarkPairs:
     """The same without MiddEval3, which today's protocol does not need."""
-    samples = _scenes(TESTED, cache)
+    samples = _scenes(TESTED, cache, root)
     folds = []
     for places in _PLACES:
         folds.append([index for index, scene in enumerate(SCENES[TESTED]) if scene.startswith(places)])
@@ -58,9 +59,9 @@ def _open_folds(cache: str | Path | None) -> BenchmarkPairs:
     return BenchmarkPairs(TESTED, (), tested, IDENTITY, folds, tested_samples=samples)
 
 
-def _scenes(layout: str, cache: str | Path | None) -> list[StereoSample]:
+def _scenes(layout: str, cache: str | Path | None, root: Path | None) -> list[StereoSample]:
     """The scenes of one data set, with ground truth for the pixels that both cameras see."""
-    root = obtain_dataset(layout, downloads=default_cache() if cache is None else Path(cache))
+    root = obtain_dataset(layout, downloads=default_cache() if cache is None else Path(cache), root=root)
     rows = index_pairs(layout, root, SCENES[layout], occlusions="noc").rows
     return [StereoSample(**row) for row in rows]
 

@@ -45,7 +45,7 @@ def pairs_of_fold(named: PairOptions, open_data: bool, fold: int, network_argume
     if fold > count:
         raise click.UsageError(f"--fold {fold}: these pairs have only {count}; take the command from the result.")
     if open_data:
-        pairs = _open_folds(network_arguments["cache"])
+        pairs = _open_folds(network_arguments["cache"], named.root)
         samples = [pairs.tested_samples[index] for index in pairs.folds[fold - 1]]
         return StereoDataset(samples, image_size_of(pairs.tested))
     given = in_one_size(named, network_arguments)

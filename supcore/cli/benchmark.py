@@ -133,7 +133,7 @@ def benchmark(
         own_pairs = None if given is None else divided(given, named.dataset or "own pairs")
         if open_data:
             read_pairs = open_pairs if protocol == 2 else _open_folds
-            own_pairs = read_pairs(network_arguments["cache"])
+            own_pairs = read_pairs(network_arguments["cache"], named.root)
     height, width = image_size_of(own_pairs.tested) if own_pairs else IMAGE_SIZE
     for (network, _), model in zip(tested, models, strict=True):
         smallest_side = stated(model, "smallest_image_side")

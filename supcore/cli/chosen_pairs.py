@@ -54,7 +54,9 @@ class PairOptions:
             if self.left or self.right or self.disparity:
                 raise click.UsageError("--dataset cannot be combined with --left, --right or --disparity.")
             return
-        for flag, value in {"--root": self.root, "--split": self.split, "--layout-option": self.layout_options}.items():
+        context = click.get_current_context(silent=True)
+        root = None if context and context.params.get("open_data") else self.root
+        for flag, value in {"--root": root, "--split": self.split, "--layout-option": self.layout_options}.items():
             if value:
                 log_line(f"Warning: {flag} has no effect without --dataset")
         if not self.disparity:

@@ -147,9 +147,11 @@ def leaderboard(files: tuple[Path, ...], output: Path | None) -> None:
     """
     from supcore.earlier.leaderboards import first_columns
     from supcore.reporting.merged_leaderboards import merged_leaderboard
-    from supcore.reporting.pages import to_html
     from supcore.reporting.printed_leaderboard import WEAKER_TEST, is_benchmark, to_table, to_text
     from supcore.reporting.summary import write_csv
+
+    if output and output.suffix == ".html":
+        from supcore.reporting.pages import to_html  # only a page needs the plotting libraries
 
     rows = merged_leaderboard(files)
     text_columns, csv_columns = first_columns(files)

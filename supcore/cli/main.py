@@ -18,6 +18,8 @@ from supcore.cli.terminal import print_any_letter
 from supcore.errors import SupError, lack_of_memory
 from supcore.imports import EXTRA
 
+_OF_REPORTS = ("matplotlib", "seaborn", "jinja2", "tabulate")  # numbers and files need none of these
+
 
 class Commands(click.Group):
     """Commands that report user errors in one line, with exit code 1."""
@@ -48,6 +50,8 @@ class Commands(click.Group):
             if memory_error:
                 remedy = "use smaller images, a smaller --batch or a larger machine"
                 raise click.ClickException(f"out of memory ({memory_error}); {remedy}") from error
+            if isinstance(error, ModuleNotFoundError) and str(error.name).partition(".")[0] in _OF_REPORTS:
+                raise click.ClickException(f"this command needs {error.name}: pip install '{EXTRA}'") from error
             lacks_packages = isinstance(error, ImportError) and error.name == EXTRA
             if isinstance(error, SupError) or lacks_packages:
                 raise click.ClickException(str(error)) from error

@@ -10,12 +10,19 @@ import pytest
 from supcore.imports import code_of
 
 
-def test_a_missing_package_is_named_with_the_extra_that_has_it():
-    part, package = "supcore.reporting", "matplotlib"
-    program = f"import sys; sys.modules[{package!r}] = None; import {part}"
-    done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=False)
-    assert done.returncode == 1
-    assert done.stderr.splitlines()[-1] == f"ImportError: {part} needs {package}: pip install 'supcore[workflow]'"
+def test_only_the_page_of_a_leaderboard_needs_the_extra_which_is_then_named(tmp_path):
+    program = """
+import sys
+sys.modules.update(dict.fromkeys(["matplotlib", "seaborn", "tabulate"]))
+import supcore.benchmark.verdict, supcore.benchmark.table
+from supcore.cli.main import main
+command = ["leaderboard", "reference_results/benchmark/open_data.json", "-o"]
+main([*command, "board.csv"], standalone_mode=False)
+main([*command, "board.html"])
+"""
+    done = subprocess.run([sys.executable, "-c", program], cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert (done.returncode, (tmp_path / "board.csv").exists()) == (1, True)
+    assert done.stderr.splitlines()[-1].endswith(": pip install 'supcore[workflow]'")
 
 
 def test_the_library_and_the_card_of_a_sup_need_none_of_them(tmp_path):

@@ -131,8 +131,8 @@ def test_one_option_puts_a_network_among_the_released_ones_with_the_command_that
         shutil.copytree(cache / "eth3d" / source, tmp_path / "eth3d" / scene)
     assert "has its own pairs" in run("benchmark", "--open-data", *SGM, *PAIRS).stderr
 
-    mine = ("--network", MATCHER, "--option", "max_disparity=32", "--effort", "0.002")
-    done = run("benchmark", "--open-data", *mine, "--seed", 2, "--cache", tmp_path, "-o", tmp_path / "mine.json")
+    mine = ("--network", MATCHER, "--option", "max_disparity=32", "--root", str(tmp_path), "--effort", "0.002")
+    done = run("benchmark", "--open-data", *mine, "--seed", 2, "--cache", cache, "-o", tmp_path / "mine.json")
     assert "on 15 scenes of ETH3D of 48x128, with perturbations made on the other fold" in done.stdout
     lines = [line.strip() for line in done.stdout.splitlines()]
     (hitnet,) = (line for line in lines if line.startswith("HITNet ") and "int8" not in line)
