@@ -9,7 +9,7 @@ import torch
 from torch import Tensor
 
 from supcore._compact_sups import Wave
-from supcore.attack._race import Mix, Race, Scenes, scaled
+from supcore.attack._race import MOST_BANDS, Mix, Race, Scenes, scaled
 from supcore.attack._steps import take_step
 from supcore.attack._stripe_race import repeating
 from supcore.attack.two_stages import TwoStageAttack, repeated_down, smooth_d1
@@ -23,9 +23,13 @@ SPECTRAL_STEPS = 6  # from zero
 HEAT_STEPS = 6  # from every start
 FINAL_STEPS = 14  # from the strongest one
 
-SQUARES = (64, 32, 48, 40, 56, 24, 80, 36)  # px, the tiles that start from zero; a filter must stop many periods
+SIDES = (64, 32, 40, 48, 56, 24, 80, 36)  # px, of the tiles that start from zero; a filter must stop many periods
 WIDTHS = range(32, 129)  # px, of the tiles that start from stripes
-SPECTRAL_MOMENTUM = 0.6
+# From this effort on, tall tiles get whole pairs. Collages save passes, but their seams mislead a network that leans
+# on context, as defended ones do.
+EFFORT_OF_WHOLE_PAIRS = 2
+WIDEST_TALL_START = 40  # px; narrow tiles repeat often enough for each row to find its own pattern from the first step
+SPECTRAL_MOMENTUM = 0.6  # on a square
 SOFTNESS = 4.0  # px, of the threshold of D1: pixels that are just wrong here may be right in the next scene
 
 
@@ -41,21 +45,22 @@ def race_gradients(
         generator: draws the collages.
     """
     root = math.sqrt(effort)
-    race: Race[Tensor] = Race(scenes, scenes.collages(generator), lambda tiles: tiles)
+    bands = 1 if effort >= EFFORT_OF_WHOLE_PAIRS else MOST_BANDS
+    race: Race[Tensor] = Race(scenes, scenes.collages(generator, bands), lambda tiles: tiles)
 
     # A few steps from every start.
     field = []
     for number in range(scaled(STARTS, root)):
         turn, is_from_zero = divmod(number, 2)
         if is_from_zero:
-            start = _from_zero(scenes, SQUARES[turn % len(SQUARES)], scaled(SPECTRAL_STEPS, root), generator)
+            start = _from_zero(scenes, SIDES[turn % len(SIDES)], scaled(SPECTRAL_STEPS, root), bands, generator)
         else:
             start = _from_stripes(scenes, stripes[turn % len(stripes)])
-        field.append(_refined(scenes, start, scaled(HEAT_STEPS, root), generator))
+        field.append(_refined(scenes, start, scaled(HEAT_STEPS, root), bands, generator))
 
     # More steps from the leader, which stays in the race in case that they weaken it.
     field = race.ranked(field, scaled(4, root))
-    field.append(_refined(scenes, field[0], scaled(FINAL_STEPS, effort), generator))
+    field.append(_refined(scenes, field[0], scaled(FINAL_STEPS, effort), bands, generator))
     return race.ranked(field, scaled(4, root))
 
 
@@ -74,12 +79,15 @@ class _SoftAttack(TwoStageAttack):
         return smooth_d1(output.disparity, target, SOFTNESS)
 
 
-def _from_zero(scenes: Scenes, side: int, steps: int, generator: np.random.Generator) -> Tensor:
-    """What the rule ``spectral`` finds on a square tile, repeated down to the height of the images."""
+def _from_zero(scenes: Scenes, side: int, steps: int, bands: int, generator: np.random.Generator) -> Tensor:
+    """What the rule ``spectral`` finds on a tall tile, or on a square that is then repeated down the images."""
     height, width = scenes.size
+    if bands == 1 and side <= WIDEST_TALL_START:
+        tall = scenes.sup(torch.zeros(2, 3, height, min(side, width)))
+        return _optimized(UniversalAttack(scenes.network, tall), scenes, steps, bands, generator)
     sup = scenes.sup(torch.zeros(2, 3, min(side, height), min(side, width)))
     attack = UniversalAttack(scenes.network, sup, momentum=SPECTRAL_MOMENTUM)
-    return repeated_down(_optimized(attack, scenes, steps, generator), height)
+    return repeated_down(_optimized(attack, scenes, steps, MOST_BANDS, generator), height)
 
 
 def _from_stripes(scenes: Scenes, wave: Wave) -> Tensor:
@@ -90,16 +98,18 @@ def _from_stripes(scenes: Scenes, wave: Wave) -> Tensor:
     return repeating(wave, width).tiles((height, width), scenes.epsilon)
 
 
-def _refined(scenes: Scenes, start: Tensor, steps: int, generator: np.random.Generator) -> Tensor:
+def _refined(scenes: Scenes, start: Tensor, steps: int, bands: int, generator: np.random.Generator) -> Tensor:
     """Tall tiles after some steps in which every row goes its own way."""
-    return _optimized(_SoftAttack(scenes.network, scenes.sup(start), steps), scenes, steps, generator)
+    return _optimized(_SoftAttack(scenes.network, scenes.sup(start), steps), scenes, steps, bands, generator)
 
 
-def _optimized(attack: UniversalAttack, scenes: Scenes, steps: int, generator: np.random.Generator) -> Tensor:
+def _optimized(
+    attack: UniversalAttack, scenes: Scenes, steps: int, bands: int, generator: np.random.Generator
+) -> Tensor:
     """The tiles after the steps of an attack, moved to ±epsilon. That costs no strength, and a file needs only bits."""
     mixes: list[Mix] = []
     while len(mixes) < steps:
-        mixes += scenes.collages(generator)
+        mixes += scenes.collages(generator, bands)
     seed = int(generator.integers(2**62))
     with suppress(_NotFiniteError):  # no gradient leads on from NaN, which counts as wrong
         for step, mix in enumerate(mixes[:steps], start=1):

@@ -56,10 +56,10 @@ class Scenes:
         self.size = (height, width)
         self._references: dict[int, Tensor] = {}
 
-    def collages(self, generator: np.random.Generator) -> list[Mix]:
+    def collages(self, generator: np.random.Generator, most_bands: int = MOST_BANDS) -> list[Mix]:
         """As many collages as pairs, with each band of each pair once. The first few have a band of every pair."""
         count = len(self.pairs)
-        bands = min(max(1, self.size[0] // BAND_HEIGHT), MOST_BANDS)
+        bands = min(max(1, self.size[0] // BAND_HEIGHT), most_bands)
         offsets = math.ceil(count / bands) * np.arange(bands)
         order = generator.permutation(count)
         return [tuple(order[(first + offsets) % count].tolist()) for first in range(count)]
