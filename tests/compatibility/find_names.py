@@ -48,6 +48,8 @@ class Package:
         self.public = {}  # the name in the reference, which stays, of what an inner module defines
         for file in sorted(PACKAGE.rglob("*.py")):
             module = ".".join(file.relative_to(PACKAGE.parent).with_suffix("").parts).removesuffix(".__init__")
+            if "._" in module:  # a private module may use an old name for something else
+                continue
             source = file.read_text(encoding="utf-8")
             self.names[module] = set()
             if file.name == "__init__.py":
