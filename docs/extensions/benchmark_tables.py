@@ -37,3 +37,12 @@ def ranking(name: str) -> str:
     printed.append({"network": "*constant map*", "worst": constant, "clean": constant})
     table = pd.DataFrame(printed).dropna(axis="columns", how="all").fillna("")
     return str(table.to_markdown(index=False, disable_numparse=True))
+
+
+def trials(name: str) -> str:
+    """What runs find by themselves with other seeds and more effort, for the mark ``<!-- trials: NAME -->``."""
+    runs = pd.DataFrame([*rows_of(name), *map(read_json, sorted(FOLDER.glob(f"trials/{name}-*.json")))])
+    runs["network"] = [matcher_name(row) for row in runs.to_dict("records")]
+    runs["run"] = [f"effort {row.effort:g}, seed {row.seed}" for row in runs.itertuples()]
+    table = runs.pivot(index="network", columns="run", values="found").dropna(thresh=2)
+    return str(table.map("{:.1f}".format, na_action="ignore").fillna("").to_markdown(disable_numparse=True))

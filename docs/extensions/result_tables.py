@@ -122,6 +122,7 @@ MAKERS = {
     "finetuning": defense_tables.finetuning,
     "sensor": defense_tables.sensor,
     "benchmark": benchmark_tables.ranking,
+    "trials": benchmark_tables.trials,
     "speed": speed_table.table,
     "exports": export_table.table,
 }

@@ -43,7 +43,7 @@ def clean_against_worst(rows: Sequence[Row]) -> Figure:
         axes.plot(row["clean"], row["worst"], **_looks(bool(standing(row)), has_seen_the_data(row)))
     widest = max(row["clean"] for row in rows)
     axes.set(
-        xlim=(0, 1.2 * widest + 1), ylim=(0, 100), xlabel="clean D1 (%)", ylabel="D1 (%) under the worst SUP found"
+        xlim=(0, 1.3 * widest + 1), ylim=(0, 100), xlabel="clean D1 (%)", ylabel="D1 (%) under the worst SUP found"
     )
     axes.set_title(f"{label(rows[0]['dataset'])}, {rows[0]['n_images']} images, ε = {rows[0]['epsilon']}")
     axes.grid(color="0.92", linewidth=0.5)
@@ -86,6 +86,6 @@ def _write_names(figure: Figure, axes: Axes, rows: Sequence[Row]) -> None:
         for offset, side in _PLACES:
             name.set(position=offset, horizontalalignment=side)
             extent = name.get_window_extent()
-            if extent.x0 > axes.bbox.x0 and not extent.count_overlaps(taken):
+            if axes.bbox.x0 < extent.x0 and extent.x1 < axes.bbox.x1 and not extent.count_overlaps(taken):
                 break
         taken.append(extent)

@@ -24,7 +24,7 @@ from supcore.networks.exported.normalization import stated_conventions
 from tests.benchmarks.quantize import quantize
 from tests.refusal import check_refusal
 from tests.unit.attack.streets import streets
-from tests.unit.cli.command import DEMO, PAIR, refused, supcore
+from tests.unit.cli.command import PAIR, refused, supcore
 from tests.unit.networks.small import random_pair, sides, untrained
 
 pytestmark = pytest.mark.thorough
@@ -345,17 +345,19 @@ def test_commands_take_the_file_and_results_have_its_hash_and_conventions(matche
 
 @pytest.mark.promise
 def test_the_benchmark_of_an_export_agrees_with_that_of_its_network(tmp_path, monkeypatch):
-    """The section of the manual: PyTorch's own exporter on the network as it is, and the command without options."""
+    """The section of the manual: PyTorch's own exporter on the network as it is, and no options of the file.
+
+    By version 2 of the protocol, since the pool of version 3 would supply the stored worst error by itself.
+    """
     # Less of the work whose errors are not compared.
-    monkeypatch.setattr("supcore.attack._gradient_race.STARTS", 1)
+    monkeypatch.setattr("supcore.benchmark.attacks.FINALISTS", 3)
     monkeypatch.setattr("supcore.benchmark.errors.SINGLE_PAIRS", 2)
     file, result = tmp_path / "psmnet.onnx", tmp_path / "result.json"
     torch.onnx.export(PSMNET, random_pair(96, 192), file, verbose=False)
-    supcore("benchmark", "--network", file, "-o", result)
+    supcore("benchmark", "--network", file, "--protocol", 2, "-o", result)
     row = json.loads(result.read_text())
-    (stored,) = [
-        r for r in json.loads((SHIPPED / "resources/benchmark_verdicts.json").read_text()) if r["target"] == DEMO[1]
-    ]
+    rows = json.loads((SHIPPED / "reference_results/benchmark/supcore_benchmark_2.json").read_text())
+    (stored,) = [r for r in rows if (r["target"], r["weights"]) == ("psmnet", "demo")]
     assert row["options"]["values"] == "0..1"
     assert row["warnings"] == []
     for error in ("clean", "worst", "waves"):

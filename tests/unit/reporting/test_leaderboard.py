@@ -302,7 +302,7 @@ def test_verdicts_are_ranked_like_leaderboards(verdict, tmp_path):
     assert "mine:Defense: no gradient: …" in shown
     written = pd.read_csv(tmp_path / "board.csv")
     assert len(written) == 7
-    assert written["target"].iloc[-1] == "mine:Defense"  # below the others, with the error of PSMNet
+    assert written["target"].iloc[-1] == "mine:Defense"  # below the others, whatever its error
 
 
 def test_the_seeds_of_one_network_become_one_row_with_the_largest_errors(tmp_path):
