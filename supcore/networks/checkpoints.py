@@ -2,7 +2,6 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict
-from os.path import commonprefix
 from pathlib import Path
 from typing import Any
 
@@ -122,10 +121,10 @@ def _matched(
     if not prefix:
         stored = _without_wrapper(path, stored, expected)
         prefix = _prefix_of_module(stored, expected)
-        if not prefix and not stored.keys() & expected.keys():
+        parts = {name.partition(".")[0] for name in expected}
+        if not prefix and len(parts) == 1 and not stored.keys() & expected.keys():
             # The user's wrapper has one name for the network, and the file another, or further entries.
-            shared, dot, _ = commonprefix(list(expected)).rpartition(".")  # noqa: RUF071 (no paths)
-            prefix = shared + dot
+            prefix = f"{parts.pop()}."
             inner = {name.removeprefix(prefix): value for name, value in expected.items()}
             stored = _without_wrapper(path, stored, inner)
     elif not any(prefix + name in expected for name in stored):
