@@ -73,7 +73,7 @@ def _name(row: Row) -> str:
     _, _, class_name = row["target"].partition(":")
     if class_name:
         return class_name
-    # Scripts take the words of a row by their places. So the last column says what is a miniature, not the name.
+    # Scripts take the words of a row by their places. So a later column says what is a miniature, not the name.
     miniature = stored_miniature(row["target"], row.get("options"))
     name = network_label(row["target"], miniature)
     return name.removeprefix(f"{miniature.kind} ") if miniature else name

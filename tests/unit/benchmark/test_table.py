@@ -39,10 +39,10 @@ def test_only_stored_verdicts_from_the_same_test_are_printed_for_comparison():
     rows = stored_rows({"conditions": {"benchmark": VERSION, "pairs": "synthetic_driving"}})
     table = printed([], rows)
     assert set(table["network"]) >= {"PSMNet", "PSMNet +5 DC", "AANet", "RAFT-Stereo"}
-    assert set(table.iloc[:, -1]) == {"miniature"}
+    assert set(table.iloc[:, 11]) == {"miniature"}
     assert stored_rows({"conditions": {"benchmark": VERSION, "pairs": "others"}}) == []
 
 
 def test_the_path_of_a_file_is_printed_as_it_was_given():
     row = read_json(shipped_file(STORED))[0] | {"target": "my_models/hit_net.onnx"}
-    assert printed([row])["network"].tolist() == ["* my_models/hit_net.onnx"]
+    assert printed([row])["network"].tolist() == ["* my_models/hit_net.onnx", "constant map"]
