@@ -336,6 +336,9 @@ properties:
               type: array
               uniqueItems: true
               items: {registry: metrics}
+            transfer:
+              description: with `false`, measure each network under its own SUPs only
+              type: boolean
             studies_only:
               description: use the data set only for the studies that list it, not for the transfer table
               type: boolean

@@ -12,11 +12,19 @@ from supcore.workflow.plan import Plan
 class SamplingEfficiencyPlan(StudyPlan):
     """Errors under a SUP against the number of its training samples."""
 
-    keys = {"datasets": COMMON_KEYS["datasets"], "sources": COMMON_KEYS["sources"]}
+    keys = {
+        "datasets": COMMON_KEYS["datasets"],
+        "sources": COMMON_KEYS["sources"],
+        "networks": {
+            **COMMON_KEYS["networks"],
+            "description": "networks to measure under the SUPs of all sources; by default each has its own SUPs only",
+        },
+        "all_seeds": {"type": "boolean", "description": "take every seed of the strongest SUPs, not the first alone"},
+    }
     required = ("sources",)
     attack_file = "snapshots.safetensors"
     caption = (
-        "D1 (%) of each network under its own SUP against the number of training samples. Bands are 95 % intervals "
+        "D1 (%) of each network under SUPs against the number of training samples. Bands are 95 % intervals "
         "over images; dashed lines with open markers are the published values."
     )
 
@@ -28,15 +36,19 @@ class SamplingEfficiencyPlan(StudyPlan):
                 raise SupError(f"config key {key}: {source} keeps no snapshots; list steps in sups.snapshots")
 
     def jobs(self, plan: Plan, dataset: str) -> list[str]:
-        """Networks that a SUP was made for."""
+        """Networks that have a SUP to be measured under."""
         return [network for network in self.networks(plan, dataset) if self.attacks(plan, network)]
 
     def attacks(self, plan: Plan, network: str) -> list[tuple[str, SupName]]:
-        """SUPs that attack this network alone."""
+        """SUPs that attack this network alone; those of all sources if the study lists its networks."""
         attacks = []
-        for source, name in super().attacks(plan, network):
-            if plan.source(source).networks == (network,):
-                attacks.append((source, name))
+        for source, strongest in super().attacks(plan, network):
+            if "networks" not in self.settings and plan.source(source).networks != (network,):
+                continue
+            for name in plan.sup_names(source):
+                is_other_seed = (name.size, name.epsilon) == (strongest.size, strongest.epsilon)
+                if name == strongest or (is_other_seed and self.settings.get("all_seeds")):
+                    attacks.append((source, name))
         return attacks
 
     def looks(self, plan: Plan, network: str) -> int:
