@@ -80,10 +80,10 @@ def extension_arguments() -> dict[str, Any]:
             extra_link_args=openmp,
         )
     ]
-    if sys.platform == "linux" and platform.machine() == "x86_64":
+    if sys.platform == "linux":
         toolchain = runpy.run_path("supcore/ops/toolchain.py")  # the package cannot be imported yet
-        for name, options in toolchain["INSTRUCTION_SETS"].items():
-            arguments = [*toolchain["CONVOLUTION_OPTIONS"], *options]
+        for name in {"x86_64": ("avx2", "avx512"), "aarch64": ("neon",)}.get(platform.machine(), ()):
+            arguments = [*toolchain["CONVOLUTION_OPTIONS"], *toolchain["INSTRUCTION_SETS"][name]]
             source = f"{folder}/convolution/convolution.cpp"
             module = f"supcore.ops._convolution_{name}"
             extensions.append(Extension(module, [source], extra_compile_args=arguments, extra_link_args=openmp))

@@ -11,6 +11,7 @@ import os
 import platform
 import shutil
 import signal
+import struct
 import subprocess
 import sys
 import tempfile
@@ -62,29 +63,45 @@ def compiled_library(kind: str) -> Path:
 
     Args:
         kind: of the deformable convolution, ``cpp`` for the CPU and ``cuda`` for NVIDIA GPUs; of frozen convolutions,
-            ``avx2`` or ``avx512``.
+            ``avx2``, ``avx512`` or ``neon``.
 
     Raises:
         RuntimeError: it cannot be compiled; the message is one line.
     """
     library = library_path(kind)
-    if library.is_file():
+    if _is_whole(library):
         return library
     missing = missing_tool(kind)
     if missing:
         raise RuntimeError(missing)
 
-    library.parent.mkdir(parents=True, exist_ok=True)
     failure = library.with_name(f"failure-{_hash(_possible_causes())}.log")
     try:
+        library.parent.mkdir(parents=True, exist_ok=True)
         with FileLock(library.with_name(".lock"), timeout=BUILD_SECONDS):
             if failure.is_file():
                 raise RuntimeError(f"compiling failed here before; fix the compiler or delete {failure} to try again")
-            if not library.is_file():
+            if not _is_whole(library):
                 _build(kind, library, failure)
     except (Timeout, NotImplementedError) as error:
         raise RuntimeError(f"{library.parent}: cannot be locked ({error})") from error
+    except OSError as error:
+        raise RuntimeError(f"{build_folder()}: {error.strerror}; name another folder in SUPCORE_BUILD_DIR") from error
     return library
+
+
+def _is_whole(library: Path) -> bool:
+    """Whether a library exists and is not cut off, as by a full disk. Loading such a file may kill the process."""
+    if not library.is_file():
+        return False
+    with library.open("rb") as file:
+        header = file.read(64)
+    if len(header) < 64 or not any(header):
+        return False
+    if not header.startswith(b"\x7fELF"):
+        return True  # a format of another system
+    sections, size, count = struct.unpack_from("=Q10xHH", header, 40)  # the table of sections comes last
+    return bool(library.stat().st_size >= sections + size * count)
 
 
 def library_path(kind: str) -> Path:
@@ -142,6 +159,7 @@ def _hash(text: str) -> str:
 def _build(kind: str, library: Path, failure: Path) -> None:
     """Compile a library, which appears whole or not at all. If that fails, the output goes to the file ``failure``."""
     environment = {**os.environ, "PATH": search_path()}
+    _remove_unfinished(library.parent)  # of a build that was killed
     if kind in INSTRUCTION_SETS:
         logger.info("convolutions: compiling their kernels, once, into %s; takes seconds", library.parent)
         options = (*CONVOLUTION_OPTIONS, *INSTRUCTION_SETS[kind], "-shared", "-fPIC")
@@ -166,6 +184,11 @@ def _build(kind: str, library: Path, failure: Path) -> None:
     _run([sys.executable, "-P", script, f"deform_conv_{kind}", library, SOURCES[kind]], environment, library, failure)
 
 
+def _remove_unfinished(folder: Path) -> None:
+    for unfinished in folder.glob(".build-*"):
+        shutil.rmtree(unfinished, ignore_errors=True)
+
+
 def _run(command: list[str | Path], environment: dict[str, str], library: Path, failure: Path) -> None:
     """Run the command that writes a library, in a separate process, which can be stopped."""
     process = subprocess.Popen(
@@ -188,8 +211,7 @@ def _run(command: list[str | Path], environment: dict[str, str], library: Path, 
             raise
         output = f"stopped after {BUILD_SECONDS} seconds"
     finally:
-        for unfinished in library.parent.glob(".build-*"):
-            shutil.rmtree(unfinished, ignore_errors=True)
+        _remove_unfinished(library.parent)
     if process.returncode != 0 or not library.is_file():
         failure.write_text(output, encoding="utf-8")
         raise RuntimeError(f"compiling failed; the compiler's output is in {failure}")

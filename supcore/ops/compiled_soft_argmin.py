@@ -1,10 +1,12 @@
 """The soft-argmin of linearly enlarged logits by our kernels for CPUs, with its gradient."""
 
+from functools import partial
 from typing import Any
 
 import torch
 from torch import Tensor
 
+from supcore.ops._second_derivatives import plain_gradients
 from supcore.ops.convolution_kernels import Interpolation, Volume, kernels
 
 
@@ -28,10 +30,18 @@ def compiled_soft_argmin(logits: Tensor, depths: Tensor, rows: Tensor, instructi
     return disparity
 
 
+def _plain_soft_argmin(depths: Tensor, rows: Tensor, logits: Tensor) -> Tensor:
+    """The same in PyTorch's operators, on the whole enlarged volume."""
+    enlarged = torch.einsum("ed,ndhw->nehw", depths, rows @ logits)
+    candidates = torch.arange(len(depths)).to(logits).view(-1, 1, 1)
+    return (enlarged.softmax(dim=1) * candidates).sum(dim=1, keepdim=True)
+
+
 class _Neighbors:
     """An interpolation as the kernel reads it. Holds the tensors that ``pointers`` points into."""
 
     def __init__(self, matrix: Tensor) -> None:
+        self.matrix = matrix
         fine, coarse = matrix.shape
         self.lower = (matrix > 0).byte().argmax(dim=1)
         self.share = 1 - matrix[torch.arange(fine, device="cpu"), self.lower]
@@ -50,10 +60,12 @@ class _SoftArgmin(torch.autograd.Function):
         return disparity
 
     @staticmethod
-    @torch.autograd.function.once_differentiable
     def backward(ctx: Any, grad: Tensor) -> tuple[Tensor | None, ...]:
         (logits,) = ctx.saved_tensors
         depths, rows, instructions = ctx.settings
+        if torch.is_grad_enabled():
+            plain = partial(_plain_soft_argmin, depths.matrix, rows.matrix)
+            return *plain_gradients(plain, grad, logits), None, None, None
         grad_logits = logits.new_empty(logits.shape)
         _call(kernels(instructions).regression_gradient, logits, depths, rows, grad.contiguous(), grad_logits)
         return grad_logits, None, None, None

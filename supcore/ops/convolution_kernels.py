@@ -3,6 +3,7 @@
 import ctypes
 import logging
 import os
+import platform
 import sys
 from enum import IntEnum
 from functools import cache
@@ -10,16 +11,16 @@ from pathlib import Path
 
 import torch
 
+from supcore.device import fast_precision
 from supcore.errors import SupError
 from supcore.ops.compilation import compiled_library
-from supcore.ops.toolchain import missing_tool
 
 logger = logging.getLogger(__name__)
 
 VARIABLE = "SUPCORE_CONV_BACKEND"
 BACKENDS = ("auto", "torch", "cpp")
-INTERFACE_VERSION = 2
-LANES = {"avx2": 8, "avx512": 16}  # numbers in a vector
+INTERFACE_VERSION = 3
+LANES = {"avx2": 8, "avx512": 16, "neon": 4}  # numbers in a vector
 PANEL = 2  # vectors of output channels whose weights lie side by side
 
 
@@ -71,14 +72,25 @@ class Volume(ctypes.Structure):
 
 
 def convolution_backend(device: torch.device | str = "cpu") -> str:
-    """What convolves float32 in accelerated networks on ``device``: our kernels, ``avx2`` or ``avx512``, or ``torch``.
+    """What convolves float32 in accelerated networks on ``device``: ``avx2``, ``avx512``, ``neon``, or ``torch``.
 
     The kernels are compiled at first use unless they were installed. The environment variable ``SUPCORE_CONV_BACKEND``
     is ``auto`` by default; ``torch`` turns them off; ``cpp`` raises an error if a CPU cannot use them.
     """
-    if torch.device(device).type != "cpu":
+    if device != "cpu" and torch.device(device).type != "cpu":
         return "torch"
     return _choose(os.environ.get(VARIABLE) or "auto")
+
+
+def _faster_precision(device: torch.device, is_accelerated: bool) -> str:
+    """What ``precision: auto`` means for a network.
+
+    AVX512-BF16 at best halves the time of the products, of which the kernels need a quarter or less. AMX gains more.
+    """
+    precision = fast_precision(device)
+    if precision == "float32" or not is_accelerated or convolution_backend(device) == "torch":
+        return precision
+    return precision if torch.cpu.get_capabilities().get("amx_bf16") else "float32"
 
 
 @cache
@@ -91,25 +103,24 @@ def _choose(wish: str) -> str:
 
     # PyTorch's answer, so that ATEN_CPU_CAPABILITY holds for our kernels, too.
     instructions = torch.backends.cpu.get_cpu_capability().lower()
-    is_supported = sys.platform == "linux" and instructions in LANES
+    if platform.machine() == "aarch64":
+        instructions = "neon"
     try:
-        if not is_supported:
-            raise RuntimeError("the kernels need Linux and a processor with AVX2")
+        if sys.platform != "linux" or instructions not in LANES:
+            raise RuntimeError("the kernels need Linux, and a processor with AVX2 or NEON")
         kernels(instructions)
     except (OSError, RuntimeError) as error:
         problem = " ".join(str(error).split())[:300]
         if wish == "cpp":
             raise SupError(f"{VARIABLE}=cpp: {problem}; fix this or use 'auto'") from error
-        is_unexpected = is_supported and not missing_tool(instructions)
-        level = logging.WARNING if is_unexpected else logging.DEBUG
-        logger.log(level, "convolutions: use torch, not our kernels: %s", problem)
+        logger.warning("convolutions: without our kernels, networks take up to three times as long: %s", problem)
         return "torch"
     return instructions
 
 
 @cache
 def kernels(instructions: str) -> ctypes.CDLL:
-    """The library for ``avx2`` or ``avx512``: that in the installed package, or else one that is compiled now."""
+    """The library for an instruction set: that in the installed package, or else one that is compiled now."""
     installed = sorted(Path(__file__).parent.glob(f"_convolution_{instructions}.*so"))
     library = ctypes.CDLL(str(installed[0] if installed else compiled_library(instructions)))
     if library.interface_version() != INTERFACE_VERSION:
@@ -123,4 +134,15 @@ def kernels(instructions: str) -> ctypes.CDLL:
     library.regress.restype = ctypes.c_bool
     library.regression_gradient.argtypes = [ctypes.POINTER(Volume), pointer, pointer, ctypes.c_int]
     library.regression_gradient.restype = ctypes.c_bool
+    library.distances.argtypes = [pointer, pointer, ctypes.c_int]
+    library.distances.restype = None
+    library.distance_gradients.argtypes = [*[pointer] * 5, ctypes.c_int]
+    library.distance_gradients.restype = None
+    axis = ctypes.POINTER(Interpolation)
+    library.enlarge.argtypes = [axis, axis, pointer, pointer, integer, ctypes.c_bool, ctypes.c_int]
+    library.enlarge.restype = ctypes.c_bool
+    library.propagate.argtypes = [*[pointer] * 5, *[integer] * 4, ctypes.c_int]
+    library.propagate.restype = None
+    library.fingerprint.argtypes = [pointer, integer]
+    library.fingerprint.restype = ctypes.c_uint64
     return library

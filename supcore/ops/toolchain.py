@@ -11,7 +11,11 @@ import torch
 
 # The kernels of frozen convolutions are compiled for one instruction set, with these options, and without PyTorch.
 CONVOLUTION_OPTIONS = ("-std=c++17", "-O2", "-ffp-contract=fast", "-fno-strict-aliasing", "-fopenmp")
-INSTRUCTION_SETS = {"avx2": ("-mavx2", "-mfma"), "avx512": ("-mavx512f", "-mavx512dq", "-mavx512vl", "-mfma")}
+INSTRUCTION_SETS = {
+    "avx2": ("-mavx2", "-mfma"),
+    "avx512": ("-mavx512f", "-mavx512dq", "-mavx512vl", "-mavx512bw", "-mfma"),  # GCC 8 writes wrong code without bw
+    "neon": ("-fno-schedule-insns",),  # or GCC moves the sums out of the registers
+}
 
 
 def missing_tool(kind: str) -> str | None:

@@ -1,4 +1,4 @@
-// Convolutions with frozen weights and the soft-argmin after them, on the CPU in float32: what Python calls.
+// Convolutions with frozen weights and the operations between them, on the CPU in float32: what Python calls.
 //
 // No header of PyTorch is needed, so this compiles in seconds. The threads are OpenMP's, as PyTorch's are. Every output
 // is summed by one thread in a fixed order, so results do not depend on their number.
@@ -7,11 +7,16 @@
 #include <cstdlib>
 
 #include "direct.h"
+#include "distances.h"
+#include "maps.h"
+#include "planar.h"
 #include "soft_argmin.h"
 #include "winograd.h"
 
 namespace supcore {
 namespace {
+
+constexpr int64_t kFewProducts = 3 << 20;  // which take less time than waking a thread
 
 // Memory that a thread keeps from one call to the next, since fresh pages cost more than a small convolution.
 struct Scratch {
@@ -35,11 +40,11 @@ thread_local Scratch scratch;
 // with one takes a hundred times as long.
 class FlushToZero {
  public:
-  FlushToZero() { _mm_setcsr(before | _MM_FLUSH_ZERO_ON | _MM_DENORMALS_ZERO_ON); }
-  ~FlushToZero() { _mm_setcsr(before); }
+  FlushToZero() { set_control_bits(before | kFlushToZero); }
+  ~FlushToZero() { set_control_bits(before); }
 
  private:
-  const unsigned before = _mm_getcsr();
+  const uint64_t before = control_bits();
 };
 
 // Calls work(item, memory) for all items; false if there is not enough memory.
@@ -69,7 +74,7 @@ void prefer_huge_pages(float* tensor, int64_t values) {
 }  // namespace
 
 // Raise it, here and in Python, when arguments change: a library in an editable installation outlives its sources.
-extern "C" int interface_version() { return 2; }
+extern "C" int interface_version() { return 3; }
 
 // See `Layer`. Returns false if there is not enough memory.
 extern "C" bool convolve(const Shape* shape, const float* input, const Vector* weight, const Vector* bias,
@@ -78,6 +83,12 @@ extern "C" bool convolve(const Shape* shape, const float* input, const Vector* w
   const Layer layer{*shape, input, weight, bias, shortcut, output, signs, activation, slope};
   const int64_t rows = direct::Row::all_rows(layer);
   prefer_huge_pages(output, rows * layer.x.output * layer.outputs);
+  if (layer.method == kPlanar) {
+    const planar::Band band(layer);
+    const int64_t products = rows * layer.x.output * layer.outputs * layer.inputs * layer.z.taps * layer.y.taps * layer.x.taps;
+    return in_parallel(planar::Band::all_bands(layer), band.memory(), products < kFewProducts ? 1 : threads,
+                       [&](int64_t number, Vector* memory) { band.convolve(number, memory); });
+  }
   if (layer.method != kWinograd) {
     return in_parallel(rows, direct::Row::memory(layer), threads,
                        [&](int64_t row, Vector* memory) { direct::Row(layer, row, memory).convolve(); });
@@ -129,6 +140,64 @@ extern "C" bool regression_gradient(const soft_argmin::Volume* volume, const flo
   return in_parallel(Strip::all_strips(*volume), Strip::memory(*volume), threads, [&](int64_t number, Vector* memory) {
     Strip(*volume, number, memory).differentiate(gradient, result);
   });
+}
+
+// The distance of each of the `Cells`.
+extern "C" void distances(const Cells* given, float* result, int threads) {
+  constexpr int64_t kCells = 1 << 14;  // that a thread takes at least
+  in_parallel(divided_up(given->count, kCells), 0, threads, [=](int64_t item, Vector*) {
+    const Cells cells = *given;
+    cells.measure(item * kCells, smaller(cells.count, (item + 1) * kCells), result);
+  });
+}
+
+// See `Cells::differentiate`.
+extern "C" void distance_gradients(const Cells* given, const float* gradient, Vector* of_left, Vector* of_right,
+                                   float* of_share, int threads) {
+  in_parallel(threads, 0, threads, [=](int64_t part, Vector*) {
+    const Cells cells = *given;
+    cells.differentiate(part, threads, gradient, of_left, of_right, of_share);
+  });
+}
+
+// From coarse planes to fine ones, or by the adjoint the other way. Returns false if there is not enough memory.
+extern "C" bool enlarge(const maps::Interpolation* rows, const maps::Interpolation* columns, float* coarse, float* fine,
+                        int64_t planes, bool is_adjoint, int threads) {
+  return in_parallel(planes, vectors_of(rows->coarse * columns->fine), threads, [=](int64_t plane, Vector* memory) {
+    float* wide = reinterpret_cast<float*>(memory);
+    float *small = coarse + plane * rows->coarse * columns->coarse, *large = fine + plane * rows->fine * columns->fine;
+    is_adjoint ? maps::collect(*rows, *columns, large, wide, small) : maps::enlarge(*rows, *columns, small, wide, large);
+  });
+}
+
+// A `Propagation` of a batch: forward if `gradient` is null, else backward.
+extern "C" void propagate(const float* features, const float* gates, float* result, float* gradient, float* of_gates,
+                          int64_t batch, int64_t channels, int64_t height, int64_t width, int threads) {
+  const int64_t vectors = vectors_of(channels), size = height * width * channels;
+  in_parallel(batch * vectors, 0, threads, [=](int64_t item, Vector*) {
+    const int64_t image = item / vectors, vector = item % vectors;
+    const int64_t first = image * size + vector * kLanes, gate = 3 * image * size + vector * kLanes;
+    const maps::Propagation propagation{height, width, channels, lanes_of(channels, vector), features + first, gates + gate};
+    gradient ? propagation.backward(result + first, gradient + first, of_gates + gate) : propagation.forward(result + first);
+  });
+}
+
+// A hash of some values, at the speed of the memory. Every step can be undone, so a change of one value always shows.
+extern "C" uint64_t fingerprint(const float* values, int64_t count) {
+  constexpr int kChains = 4;  // so that no product waits for the one before
+  Integers chains[kChains] = {};
+  for (int64_t first = 0; first < count; first += kChains * kLanes) {
+    UNROLLED for (int k = 0; k < kChains; k++) {
+      const int64_t lanes = smaller(kLanes, count - first - k * kLanes);
+      if (lanes <= 0) continue;
+      const Integers mixed = (chains[k] + (Integers)load(values + first + k * kLanes, lanes) + 1u) * 0x9e3779b1u;
+      chains[k] = mixed ^ (mixed >> 15);
+    }
+  }
+  uint64_t hash = 0;
+  for (const Integers& chain : chains)
+    for (int lane = 0; lane < kLanes; lane++) hash = (hash + chain[lane]) * 0x9e3779b97f4a7c15u;
+  return hash;
 }
 
 }  // namespace supcore

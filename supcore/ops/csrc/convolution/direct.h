@@ -11,7 +11,7 @@
 
 namespace supcore::direct {
 
-constexpr int kPixels = kLanes == 16 ? 8 : 6;  // that are summed at a time
+constexpr int kPixels = kRegisters == 32 ? 8 : 6;  // that are summed at a time
 
 struct Tap {
   int64_t number;  // in the kernel
@@ -25,8 +25,9 @@ class Row {
   static int64_t all_rows(const Shape& shape) { return shape.batch * shape.z.output * shape.y.output; }
 
   // Vectors of memory that a row needs: a pixel of zeros, and the taps.
-  static int64_t memory(const Shape& shape) { return vectors_of(shape.inputs) + all_taps(shape); }
-  static_assert(sizeof(Tap) <= sizeof(Vector));
+  static int64_t memory(const Shape& shape) {
+    return vectors_of(shape.inputs) + vectors_of(all_taps(shape) * sizeof(Tap) / sizeof(float));
+  }
 
   Row(const Layer& layer, int64_t number, Vector* memory)
       : layer(layer),
@@ -174,12 +175,10 @@ class Row {
       }
     });
     const float bias = reinterpret_cast<const float*>(layer.bias)[channel];
-    float results[8];
-    _mm_storeu_ps(results, sums_of_lanes(sums) + bias);
-    _mm_storeu_ps(results + 4, sums_of_lanes(sums + 4) + bias);
+    const Four results[] = {sums_of_lanes(sums) + bias, sums_of_lanes(sums + 4) + bias};
     float* output = layer.output + output_pixel(first) * layer.outputs + channel;
     const int64_t distance = phases * layer.outputs, outputs = smaller(kPixels, length - first);
-    for (int64_t p = 0; p < outputs; p++) output[p * distance] = results[p];
+    for (int64_t p = 0; p < outputs; p++) output[p * distance] = reinterpret_cast<const float*>(results)[p];
   }
 
   const Layer& layer;

@@ -6,7 +6,7 @@
 namespace supcore {
 
 // supcore/ops/convolution_kernels.py has the same numbers and structures.
-enum Method : int64_t { kWinograd, kDirect, kFewOutputs };
+enum Method : int64_t { kWinograd, kDirect, kFewOutputs, kPlanar };
 enum Activation : int64_t { kIdentity, kRelu, kLeakyRelu, kElu };
 
 struct Axis {
@@ -22,7 +22,8 @@ struct Shape {
   Axis z, y, x;
 };
 
-// output = activation(convolution(input, weight) + bias + shortcut). Tensors are dense, with the channels last.
+// output = activation(convolution(input, weight) + bias + shortcut). Tensors are dense, with the channels last
+// unless the method is planar.
 struct Layer : Shape {
   const float* input;
   const Vector* weight;   // in the order that the method reads it

@@ -18,7 +18,7 @@ namespace supcore::winograd {
 
 constexpr int kIn = 6, kOut = 4;  // sides of a tile
 constexpr int kPositions = kIn * kIn;
-constexpr int kTiles = kLanes == 16 ? 12 : 6;  // whose sums for one panel fill the registers
+constexpr int kTiles = kRegisters == 32 ? 12 : 6;  // whose sums for one panel fill the registers
 constexpr int kWeightsAhead = 64, kPixelsAhead = 8;  // distances at which memory is fetched, in vectors and pixels
 
 // The polynomials are evaluated at 0, ±a, ±b and infinity. The paper has a = 1 and b = 2, which round worse.
