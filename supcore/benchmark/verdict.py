@@ -35,7 +35,7 @@ from supcore.benchmark.run import Run
 from supcore.benchmark.version import _PROTOCOLS
 from supcore.benchmark.version import VERSION as VERSION
 from supcore.data.dataset import StereoDataset, StereoPair, stack_pairs
-from supcore.device import fast_precision, forked_random_state
+from supcore.device import forked_random_state
 from supcore.doubts import Doubt, noting_doubts, report
 from supcore.errors import SupError, _NotFiniteError
 from supcore.evaluation.columns import CLEAN, NOISE
@@ -43,7 +43,7 @@ from supcore.evaluation.disparity_range import check_range
 from supcore.evaluation.predictions import judge_matcher
 from supcore.imports import code_of, is_import_path
 from supcore.networks import StereoNetwork
-from supcore.networks.base import stated
+from supcore.networks.base import _precision_of, stated
 from supcore.networks.registry import is_onnx_file
 from supcore.reporting._row import origin_name
 from supcore.resume import network_identity
@@ -192,7 +192,7 @@ def _description(network: StereoNetwork, identity: dict[str, Any], name: str, we
         "weights_hash": weights_hash[:16],
         "code_hash": own_code_hash(network),
         "options": options,
-        "precision": fast_precision(network.device) if network.precision == "auto" else network.precision,
+        "precision": _precision_of(network),
         "family": network.family,
         "year": network.year,
         "license": network.license,

@@ -1,49 +1,93 @@
 """Make a network with its final weights faster, for attacks and predictions."""
 
+from collections.abc import Iterator
+
 from torch import nn
 
 from supcore.networks.base import StereoNetwork
+from supcore.networks.fast._foreign_kernels import ForeignKernels
 from supcore.networks.fast.batch_norm import CONVOLUTIONS, fold_batch_norm
-from supcore.networks.fast.compiled_convolution import compile_convolution
+from supcore.networks.fast.compiled_convolution import CompiledConvolution, compile_convolution
 from supcore.networks.fast.fusion import FusedSequential
 from supcore.networks.fast.instance_norm import InstanceNorm2d
+from supcore.networks.output_checks import network_name
 from supcore.networks.registry import NETWORKS
 from supcore.ops.allocation import CHANNELS_LAST
 
+_FULL_VECTOR = 16  # channels; with a multiple of this, Winograd's method beats the planar one
+
 
 def accelerate(network: StereoNetwork) -> StereoNetwork:
-    """Fold batch norm and, on a CPU, convolve with channels last and by our compiled kernels.
+    """Let a network on a CPU convolve by our compiled kernels. Results change by rounding only.
 
-    The kernels compute float32 by Winograd's method, with the gradient of the images if the weights need none. They are
-    compiled at first use; without a compiler, or with ``SUPCORE_CONV_BACKEND=torch``, PyTorch convolves.
+    The kernels compute float32, with the gradient of the images if the weights need none. They are compiled at first
+    use; without a compiler, or with ``SUPCORE_CONV_BACKEND=torch``, PyTorch convolves.
 
-    Results change by rounding only, but the network can no longer be trained, moved to another device or load a state
-    dict.
+    A network of the library also has its batch norms folded into its convolutions, on any device, except where a layer
+    has hooks or a user's code. Training it, saving its weights and loading others are then refused.
 
-    Networks from outside the library stay as they are. They may use a part of a ``Sequential`` by itself, or rely on
-    the memory format of a tensor.
+    Any other network keeps its layers and its state dict. Its first prediction and its first gradient are computed with
+    and without the kernels, which are dropped with a warning if they change the result or take longer.
 
     Returns:
         The same network.
     """
-    if network.architecture not in NETWORKS:
-        return network
-    # Stored checkpoints and results know a network by its weights before the nested norms are folded.
-    known_weights = fold_batch_norm(network, nested=False).state_dict()
-    if fold_batch_norm(network).state_dict().keys() != known_weights.keys():
-        vars(network)["identifying_weights"] = known_weights
+    if network.architecture in NETWORKS:
+        _fold(network)
     if network.device.type != "cpu":
         return network
-    network.is_accelerated = True
-    # With channels last, PyTorch need not reorder inputs and outputs. Saves 18 % of the time and 11 % of the memory of
-    # convolutions; without AVX-512, half the time of dilated ones with few channels.
+
+    if network.architecture in NETWORKS:
+        _put_channels_last(network)
+    known_parameters: set[nn.Parameter] = set()
+    for part in _networks_of_library(network):
+        _compile(part)
+        known_parameters.update(part.parameters())
+    if any(weight.dim() in CHANNELS_LAST and weight not in known_parameters for weight in network.parameters()):
+        network._foreign_kernels = ForeignKernels(network_name(network))
+    return network
+
+
+def _fold(network: StereoNetwork) -> None:
+    """Fold the batch norms, and note what is gone."""
+    names = set(network.state_dict())
+    # Stored checkpoints and results know a network by its weights before the nested norms are folded.
+    known_weights = fold_batch_norm(network, nested=False).state_dict()
+    remaining = fold_batch_norm(network).state_dict().keys()
+    if remaining != known_weights.keys():
+        vars(network)["identifying_weights"] = known_weights
+    network._folded_entries = (*network._folded_entries, *sorted(names - remaining))
+
+
+def _put_channels_last(network: StereoNetwork) -> None:
+    """Reorder the weights, so that PyTorch need not reorder inputs and outputs where it convolves.
+
+    Saves 18 % of the time and 11 % of the memory of convolutions; without AVX-512, half the time of dilated ones with
+    few channels.
+    """
     for module in network.modules():
         if isinstance(module, CONVOLUTIONS):
-            memory_format = CHANNELS_LAST[module.weight.dim()]
-            module.weight.data = module.weight.data.contiguous(memory_format=memory_format)
+            module.weight.data = module.weight.data.contiguous(memory_format=CHANNELS_LAST[module.weight.dim()])
+
+
+def _networks_of_library(module: nn.Module) -> Iterator[StereoNetwork]:
+    """The module if it is a network of the library, or else those within it."""
+    if isinstance(module, StereoNetwork) and module.architecture in NETWORKS:
+        yield module
+        return
+    for part in module.children():
+        yield from _networks_of_library(part)
+
+
+def _compile(network: StereoNetwork) -> None:
+    """Give the layers of a network of the library the subclasses that use the kernels."""
+    network.is_accelerated = True
+    for module in network.modules():
+        if isinstance(module, CONVOLUTIONS):
             compile_convolution(module)
+            if network._has_few_channels and isinstance(module, CompiledConvolution):
+                module._is_planar = bool(module.in_channels % _FULL_VECTOR and module.out_channels % _FULL_VECTOR)
         elif type(module) is nn.Sequential:
             module.__class__ = FusedSequential
         elif type(module) is nn.InstanceNorm2d and not (module.affine or module.track_running_stats):
             module.__class__ = InstanceNorm2d
-    return network

@@ -11,9 +11,12 @@ from torch import Tensor, nn
 
 from supcore.device import at_least_float32, full_precision
 from supcore.networks.base import StereoOutput
+from supcore.networks.fast.compiled_convolution import kernels_apply
 from supcore.networks.layers.cascade import CascadeNetwork, preactivated_3d, resized
 from supcore.networks.layers.losses import masked_smooth_l1
 from supcore.networks.options import AnyNetOptions
+from supcore.ops._maps import propagated
+from supcore.ops.convolution_kernels import convolution_backend
 
 PROPAGATED_CHANNELS = 8
 LOSS_WEIGHTS = (0.25, 0.5, 1.0, 1.0)  # of the stages, the coarsest first
@@ -36,13 +39,13 @@ class AnyNet(CascadeNetwork):
     def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
         """The disparity map of the last stage, then those of the others, the coarsest first."""
         size = left.shape[-2:]
-        maps = self.cascade(self.feature_extraction(left), self.feature_extraction(right), size)
+        maps = self.cascade(*self._features(left, right), size)
 
         # The fourth stage sharpens the map along the edges of the left image, at a quarter of the resolution.
         if self.options.propagation:
             quarter = (size[0] // 4, size[1] // 4)
             sharpened = self.refine_spn(resized(left, quarter), resized(maps[-1], quarter))
-            maps.append(resized(sharpened, size))
+            maps.append(self._enlarged(sharpened, size))
 
         *coarser, finest = maps
         return [finest] if finest_only else [finest, *coarser]
@@ -138,12 +141,28 @@ class SpatialPropagation(nn.ModuleList):
         """From N×3×h×w images and their N×1×h×w disparities to new disparities, in the same unit."""
         layers: list[Any] = list(self)
         guidance, encoder, decoder = layers
-        gates = at_least_float32(guidance(image)).unflatten(1, (3, -1))
-        gates = gates / (gates.abs().sum(dim=1, keepdim=True) + 1e-8)
+        gates = at_least_float32(guidance(image))
         # What is propagated are disparities, which bfloat16 would round to whole pixels.
         with full_precision(disparity):
-            features = F.conv2d(disparity, at_least_float32(encoder.weight), padding=1)
-            return F.conv2d(propagate(features, gates), at_least_float32(decoder.weight), padding=1)
+            features = _in_full_precision(encoder, disparity)
+            if getattr(encoder, "is_accelerated", False) and kernels_apply(features):
+                features = propagated(features, gates, _propagate_normalized, convolution_backend())
+            else:
+                features = _propagate_normalized(features, gates)
+            return _in_full_precision(decoder, features)
+
+
+def _in_full_precision(layer: Any, maps: Tensor) -> Tensor:
+    """A 3×3 convolution without bias in the precision of the maps, even after ``network.half()``."""
+    if layer.weight.dtype == maps.dtype:
+        return layer(maps)
+    return F.conv2d(maps, at_least_float32(layer.weight), padding=1)
+
+
+def _propagate_normalized(features: Tensor, gates: Tensor) -> Tensor:
+    """:func:`propagate` by N×3C×h×w gates, after the sizes of each three are scaled to a sum of 1."""
+    gates = gates.unflatten(1, (3, -1))
+    return propagate(features, gates / (gates.abs().sum(dim=1, keepdim=True) + 1e-8))
 
 
 def propagate(features: Tensor, gates: Tensor) -> Tensor:

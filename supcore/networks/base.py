@@ -2,7 +2,7 @@
 
 import warnings
 from abc import ABC, abstractmethod
-from collections.abc import Mapping, Sequence, Sized
+from collections.abc import Callable, Mapping, Sequence, Sized
 from contextlib import nullcontext
 from dataclasses import dataclass
 from numbers import Integral
@@ -12,10 +12,11 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from supcore.device import at_least_float32, fast_precision
+from supcore.device import at_least_float32
 from supcore.errors import NoGradientError, SupError
 from supcore.inputs import IMAGENET_MEAN as IMAGENET_MEAN
 from supcore.inputs import PairCheck
+from supcore.ops.convolution_kernels import _faster_precision
 
 # The defaults of the attributes that `stated` reads as whole numbers. All others are a height and a width.
 _NUMBERS = {"smallest_image_side": 1, "padding_remainder": 0, "is_quantized": False}
@@ -82,7 +83,7 @@ class StereoNetwork(nn.Module, ABC):
         takes_generator: a forward pass draws random numbers and has the option ``generator`` for their source.
         options: the options dataclass of the network.
         architecture: the name given to :func:`~supcore.networks.build_network`; None for a direct call of the class.
-        precision: the precision of the convolutions; ``auto`` is :func:`~supcore.device.fast_precision`. Matching
+        precision: the precision of the convolutions; ``auto`` is the faster one on its device. Matching
             positions, disparities and losses are always float32.
     """
 
@@ -107,6 +108,10 @@ class StereoNetwork(nn.Module, ABC):
     options: Any = None
     architecture: str | None = None
     precision: Precision = "float32"
+    _has_few_channels: ClassVar[bool] = False  # so that most layers are fastest with the channels first
+    # What `accelerate` sets: the entries of the state dict that it has folded away, and what runs code of a user.
+    _folded_entries: tuple[str, ...] = ()
+    _foreign_kernels: Callable[..., list[Tensor]] | None = None
     _mean: Tensor
     _std: Tensor
 
@@ -130,6 +135,11 @@ class StereoNetwork(nn.Module, ABC):
             from supcore.earlier.saved_networks import renew_layers
 
             renew_layers(self)
+
+    def _load_from_state_dict(self, state_dict: Any, prefix: str, *args: Any, **kwargs: Any) -> None:
+        if any(prefix + name in state_dict for name in self._folded_entries):
+            raise _folded_error(self, "load these weights")
+        super()._load_from_state_dict(state_dict, prefix, *args, **kwargs)
 
     @property
     def device(self) -> torch.device:
@@ -157,6 +167,8 @@ class StereoNetwork(nn.Module, ABC):
                 statistics of batch norm.
             **options: network-specific, see :meth:`estimate`.
         """
+        if self.training and self._folded_entries and any(weight.requires_grad for weight in self.parameters()):
+            raise _folded_error(self, "be trained")
         finest, *others = self._run(left, right, extra_block, finest_only=False, **options)
         return StereoOutput(finest, tuple(others))
 
@@ -222,7 +234,10 @@ class StereoNetwork(nn.Module, ABC):
         # Estimate.
         try:
             with self._autocast(left.device):
-                maps = self.estimate(left, right, **options)
+                if self._foreign_kernels is None or self.training:
+                    maps = self.estimate(left, right, **options)
+                else:
+                    maps = self._foreign_kernels(self.estimate, left, right, **options)
         except RuntimeError as error:
             if "numpy() on Tensor that requires grad" not in str(error):
                 raise
@@ -265,7 +280,7 @@ class StereoNetwork(nn.Module, ABC):
         """Context in which the network has its :attr:`precision`; with float32, a caller's own autocast remains."""
         if self._mean.dtype in (torch.float16, torch.bfloat16):  # after network.half()
             return torch.autocast(device.type, self._mean.dtype)
-        precision = fast_precision(device) if self.precision == "auto" else self.precision
+        precision = _precision_of(self)
         if precision == "float32":
             return nullcontext()
         return torch.autocast(device.type, getattr(torch, precision))
@@ -303,6 +318,21 @@ def stated(network: StereoNetwork, name: str) -> Any:
     if name in _NUMBERS:
         return value if isinstance(value, Integral) else _NUMBERS[name]
     return value if isinstance(value, Sized) and len(value) == 2 else None
+
+
+def _precision_of(network: StereoNetwork) -> str:
+    """The precision that a network computes in, with ``auto`` decided."""
+    if network.precision != "auto":
+        return network.precision
+    return _faster_precision(network.device, network.is_accelerated or network._foreign_kernels is not None)
+
+
+def _folded_error(network: StereoNetwork, action: str) -> SupError:
+    """The refusal of something that needs the batch norms of an accelerated network."""
+    return SupError(
+        f"network {network.architecture}: cannot {action}, since accelerate has folded its batch norms; do that first, "
+        "or accelerate a copy.deepcopy of it"
+    )
 
 
 def _resized(maps: Tensor, size: tuple[int, int]) -> Tensor:

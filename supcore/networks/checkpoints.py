@@ -9,7 +9,7 @@ from torch import Tensor, nn
 
 from supcore.errors import SupError, sanitized
 from supcore.files.tensors import is_safetensors, read_tensors, write_tensors
-from supcore.networks.base import StereoNetwork
+from supcore.networks.base import StereoNetwork, _folded_error
 from supcore.networks.state_dicts import read_state_dict
 
 # Entries whose names end like this count batches. Files from before PyTorch 0.4.1 lack them, and evaluation does not
@@ -26,6 +26,8 @@ def save_weights(network: nn.Module, path: str | Path, metadata: Mapping[str, An
     Raises:
         SupError: weights are not finite. A file of this name stays as it is.
     """
+    if isinstance(network, StereoNetwork) and network._folded_entries:
+        raise _folded_error(network, "be saved")
     parameters = dict(network.named_parameters())
     for name, value in network.state_dict().items():
         # A buffer may be infinite on purpose, as a mask of attention is.
@@ -73,6 +75,8 @@ def load_weights(network: nn.Module, path: str | Path, *, key: str | None = None
     weights = _matched(path, stored, expected, prefix)
 
     # Check them.
+    if isinstance(network, StereoNetwork) and weights.keys() & set(network._folded_entries):
+        raise _folded_error(network, "load these weights")
     optional = tuple(getattr(network, "optional_weights", ()))
     ignored = [name for name in weights if name not in expected and name.startswith(optional)]
     _check_names_and_shapes(path, weights, expected, ignored)

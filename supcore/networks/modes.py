@@ -15,6 +15,9 @@ def evaluation_mode(*networks: nn.Module) -> Iterator[None]:
     modes: dict[nn.Module, bool] = {}
     for network in networks:
         modes |= {module: module.training for module in network.modules()}
+    if not any(modes.values()):  # switching would take a tenth of a step of the smallest networks
+        yield
+        return
     try:
         for network in networks:
             network.eval()

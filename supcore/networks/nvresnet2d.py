@@ -83,9 +83,9 @@ class NVResNet2D(RedtailNetwork):
         half = fused(self.deconv2D_2, quarter, plus=half, then=ELU)
         # The last layer has the full precision: a step of bfloat16 in its result would change a disparity by up to 3 %.
         with full_precision(left):
-            weight, bias = map(at_least_float32, self.deconv2D_3.parameters())
-            if weight is self.deconv2D_3.weight:
+            if self.deconv2D_3.weight.element_size() >= 4:
                 logit = self.deconv2D_3(at_least_float32(half))
             else:  # after network.half()
+                weight, bias = map(at_least_float32, self.deconv2D_3.parameters())
                 logit = F.conv_transpose2d(at_least_float32(half), weight, bias, stride=2, padding=1)
         return [self.options.disparity_factor * torch.sigmoid(logit)]

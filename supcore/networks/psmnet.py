@@ -10,6 +10,7 @@ from typing import Any
 from torch import Tensor, nn
 
 from supcore.networks.base import StereoNetwork, StereoOutput
+from supcore.networks.fast._alterations import is_altered
 from supcore.networks.fast.concatenation_convolution import convolve_concatenation_volume
 from supcore.networks.fast.fusion import RELU, fused
 from supcore.networks.fast.soft_argmin import soft_argmin
@@ -75,10 +76,10 @@ class PSMNet(StereoNetwork):
         # pair, so ``fused`` saves time and memory: it adds a shortcut while it convolves.
         cost0 = self.dres0[1:](cost0)
         cost0 = fused(self.dres1, cost0, plus=cost0)
-        out1, pre1, post1 = self.dres2(cost0, shortcut=cost0)
-        out2, _, post2 = self.dres3(out1, pre1, post1, shortcut=cost0)
+        out1, pre1, post1 = _plus(cost0, self.dres2, cost0)
+        out2, _, post2 = _plus(cost0, self.dres3, out1, pre1, post1)
         # As in the authors' code, the third hourglass also takes pre1, not pre2.
-        out3, _, _ = self.dres4(out2, pre1, post2, shortcut=cost0)
+        out3, _, _ = _plus(cost0, self.dres4, out2, pre1, post2)
 
         # Each hourglass corrects the logits of the one before.
         logits1 = self.classif1(out1)
@@ -105,6 +106,14 @@ class PSMNet(StereoNetwork):
         loss2 = masked_smooth_l1(disparity2, target, mask)
         loss3 = masked_smooth_l1(output.disparity, target, mask)
         return 0.5 * loss1 + 0.7 * loss2 + loss3
+
+
+def _plus(shortcut: Tensor, hourglass: nn.Module, *volumes: Tensor) -> tuple[Tensor, ...]:
+    """The results of an hourglass, the first with the shortcut. Hooks see it without, as in the authors' code."""
+    if not is_altered(hourglass):
+        return tuple(hourglass(*volumes, shortcut=shortcut))
+    refined, pre, post = hourglass(*volumes)
+    return refined + shortcut, pre, post
 
 
 class Hourglass(nn.Module):

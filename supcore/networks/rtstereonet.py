@@ -11,6 +11,8 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from supcore.networks.base import StereoOutput
+from supcore.networks.fast._alterations import has_altered_part
+from supcore.networks.fast.fusion import FusedSequential
 from supcore.networks.fast.thin_convolution import ThinConvolution3d
 from supcore.networks.layers.blocks import conv_norm_2d
 from supcore.networks.layers.cascade import CascadeNetwork, preactivated_3d
@@ -33,9 +35,7 @@ class RTStereoNet(CascadeNetwork):
 
     def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
         """The disparity map of the third stage, then those of the first and the second."""
-        first, second, third = self.cascade(
-            self.feature_extraction(left), self.feature_extraction(right), left.shape[-2:]
-        )
+        first, second, third = self.cascade(*self._features(left, right), left.shape[-2:])
         return [third] if finest_only else [third, first, second]
 
     def coarse_volume(self, left: Tensor, right: Tensor) -> Tensor:
@@ -128,8 +128,8 @@ class Aggregation(nn.Module):
     def forward(self, quarter: Tensor, eighth: Tensor, sixteenth: Tensor, attention: Tensor) -> list[Tensor]:
         """New features of the same shapes, the coarsest first; ``attention`` is N×32×1×1, the finest scale first."""
         halved_quarter = self.downconv4(quarter)
-        fine = quarter + self.upconv4(enlarged(eighth, 2)) + self.upconv8(enlarged(sixteenth, 4))
-        middle = eighth + halved_quarter + self.upconv8_2(enlarged(sixteenth, 2))
+        fine = quarter + _pointwise(self.upconv4, eighth, 2) + _pointwise(self.upconv8, sixteenth, 4)
+        middle = eighth + halved_quarter + _pointwise(self.upconv8_2, sixteenth, 2)
         coarse = sixteenth + self.downconv81(halved_quarter) + self.downconv82(eighth)
 
         fine_weights, middle_weights, coarse_weights = attention.split(list(CHANNELS), dim=1)
@@ -143,6 +143,13 @@ def residual(channels: int) -> nn.Sequential:
     """Two 3×3 convolutions, each behind a ReLU."""
     last = nn.Conv2d(channels, channels, 3, padding=1, bias=False)
     return nn.Sequential(nn.ReLU(), conv_norm_2d(channels, channels), nn.ReLU(inplace=True), last)
+
+
+def _pointwise(layer: nn.Module, features: Tensor, factor: int) -> Tensor:
+    """A 1×1 convolution of enlarged features. An accelerated network convolves first, which gives the same sooner."""
+    if isinstance(layer, FusedSequential) and not layer.training and not has_altered_part(layer):
+        return enlarged(layer(features), factor)
+    return layer(enlarged(features, factor))
 
 
 def enlarged(features: Tensor, factor: int) -> Tensor:

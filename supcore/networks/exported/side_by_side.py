@@ -41,6 +41,9 @@ class _SideBySide(torch.autograd.Function):
 
     @staticmethod
     def backward(ctx: Any, *gradients: Tensor) -> tuple[None, Tensor, Tensor]:
+        if torch.is_grad_enabled():
+            raise RuntimeError("an ONNX file has no second derivatives; leave out create_graph")
+
         def of_one_pair(gradient: Tensor, disparity: Tensor, left: Tensor, right: Tensor) -> Sequence[Tensor]:
             # The graphs are freed with the saved tensors, unless the caller retains them.
             return torch.autograd.grad(disparity, (left, right), gradient, retain_graph=True)

@@ -3,9 +3,10 @@
 from itertools import pairwise
 from typing import Any
 
-import torch
 from torch import nn
 
+from supcore.networks.fast._alterations import has_altered_part, is_altered
+from supcore.networks.fast.compiled_convolution import _can_fold, _with_norm
 from supcore.networks.layers.blocks import DeformableConvolution
 
 CONVOLUTIONS = (nn.Conv2d, nn.Conv3d, nn.ConvTranspose2d, nn.ConvTranspose3d)
@@ -21,6 +22,7 @@ def fold_batch_norm(network: nn.Module, *, nested: bool = True) -> nn.Module:
 
     A norm is folded if it is in evaluation mode and follows a convolution in a ``Sequential``. Other modules name their
     convolutions and norms in an attribute ``norms``, a dictionary from the name of a convolution to that of its norm.
+    Layers with hooks or with code of a user stay as they are.
 
     Args:
         network: the network to change. It can no longer be trained.
@@ -33,7 +35,7 @@ def fold_batch_norm(network: nn.Module, *, nested: bool = True) -> nn.Module:
         for convolution_name, norm_name in _neighbors(module, nested):
             convolution = module.get_submodule(convolution_name)
             norm = module.get_submodule(norm_name)
-            if not isinstance(norm, nn.BatchNorm2d | nn.BatchNorm3d) or norm.training:
+            if not _can_fold(norm) or has_altered_part(convolution) or is_altered(module):
                 continue
             if isinstance(convolution, DeformableConvolution):
                 _fold(convolution.deform_conv, norm)
@@ -42,7 +44,7 @@ def fold_batch_norm(network: nn.Module, *, nested: bool = True) -> nn.Module:
             else:
                 continue
             parent, _, name = norm_name.rpartition(".")
-            module.get_submodule(parent).add_module(name, nn.Identity())
+            module.get_submodule(parent).add_module(name, nn.Identity().eval())
     return network
 
 
@@ -59,24 +61,16 @@ def _names_in_order(layers: nn.Sequential) -> list[str]:
     """The names of the layers, and in place of a nested ``Sequential`` those of its own."""
     names = []
     for name, layer in layers._modules.items():
-        if type(layer) is nn.Sequential:
+        if type(layer) is nn.Sequential and not is_altered(layer):
             names += [f"{name}.{inner}" for inner in _names_in_order(layer)]
         else:
             names.append(name)
     return names
 
 
-@torch.no_grad()
 def _fold(convolution: Any, norm: Any) -> None:
-    """Multiply the norm into the convolution, in float64, so that only the result is rounded."""
-    factor = torch.rsqrt(norm.running_var.double() + norm.eps) * norm.weight.double()
-    old_weight = convolution.weight
-    old_bias = 0 if convolution.bias is None else convolution.bias.double()
-
-    output_axis = 1 if isinstance(convolution, nn.ConvTranspose2d | nn.ConvTranspose3d) else 0
-    weight = (old_weight.double().movedim(output_axis, -1) * factor).movedim(-1, output_axis)
-    bias = norm.bias.double() + (old_bias - norm.running_mean.double()) * factor
-
-    learns = old_weight.requires_grad
-    convolution.weight = nn.Parameter(weight.to(old_weight.dtype), requires_grad=learns)
-    convolution.bias = nn.Parameter(bias.to(old_weight.dtype), requires_grad=learns)
+    """Multiply the norm into the parameters of the convolution."""
+    learns = convolution.weight.requires_grad
+    weight, bias = _with_norm(convolution, norm)
+    convolution.weight = nn.Parameter(weight, requires_grad=learns)
+    convolution.bias = nn.Parameter(bias, requires_grad=learns)

@@ -1,7 +1,7 @@
 """The order of a tensor's values in memory, which changes no result but the time of a convolution."""
 
 import torch
-from torch import Tensor
+from torch import Tensor, nn
 
 from supcore.ops.allocation import CHANNELS_LAST
 
@@ -19,6 +19,11 @@ def memory_format(tensor: Tensor, dimensions: int | None = None) -> torch.memory
     if not tensor.is_contiguous(memory_format=CHANNELS_LAST[tensor.dim()]):
         return torch.contiguous_format
     return CHANNELS_LAST[dimensions or tensor.dim()]
+
+
+def _planes_format(layer: nn.Conv3d) -> torch.memory_format:
+    """The memory format for N×C×H×W parts of the output of a layer."""
+    return torch.channels_last if getattr(layer, "is_accelerated", False) else memory_format(layer.weight, 4)
 
 
 def concatenated(first: Tensor, *others: Tensor) -> Tensor:

@@ -4,6 +4,8 @@ The kernels take float32 on a CPU, and give no gradient of the weight. Everythin
 that PyTorch records or transforms: it cannot look into them.
 """
 
+from collections.abc import Sequence
+from functools import lru_cache
 from typing import Any
 
 import torch
@@ -11,7 +13,10 @@ from torch import Tensor, nn
 from torch.autograd import forward_ad
 
 from supcore.device import is_exporting
-from supcore.ops.convolution_kernels import convolution_backend
+from supcore.networks.fast._alterations import is_altered
+from supcore.ops._planar_convolution import PlanarConvolution
+from supcore.ops.allocation import CHANNELS_LAST
+from supcore.ops.convolution_kernels import convolution_backend, kernels
 from supcore.ops.frozen_convolution import Activation, FrozenConvolution
 
 MOST_GROUPED_CHANNELS = 24  # up to which the kernels are faster with all groups at once than PyTorch is
@@ -25,6 +30,7 @@ class CompiledConvolution(nn.modules.conv._ConvNd):
     """
 
     is_accelerated = False
+    _is_planar = False  # whether it has so few channels that these stay first
     # The convolution for the kernels, and what it was made of.
     _frozen: tuple[tuple[Any, ...], FrozenConvolution] | None = None
 
@@ -46,7 +52,11 @@ class CompiledConvolution(nn.modules.conv._ConvNd):
         self, input: Tensor, shortcut: Tensor | None = None, activation: Activation | None = None
     ) -> Tensor | None:
         """``activation(self(input) + shortcut)`` in one pass; None if the kernels do not apply."""
-        convolution = self.frozen_for(input)
+        return self._fused(input, None, shortcut, activation) if kernels_apply(input) else None
+
+    def _fused(self, input: Tensor, norm: Any, shortcut: Tensor | None, activation: Activation | None) -> Tensor | None:
+        """:meth:`by_kernels` with a batch norm or None behind the convolution, once :func:`kernels_apply` holds."""
+        convolution = self._frozen_with(input, norm)
         if convolution is None:
             return None
         size = self.output_size(input.shape[2:])
@@ -60,11 +70,26 @@ class CompiledConvolution(nn.modules.conv._ConvNd):
 
     def frozen_for(self, input: Tensor) -> FrozenConvolution | None:
         """The convolution that the kernels compute for this layer; None if they do not apply to this input."""
+        return self._frozen_with(input, None) if kernels_apply(input) else None
+
+    def _frozen_with(self, input: Tensor, norm: Any) -> FrozenConvolution | None:
+        """:meth:`frozen_for` with a batch norm or None behind the convolution."""
         weight, bias = self.weight, self.bias
-        if not self.uses_kernels(input, weight, bias) or input.shape[1] != self.in_channels:
+        if not (self.is_accelerated and is_plain(weight) and is_plain(input) and self.padding_mode == "zeros"):
             return None
-        state = (convolution_backend(), _state(weight), _state(bias))
+        if input.dim() != weight.dim() or input.shape[1] != self.in_channels:
+            return None
+        tensors = [weight] if bias is None else [weight, bias]
+        if norm is not None:
+            tensors += [norm.weight, norm.bias, norm.running_mean, norm.running_var]
+        if torch.is_grad_enabled() and any(tensor.requires_grad for tensor in tensors):
+            return None
+
+        settings = (self.stride, self.padding, self.dilation, None if norm is None else norm.eps)
+        state = (settings, _state(convolution_backend(), *tensors))
         if self._frozen is None or self._frozen[0] != state:
+            if norm is not None:
+                weight, bias = _with_norm(self, norm)
             self._frozen = (state, self.freeze(weight.detach(), None if bias is None else bias.detach()))
         return self._frozen[1]
 
@@ -83,18 +108,15 @@ class CompiledConvolution(nn.modules.conv._ConvNd):
             weight = torch.stack(matrices, dim=2).unflatten(2, self.kernel_size)
         weight = weight.transpose(0, 1) if self.transposed else weight
         settings = (self.stride, self.padding, self.dilation, self.transposed)
+        is_usual = max(self.dilation) == 1 and max(self.padding) < min(self.kernel_size)
+        if self._is_planar and is_usual and self.stride[:-2] in ((), (1,)):
+            return PlanarConvolution(weight, bias, *settings, convolution_backend())
         return FrozenConvolution(weight, bias, *settings, convolution_backend())
 
     def output_size(self, sides: tuple[int, ...]) -> tuple[int, ...]:
         """The sides of the output for those of an input."""
-        size = []
-        for axis, side in enumerate(sides):
-            reach = self.dilation[axis] * (self.kernel_size[axis] - 1) - 2 * int(self.padding[axis])
-            if self.transposed:
-                size.append((side - 1) * self.stride[axis] + reach + 1 + self.output_padding[axis])
-            else:
-                size.append((side - reach - 1) // self.stride[axis] + 1)
-        return tuple(size)
+        settings = (self.stride, self.padding, self.dilation, self.output_padding, self.transposed)
+        return _output_size(tuple(sides), self.kernel_size, *settings)
 
 
 class Convolution2d(CompiledConvolution, nn.Conv2d):
@@ -143,8 +165,63 @@ def is_plain(tensor: Tensor) -> bool:
     )
 
 
-def _state(parameter: Tensor | None) -> tuple[int, int] | None:
-    """Changes if a parameter is replaced or written to."""
-    if parameter is None:
-        return None
-    return parameter.data_ptr(), 0 if parameter.is_inference() else parameter._version
+@lru_cache(maxsize=1024)
+def _output_size(
+    sides: Sequence[int],
+    kernel: Sequence[int],
+    stride: Sequence[int],
+    padding: Sequence[int],
+    dilation: Sequence[int],
+    output_padding: Sequence[int],
+    is_transposed: bool,
+) -> tuple[int, ...]:
+    """The sides of the output of a convolution; all sequences are tuples with a number for each axis."""
+    size = []
+    for axis, side in enumerate(sides):
+        reach = dilation[axis] * (kernel[axis] - 1) - 2 * padding[axis]
+        if is_transposed:
+            size.append((side - 1) * stride[axis] + reach + 1 + output_padding[axis])
+        else:
+            size.append((side - reach - 1) // stride[axis] + 1)
+    return tuple(size)
+
+
+def _state(instructions: str, *tensors: Tensor | None) -> list[Any]:
+    """Changes with the values of tensors on the CPU.
+
+    PyTorch's counter of versions would not do: ``.data``, fused optimizers and inference mode leave it as it is.
+    """
+    state: list[Any] = [instructions]
+    for tensor in tensors:
+        if tensor is None:
+            continue
+        dense = tensor.contiguous(memory_format=_order_of(tensor))
+        content = kernels(instructions).fingerprint(dense.data_ptr(), dense.nbytes // 4)
+        state += (tensor.data_ptr(), tensor.stride(), content)
+    return state
+
+
+def _order_of(tensor: Tensor) -> torch.memory_format:
+    """A memory format that the tensor probably has."""
+    if tensor.is_contiguous():
+        return torch.contiguous_format
+    return CHANNELS_LAST.get(tensor.dim(), torch.contiguous_format)
+
+
+def _can_fold(layer: nn.Module) -> bool:
+    """Whether a layer is a batch norm that only scales and shifts."""
+    if not isinstance(layer, (nn.BatchNorm2d, nn.BatchNorm3d)) or layer.training or is_altered(layer):
+        return False
+    return layer.affine and layer.running_mean is not None
+
+
+@torch.no_grad()
+def _with_norm(convolution: Any, norm: Any) -> tuple[Tensor, Tensor]:
+    """Weight and bias of a convolution with the batch norm behind it; in float64, so only the result is rounded."""
+    factor = torch.rsqrt(norm.running_var.double() + norm.eps) * norm.weight.double()
+    old_weight = convolution.weight
+    old_bias = 0 if convolution.bias is None else convolution.bias.double()
+    output_axis = 1 if isinstance(convolution, nn.ConvTranspose2d | nn.ConvTranspose3d) else 0
+    weight = (old_weight.double().movedim(output_axis, -1) * factor).movedim(-1, output_axis)
+    bias = norm.bias.double() + (old_bias - norm.running_mean.double()) * factor
+    return weight.to(old_weight.dtype), bias.to(old_weight.dtype)

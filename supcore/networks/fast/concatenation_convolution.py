@@ -20,7 +20,8 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from supcore.device import is_exporting
-from supcore.networks.fast.channels_last import memory_format
+from supcore.networks.fast._alterations import is_altered
+from supcore.networks.fast.channels_last import _planes_format, memory_format
 from supcore.networks.layers.cost_volume import concatenation_volume, shifted
 
 OFFSETS = range(-2, 3)
@@ -40,7 +41,7 @@ def convolve_concatenation_volume(left: Tensor, right: Tensor, disparities: int,
     Returns:
         N×outputs×D×H×W.
     """
-    if is_exporting():
+    if is_exporting() or is_altered(layer):
         convolved: Tensor = layer(concatenation_volume(left, right, disparities))
         return convolved
     left_weight, right_weight = layer.weight.chunk(2, dim=1)
@@ -70,7 +71,7 @@ def convolve_concatenation_volume(left: Tensor, right: Tensor, disparities: int,
 
 def _in_order_of(layer: nn.Conv3d, kernels: Tensor) -> Tensor:
     """Kernels of 2-D convolutions in the memory format of the layer, which their results inherit."""
-    return kernels.contiguous(memory_format=memory_format(layer.weight, 4))
+    return kernels.contiguous(memory_format=_planes_format(layer))
 
 
 def _convolve_faces(left: Tensor, right: Tensor, disparities: int, layer: nn.Conv3d) -> tuple[Tensor, Tensor, Tensor]:
@@ -142,7 +143,6 @@ class _Assemble(torch.autograd.Function):
         ctx.right_layout = (rights.shape, rights.stride())
 
     @staticmethod
-    @torch.autograd.function.once_differentiable
     def backward(ctx: Any, grad: Tensor) -> tuple[Tensor, ...]:
         lefts = grad.new_empty_strided(*ctx.left_layout).zero_()
         rights = grad.new_empty_strided(*ctx.right_layout).zero_()

@@ -5,7 +5,8 @@ from collections.abc import Iterable
 import torch
 from torch import Tensor, nn
 
-from supcore.networks.fast.compiled_convolution import CompiledConvolution, kernels_apply
+from supcore.networks.fast._alterations import has_altered_part, is_altered
+from supcore.networks.fast.compiled_convolution import CompiledConvolution, _can_fold, kernels_apply
 from supcore.ops.frozen_convolution import ELU, RELU, Activation
 
 __all__ = ["ELU", "RELU", "Activation", "FusedSequential", "fused"]
@@ -31,7 +32,7 @@ def fused(
         return _run(_steps(layers), input, plus, then)
     for layer in layers:
         input = layer(input)
-    return _finish(input, plus, then)
+    return _finish(layers[-1], input, plus, then)
 
 
 class FusedSequential(nn.Sequential):
@@ -54,7 +55,7 @@ def _steps(layers: Iterable[nn.Module]) -> list[nn.Module]:
     """The layers, with their parts in place of nested ones, and without the places of folded norms."""
     steps = []
     for layer in layers:
-        if _has_hooks(layer) or type(layer) not in (FusedSequential, nn.Identity):
+        if type(layer) not in (FusedSequential, nn.Identity) or is_altered(layer):
             steps.append(layer)
         elif isinstance(layer, FusedSequential):
             steps += _steps(layer)
@@ -63,41 +64,41 @@ def _steps(layers: Iterable[nn.Module]) -> list[nn.Module]:
 
 def _run(steps: list[nn.Module], values: Tensor, plus: Tensor | None, then: Activation | None) -> Tensor:
     """Apply the steps, add ``plus``, and apply ``then``."""
+    layer = None
     while steps:
         layer, *steps = steps
-        if isinstance(layer, CompiledConvolution) and not _has_hooks(layer):
-            shortcut, activation = (None, _as_activation(steps[0])) if steps else (plus, then)
+        if isinstance(layer, CompiledConvolution) and not is_altered(layer):
+            # A network within a user's module still has its norms.
+            norm = steps[0] if steps and _can_fold(steps[0]) else None
+            following = steps if norm is None else steps[1:]
+            shortcut, activation = (None, _as_activation(following[0])) if following else (plus, then)
             # MemorySavingBackward has nothing to do here, but would be asked about every shape and address.
             with torch._C.DisableTorchFunction():
-                output = layer.by_kernels(values, shortcut, activation)
-            if output is not None and not steps:
+                output = layer._fused(values, norm, shortcut, activation)
+            if output is not None and not following:
                 return output
             if output is not None:
                 values = output
-                steps = steps if activation is None else steps[1:]
+                steps = following if activation is None else following[1:]
                 continue
         values = layer(values)
-    return _finish(values, plus, then)
+    return _finish(layer, values, plus, then)
 
 
-def _finish(output: Tensor, plus: Tensor | None, then: Activation | None) -> Tensor:
-    """``then(output + plus)`` by PyTorch's operators."""
+def _finish(layer: nn.Module | None, output: Tensor, plus: Tensor | None, then: Activation | None) -> Tensor:
+    """``then(output + plus)`` by PyTorch's operators, for the output of a layer."""
     if plus is not None:
         # Volumes are large, so adding in place saves memory. The gradient of a view would be copied for it.
         in_place = output.dim() == 5 and output._base is None and output.dtype == plus.dtype
+        in_place = in_place and layer is not None and not has_altered_part(layer)  # a hook may have kept it
         output = output.add_(plus) if in_place else output + plus
     return output if then is None else then.in_place(output)
 
 
 def _as_activation(layer: nn.Module) -> Activation | None:
     """What the kernels compute in place of this layer; None if it is no activation that they know."""
-    if _has_hooks(layer):
+    if is_altered(layer):
         return None
     if type(layer) is nn.LeakyReLU:
         return Activation("leaky_relu", layer.negative_slope)
     return RELU if type(layer) is nn.ReLU else None
-
-
-def _has_hooks(layer: nn.Module) -> bool:
-    """Whether someone looks at what goes through a layer, which must then be called by itself."""
-    return bool(layer._forward_hooks or layer._forward_pre_hooks or layer._backward_hooks or layer._backward_pre_hooks)

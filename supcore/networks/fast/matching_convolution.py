@@ -4,7 +4,8 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from supcore.networks.fast.channels_last import memory_format
+from supcore.networks.fast._alterations import is_altered
+from supcore.networks.fast.channels_last import _planes_format
 from supcore.networks.fast.convolution_3d import Convolution3d
 
 
@@ -12,14 +13,6 @@ def convolve_matching_volume(
     layer: Convolution3d, left: Tensor, right: Tensor, samples: Tensor, *context: Tensor
 ) -> Tensor:
     """Convolve a volume of left features, right features warped by each sample, the samples, and context.
-
-    It equals, up to rounding::
-
-        def repeat(maps):
-            return maps.unsqueeze(2).expand(-1, -1, S, -1, -1)
-
-        volume = (repeat(left), warp_right(right, samples), samples.unsqueeze(1), *map(repeat, context))
-        layer(torch.cat(volume, dim=1))
 
     Saves 34 % of the time, and needs 8 to 38 % more memory.
 
@@ -37,6 +30,12 @@ def convolve_matching_volume(
     Returns:
         N×outputs×S×H×W.
     """
+    if is_altered(layer):
+        repeated = [maps.unsqueeze(2).expand(-1, -1, samples.shape[1], -1, -1) for maps in (left, *context)]
+        parts = (repeated[0], warp_right(right, samples), samples.unsqueeze(1), *repeated[1:])
+        convolved: Tensor = layer(torch.cat(parts, dim=1))
+        return convolved
+
     channels = left.shape[1]
     context_channels = layer.in_channels - 2 * channels - 1
     of_left, of_right, of_samples, of_context = layer.weight.split([channels, channels, 1, context_channels], dim=1)
@@ -44,12 +43,12 @@ def convolve_matching_volume(
     # Left features and context, at the first sample, at those between, and at the last one.
     taps = torch.cat((of_left, of_context), dim=1)
     kernels = torch.cat((taps[:, :, 1:].sum(2), taps.sum(2), taps[:, :, :2].sum(2)))
-    kernels = kernels.contiguous(memory_format=memory_format(layer.weight, 4))
+    kernels = kernels.contiguous(memory_format=_planes_format(layer))
     planes = F.conv2d(torch.cat((left, *context), dim=1), kernels, padding=1).unflatten(1, (3, -1))
     first, inner, last = planes.unsqueeze(3).unbind(1)
     # The volume gets the memory format of the convolutions that are added to it.
     planes_in_order = (first, *[inner] * (samples.shape[1] - 2), last)
-    if memory_format(layer.weight) == torch.contiguous_format:
+    if _planes_format(layer) == torch.contiguous_format:
         volume = torch.cat(planes_in_order, dim=2)
     else:
         volume = torch.cat([plane.movedim(1, 4) for plane in planes_in_order], dim=1).movedim(4, 1)

@@ -6,7 +6,6 @@ from typing import Any
 import torch
 import torch.nn.functional as F
 from torch import Tensor
-from torch.autograd.function import once_differentiable
 from torch.overrides import TorchFunctionMode
 
 
@@ -18,7 +17,7 @@ class MemorySavingBackward(TorchFunctionMode):
 
     Saves 29 % of the memory of 3-D convolutions and 13 % of that of 2-D ones, and takes up to 14 % longer.
 
-    Results and gradients are those of PyTorch's functions, to the bit. There are no second derivatives.
+    Results and gradients are those of PyTorch's functions, to the bit.
     """
 
     def __torch_function__(
@@ -121,7 +120,6 @@ class _FrozenConvolution(torch.autograd.Function):
         return torch.convolution(input, weight, bias, *settings)
 
     @staticmethod
-    @once_differentiable
     def backward(ctx: Any, grad: Tensor) -> tuple[Tensor | None, ...]:
         (weight,) = ctx.saved_tensors
         # PyTorch reads the shape of the input, and its values for the gradient of the weight alone.
@@ -165,9 +163,10 @@ class _ReLU(torch.autograd.Function):
         return result
 
     @staticmethod
-    @once_differentiable
     def backward(ctx: Any, grad: Tensor) -> tuple[Tensor | None, ...]:
         (passes,) = ctx.saved_tensors
+        if torch.is_grad_enabled():  # for a second derivative, which bits do not have
+            return torch.where(passes != 0, grad, 0), None
         integers = _INTEGERS[grad.element_size()]
         # In place, on the wider copy of the saved bytes: no other copy is made.
         grad_input = passes.to(integers).bitwise_and_(grad.view(integers)).view(grad.dtype)
@@ -187,7 +186,6 @@ class _LeakyReLU(torch.autograd.Function):
         return F.leaky_relu(input, slope, inplace)
 
     @staticmethod
-    @once_differentiable
     def backward(ctx: Any, grad: Tensor) -> tuple[Tensor | None, ...]:
         (is_positive,) = ctx.saved_tensors
         # PyTorch's function reads nothing but the sign of its second argument.

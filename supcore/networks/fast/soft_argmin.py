@@ -9,6 +9,7 @@ Sums have a fixed order, so results do not depend on the number of threads, and 
 """
 
 from collections.abc import Iterator
+from functools import partial
 from typing import Any
 
 import torch
@@ -19,7 +20,8 @@ from supcore.device import at_least_float32, full_precision, is_exporting
 from supcore.networks.fast.compiled_convolution import kernels_apply
 from supcore.networks.fast.row_bands import SMALLEST_LOGIT
 from supcore.networks.layers.regression import expected_disparity
-from supcore.ops.compiled_soft_argmin import compiled_soft_argmin
+from supcore.ops._second_derivatives import plain_gradients
+from supcore.ops.compiled_soft_argmin import _plain_soft_argmin, compiled_soft_argmin
 from supcore.ops.convolution_kernels import convolution_backend
 
 # Enlarged logits that are computed at a time: what fits a CPU's cache, and what keeps a GPU busy.
@@ -88,10 +90,12 @@ class _SoftArgmin(torch.autograd.Function):
         ctx.save_for_backward(*inputs, output)
 
     @staticmethod
-    @torch.autograd.function.once_differentiable
     def backward(ctx: Any, grad: Tensor) -> tuple[Tensor | None, ...]:
         volume, depths, rows, columns, disparity = ctx.saved_tensors
         wide = torch.matmul(volume, columns.t())
+        if torch.is_grad_enabled():
+            (grad_wide,) = plain_gradients(partial(_plain_soft_argmin, depths, rows), grad, wide)
+            return torch.matmul(grad_wide, columns), None, None, None
         grad_wide = torch.zeros_like(wide)
         for block, near in _blocks(depths, rows, columns):
             coarse = torch.matmul(rows[block, near], wide[:, :, near]).flatten(2)

@@ -1,11 +1,8 @@
 """A 3-D convolution of few channels and few disparities, as one 2-D convolution.
 
-A CPU convolves eight or sixteen channels at a time, so that a layer with one or four leaves most of it idle. Here the D
+PyTorch convolves eight or sixteen channels at a time, so a layer with one or four leaves most lanes idle. Here the D
 disparities become channels, and the kernel a band matrix between them, which is zero unless they are neighbors.
 """
-
-from dataclasses import replace
-from functools import lru_cache
 
 import torch
 import torch.nn.functional as F
@@ -13,7 +10,6 @@ from torch import Tensor
 
 from supcore.device import is_exporting
 from supcore.networks.fast.convolution_3d import Convolution3d
-from supcore.ops.frozen_convolution import Activation, FrozenConvolution
 
 MOST_CHANNELS = 64  # of the 2-D convolution; beyond that, its zeros cost more than it saves
 
@@ -35,17 +31,6 @@ class ThinConvolution3d(Convolution3d):
         kernel, bias = _banded(self.weight, self.bias, disparities)
         return F.conv2d(volume.flatten(1, 2), kernel, bias, padding=1).unflatten(1, (-1, disparities))
 
-    def by_kernels(
-        self, input: Tensor, shortcut: Tensor | None = None, activation: Activation | None = None
-    ) -> Tensor | None:
-        """``activation(self(input) + shortcut)`` in one pass; None if the kernels do not apply."""
-        convolution = self.frozen_for(input)
-        if convolution is None or shortcut is not None or not self._is_thin(input.shape[2]):
-            return super().by_kernels(input, shortcut, activation)
-        disparities = input.shape[2]
-        output = _planar(convolution, disparities)(input.flatten(1, 2), input.shape[3:], None, activation)
-        return output.unflatten(1, (-1, disparities))
-
     def _is_thin(self, disparities: int) -> bool:
         return disparities * min(self.in_channels, self.out_channels) <= MOST_CHANNELS
 
@@ -58,10 +43,3 @@ def _banded(weight: Tensor, bias: Tensor | None, disparities: int) -> tuple[Tens
     band = (targets + taps - 1 == torch.arange(disparities)).to(weight)  # 3×D×D
     kernel = torch.einsum("octyx,tde->odceyx", weight, band).flatten(2, 3).flatten(0, 1)
     return kernel, None if bias is None else bias.repeat_interleave(disparities)
-
-
-@lru_cache(maxsize=64)  # several networks of 18 such layers
-def _planar(convolution: FrozenConvolution, disparities: int) -> FrozenConvolution:
-    """The 2-D convolution for the kernels."""
-    kernel, bias = _banded(convolution.weight, convolution.bias, disparities)
-    return replace(convolution, weight=kernel, bias=bias, stride=(1, 1), padding=(1, 1), dilation=(1, 1))

@@ -8,6 +8,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
+from supcore.networks.fast._alterations import is_altered
 from supcore.networks.fast.compiled_convolution import CompiledConvolution
 from supcore.networks.fast.convolution_3d import Convolution3d, TransposedConvolution3d
 from supcore.ops import deform_conv2d
@@ -130,7 +131,11 @@ class DeformableConvolution(nn.Module):
     def _offsets_and_logits(self, features: Tensor) -> tuple[Tensor, Tensor]:
         """The offsets, N×36×H×W, and the logits of the masks, N×18×H×W."""
         layer = self.offset_conv
-        both = layer.by_kernels(features) if isinstance(layer, CompiledConvolution) else None
+        both = None
+        if is_altered(layer):
+            both = layer(features)
+        elif isinstance(layer, CompiledConvolution):
+            both = layer.by_kernels(features)
         if both is not None:
             offsets, logits = (
                 part.contiguous(memory_format=torch.channels_last) for part in both.split([36, 18], dim=1)

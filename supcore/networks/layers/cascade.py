@@ -13,9 +13,14 @@ from torch import Tensor, nn
 
 from supcore.device import at_least_float32, full_precision
 from supcore.networks.base import StereoNetwork
+from supcore.networks.fast._alterations import has_altered_part
+from supcore.networks.fast._distance_volume import distances_around
+from supcore.networks.fast.compiled_convolution import kernels_apply
 from supcore.networks.fast.thin_convolution import ThinConvolution3d
 from supcore.networks.layers.cost_volume import shifted
 from supcore.networks.layers.regression import expected_disparity
+from supcore.ops._maps import enlarged
+from supcore.ops.convolution_kernels import convolution_backend
 
 COARSEST_STRIDE = 16  # the first stage works at 1/16 of the resolution, the others at 1/8 and 1/4
 RADIUS = 2  # a correction is at most this many cells of its stage
@@ -26,6 +31,29 @@ class CascadeNetwork(StereoNetwork):
 
     family = "volume"
     padding_unit = COARSEST_STRIDE
+    _has_few_channels = True
+    feature_extraction: nn.Module
+
+    def _features(self, left: Tensor, right: Tensor) -> tuple[Sequence[Tensor], Sequence[Tensor]]:
+        """Those of both views. Calling such small layers costs as much as their sums, so the kernels get one batch."""
+        if not self._uses_kernels(left) or self.training or has_altered_part(self.feature_extraction):
+            return self.feature_extraction(left), self.feature_extraction(right)
+        scales = self.feature_extraction(torch.cat((left, right)))
+        lefts, rights = zip(*(features.chunk(2) for features in scales), strict=True)
+        return lefts, rights
+
+    def _uses_kernels(self, values: Tensor) -> bool:
+        return self.is_accelerated and kernels_apply(values)
+
+    def _enlarged(self, maps: Tensor, size: Sequence[int]) -> Tensor:
+        """:func:`resized` to a larger size."""
+        return enlarged(maps, size, convolution_backend()) if self._uses_kernels(maps) else resized(maps, size)
+
+    def _volume_around(self, left: Tensor, right: Tensor, disparity: Tensor) -> Tensor:
+        """The cost volume of a correction, N×1×5×h×w, from N×C×h×w features and an N×1×h×w map in their cells."""
+        if self._uses_kernels(left):
+            return distances_around(left, right, disparity, RADIUS, self.options.align_corners)
+        return l1_distance(left, candidates_around(right, disparity, self.options.align_corners)).to(left.dtype)
 
     def coarse_volume(self, left: Tensor, right: Tensor) -> Tensor:
         """The cost volume of the first stage, N×1×D×h×w, from N×C×h×w features. Left of the image, they are zero."""
@@ -48,16 +76,15 @@ class CascadeNetwork(StereoNetwork):
         # The first stage searches the whole range.
         volume = self.coarse_volume(lefts[0], rights[0])
         cells = expected_disparity(self.logits(0, volume))
-        maps = [resized(COARSEST_STRIDE * cells, size)]
+        maps = [self._enlarged(COARSEST_STRIDE * cells, size)]
 
         # Each further stage searches around the map before it, and adds a correction.
         for stage in (1, 2):
             stride = COARSEST_STRIDE // 2**stage
             previous = resized(maps[-1], lefts[stage].shape[-2:]) / stride
-            candidates = candidates_around(rights[stage], previous, self.options.align_corners)
-            volume = l1_distance(lefts[stage], candidates).to(lefts[stage].dtype)
+            volume = self._volume_around(lefts[stage], rights[stage], previous)
             correction = expected_disparity(self.logits(stage, volume)) - RADIUS
-            maps.append(maps[-1] + resized(stride * correction, size))
+            maps.append(maps[-1] + self._enlarged(stride * correction, size))
         return maps
 
 

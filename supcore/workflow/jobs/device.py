@@ -5,11 +5,11 @@ from typing import Any
 
 import torch
 
-from supcore.device import driver_problem, fast_precision, fix_arithmetic
+from supcore.device import driver_problem, fix_arithmetic
 from supcore.errors import SupError
 from supcore.networks.registry import NETWORKS
 from supcore.ops import backend
-from supcore.ops.convolution_kernels import convolution_backend
+from supcore.ops.convolution_kernels import _faster_precision, convolution_backend
 from supcore.workflow.gpu_slots import VISIBLE, claim_gpus
 from supcore.workflow.jobs.job import Job
 from supcore.workflow.jobs.memory import keep_freed_memory
@@ -33,7 +33,7 @@ def prepare_device(snakemake: Any, running: Job) -> torch.device:
     networks = params.get("networks") or [params.network]
     precision = networks[0]["precision"]
     if precision == "auto":
-        precision = fast_precision(device)
+        precision = _faster_precision(device, is_accelerated=not snakemake.rule.endswith("_stereo"))
     # The kernels are for frozen networks of the library, in float32.
     has_ours = any(network.get("architecture") in NETWORKS for network in networks)
     may_use_kernels = has_ours and precision == "float32" and not params.get("training")

@@ -1,0 +1,66 @@
+"""The L1 cost volume around a disparity map, without the volume of sampled features."""
+
+from functools import lru_cache
+from typing import NamedTuple
+
+import torch
+import torch.nn.functional as F
+from torch import Tensor
+
+from supcore.ops._row_distances import Rows, row_distances
+from supcore.ops.convolution_kernels import convolution_backend
+
+
+class _Grid(NamedTuple):
+    """What depends on the sizes alone; h and w are those of the features, and D is the number of offsets."""
+
+    columns: Tensor  # D×1×w: where a disparity of 0 reads in a padded row
+    stretch: float  # by how many columns a disparity of 1 moves that
+    row_mix: Tensor | None  # h×h: the rows that are read, as a mix of the true ones
+    row_starts: Tensor  # N×1×h×1: the first pixel of each padded row
+    own: Tensor  # the left pixel of each cell
+
+
+def distances_around(left: Tensor, right: Tensor, disparity: Tensor, radius: int, align_corners: bool) -> Tensor:
+    """``l1_distance(left, candidates_around(right, disparity, align_corners))``, up to rounding, by the kernels.
+
+    Args:
+        left: N×C×h×w features, with sides of at least 2.
+        right: the same shape.
+        disparity: N×1×h×w, in cells of this resolution.
+        radius: the largest offset from it.
+        align_corners: as in ``grid_sample``.
+
+    Returns:
+        N×1×(2 radius + 1)×h×w.
+    """
+    batch, channels, height, width = left.shape
+    grid = _grid(batch, height, width, radius, align_corners)
+    if grid.row_mix is not None:
+        right = grid.row_mix @ right
+    # Samples outside read the zeros on either side.
+    right_pixels = F.pad(right.movedim(1, 3), (0, 0, 1, 2)).reshape(-1, channels)
+    left_pixels = left.movedim(1, 3).reshape(-1, channels)
+    columns = torch.sub(grid.columns, disparity, alpha=grid.stretch).clamp(0, width + 1)
+    lower = (columns.int() + grid.row_starts).flatten()
+    rows = Rows(grid.own, lower, lower + 1)
+    cells = row_distances(rows, left_pixels, right_pixels, columns.frac().flatten(), convolution_backend())
+    return cells.view(batch, 1, -1, height, width)
+
+
+@lru_cache(maxsize=8)
+@torch.inference_mode(False)  # or a later pass with gradients could not save them
+def _grid(batch: int, height: int, width: int, radius: int, align_corners: bool) -> _Grid:
+    """Without ``align_corners``, the coordinate x of a side of n reads at x n / (n - 1) - 1/2."""
+    with torch.device("cpu"):
+        columns = (torch.arange(width) + torch.arange(-radius, radius + 1).view(-1, 1, 1)).float()
+        rows = torch.arange(height).float()
+        row_starts = (width + 3) * torch.arange(batch * height, dtype=torch.int32).view(batch, 1, height, 1)
+        pixels = torch.arange(batch * height * width, dtype=torch.int32).view(batch, 1, -1)
+    own = pixels.expand(-1, len(columns), -1).flatten()
+    if align_corners:
+        return _Grid(columns + 1, 1.0, None, row_starts, own)
+    stretch = width / (width - 1)
+    read_rows = rows * height / (height - 1) - 0.5
+    row_mix = (1 - (read_rows[:, None] - rows).abs()).clamp(min=0)
+    return _Grid(stretch * columns + 0.5, stretch, row_mix, row_starts, own)
