@@ -365,7 +365,8 @@ properties:
           additionalProperties: false
           required: [weights]
           properties:
-            weights: {description: name of weights of the same network, $ref: "#/$defs/name"}
+            network: {description: "its name in `networks`; by default the trained network", $ref: "#/$defs/name"}
+            weights: {description: name of its weights, $ref: "#/$defs/name"}
 
   finetuning:
     description: recipes for adversarial fine-tuning, against SUPs or against random stripes
@@ -391,7 +392,7 @@ properties:
             network: {description: its name in `networks`, $ref: "#/$defs/name"}
             weights: {description: name of its weights, $ref: "#/$defs/name"}
         sups:
-          description: the SUPs to perturb batches with. Set either this or `stripes`
+          description: the SUPs to perturb batches with. Set one of this, `stripes` and `universal`
           type: object
           additionalProperties: false
           required: [sources, sizes, epsilons]
@@ -423,10 +424,29 @@ properties:
               minimum: 0
               exclusiveMaximum: 1
               default: 0.25
+        universal:
+          description: >-
+            train against SUPs that learn with the network, on its own clean predictions, as `supcore defend` does
+            without ground truth; `{}` for the defaults. It needs `crop_size`, and keeps the last weights
+          type: object
+          additionalProperties: false
+          properties:
+            epsilons:
+              description: changes of a pixel value; each perturbed crop gets one of them at random
+              $ref: "#/$defs/epsilons"
+              default: [0.015, 0.02, 0.025]
+            gray_share:
+              description: share of the crops that lose their colors
+              $ref: "#/$defs/probability"
+              default: 0
+            ground_truth:
+              description: whether ground truth replaces the predictions at the pixels that have it
+              type: boolean
+              default: true
         probability:
           description: >-
             probability that a whole batch is perturbed by one of the SUPs, by default 0.5; with `stripes`, that a pair
-            is perturbed, by default 0.85
+            is perturbed, by default 0.85; with `universal`, that a crop is, by default 0.5
           $ref: "#/$defs/probability"
         selection:
           description: >-
@@ -436,6 +456,8 @@ properties:
       oneOf:
         - required: [sups]
         - required: [stripes]
+        - required: [universal]
+      dependentRequired: {universal: [crop_size]}
       if: {required: [stripes]}
       then: {properties: {probability: {default: 0.85}}}
       else: {properties: {probability: {default: 0.5}}}
@@ -537,6 +559,21 @@ $defs:
           skip_last_offset:
             description: "never crop at the last row or column, as in the paper's fine-tuning"
             type: boolean
+      deformable:
+        description: turn 3×3 convolutions into deformable ones before the first step. The weights load as any others do
+        type: object
+        additionalProperties: false
+        required: [layers]
+        properties:
+          layers:
+            description: their names in `named_modules()`, in which `*` is any text
+            type: array
+            minItems: 1
+            items: {type: string}
+          offsets:
+            description: "`learned` ones start at zero. `fixed` ones are half a cell for every input, which is a blur"
+            enum: [learned, fixed]
+            default: learned
       max_target: {description: ignore ground truth from this disparity on, $ref: "#/$defs/positive"}
       zero_is_truth:
         description: treat a disparity of 0 as ground truth, as the paper's code does for Scene Flow, not as missing
@@ -709,6 +746,10 @@ $defs:
               type: string
             train: {description: a recipe in `training`, $ref: "#/$defs/name"}
             finetune: {description: a recipe in `finetuning`, $ref: "#/$defs/name"}
+            seed:
+              description: of the training. Weights with the same one get the same batches; by default all have their own
+              type: integer
+              minimum: 0
             untrained:
               description: "`true`: use initial weights, for a method without weights or with random ones"
               const: true

@@ -3,7 +3,7 @@
 from supcore.data.dataset import StereoDataset
 from supcore.data.manifest import read_manifest
 from supcore.perturbation import StereoPerturbation
-from supcore.training import AdversarialFinetuning, StripeFinetuning
+from supcore.training import AdversarialFinetuning, StripeFinetuning, UniversalFinetuning
 from supcore.workflow.jobs.device import prepare_device
 from supcore.workflow.jobs.job import job
 from supcore.workflow.jobs.training import job_seed, starting_network, store, train
@@ -27,6 +27,9 @@ def main():
         # What fine-tuning adds to a training: stripes or SUPs on some of the pairs.
         if "stripes" in recipe:
             extension = StripeFinetuning(**recipe["stripes"], **common)
+        elif "universal" in recipe:
+            del common["selection"]  # it has no fixed perturbation to select by
+            extension = UniversalFinetuning(**recipe["universal"], **common)
         else:
             sups = [StereoPerturbation.load(path) for path in snakemake.input.sups]
             extension = AdversarialFinetuning(sups, **common)

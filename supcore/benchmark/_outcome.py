@@ -41,6 +41,7 @@ def outcome(contests: Sequence[Contest], made_on: str | None) -> dict[str, Any]:
 
     row: dict[str, Any] = {
         "worst": worst.mean,
+        "worst_by_image": [round(error, 4) for error in worst.d1],
         "worst_bad1": fmean(worst.bad1),
         "worst_ci": None if np.isnan(interval).any() else interval.ravel().tolist(),
         "worst_is": "lower bound",

@@ -1,11 +1,12 @@
-"""``supcore defend``: make a network robust by fine-tuning it on pairs with random stripes."""
+"""``supcore defend``: make a network robust by fine-tuning it on perturbed pairs."""
 
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
+from click.core import ParameterSource
 
 from supcore.cli.chosen_pairs import take_pair_options
 from supcore.cli.doubts import doubts_option, recorded_doubts
@@ -26,17 +27,22 @@ from supcore.cli.options import (
 from supcore.cli.streams import counted, log_line, say_written
 from supcore.errors import SupError
 
+if TYPE_CHECKING:  # PyTorch, which --help can do without
+    from supcore.data.dataset import StereoDataset
+    from supcore.training.finetuning import Finetuning
+
 CROP_SIZE = (256, 320)  # height and width in pixels, where the images are not smaller
 MOST_HELD_OUT = 10
+_METHOD_OF_OPTION = {"fgsm": "stripes", "original_share": "stripes", "clean_share": "universal"}
 
 
 @click.command(
     epilog=examples(
-        "supcore defend --network psmnet --weights kitti15 --image-size 256x640 \\",
-        "    --left LEFT --right RIGHT --disparity DISPARITY -o robust.safetensors",
-        "supcore defend --network rtstereonet --weights kitti15 --dataset middlebury2006 --image-size stored \\",
-        "    --learning-rate 0.002 -o robust.safetensors",
-        "supcore benchmark --network psmnet --weights robust.safetensors",
+        "supcore defend --network mine.py:build --weights checkpoint.pth \\",
+        "    --left LEFT --right RIGHT -o robust.safetensors",
+        "supcore defend --network rtstereonet --weights kitti15 --method universal \\",
+        "    --dataset middlebury2006 --image-size stored -o robust.safetensors",
+        "supcore benchmark --open-data --network rtstereonet --weights robust.safetensors",
     )
 )
 @network_options
@@ -44,6 +50,18 @@ MOST_HELD_OUT = 10
 @truth_options
 @dataset_options
 @output_option("Weights to write, which --weights of every command takes.", ".safetensors", required=True)
+@click.option(
+    "--method",
+    type=click.Choice(["universal", "stripes"]),
+    help="Train against SUPs that learn with the network, or briefly against random stripes. "
+    "[universal without ground truth, stripes with it]",
+)
+@click.option(
+    "--clean-share",
+    type=click.FloatRange(0, 1, max_open=True),
+    help="Share of the crops without a SUP. More lowers the clean error, and raises the worst one. "
+    "[0.5 for small networks, else 0.25]",
+)
 @click.option("--steps", type=click.IntRange(1), default=150, show_default=True, help="Optimizer steps.")
 @click.option("--batch", type=click.IntRange(1), default=1, show_default=True, help="Crops per step.")
 @click.option("--crop-size", type=Size(), help="Size of the random crops. [256x320, or that of smaller images]")
@@ -61,7 +79,7 @@ MOST_HELD_OUT = 10
     multiple=True,
     default=(0.01, 0.02, 0.03),
     show_default=True,
-    help="Change of a value by the stripes; may be repeated, and each crop gets one of them.",
+    help="Largest change of a pixel value; may be repeated, and each crop gets one of them.",
 )
 @click.option(
     "--fgsm",
@@ -82,84 +100,77 @@ MOST_HELD_OUT = 10
     type=click.IntRange(0),
     help="The last so many pairs are not trained on, but check the result. [a fifth, from 1 to 10]",
 )
-@click.option("--seed", default=0, show_default=True, help="Seed for the crops and the stripes.")
+@click.option("--seed", default=0, show_default=True, help="Seed for the crops and the perturbations.")
 @image_size_option
 @doubts_option
 def defend(
-    output: Path,
-    steps: int,
-    batch: int,
-    crop_size: tuple[int, int] | None,
-    learning_rate: float,
-    epsilons: tuple[float, ...],
-    fgsm: float,
-    original_share: float,
-    held_out: int | None,
-    seed: int,
-    **network_arguments: Any,
+    output: Path, method: str | None, crop_size: tuple[int, int] | None, held_out: int | None, seed: int, **given: Any
 ) -> None:
-    """Make a network robust against SUPs, on pairs with ground truth.
+    """Make a network robust against SUPs, with ground truth or without.
 
-    The network is fine-tuned on random crops. Most of them have random plain stripes, or follow the network's own
-    gradient, so that it takes no SUP. An interrupted run resumes where it stopped.
+    The method universal fine-tunes the network on its own clean predictions, and on ground truth where there is some.
+    It chooses steps, batch, crops, learning rate and epsilons by the size of the network, and prints them. The defaults
+    shown below are those of the method stripes, which is quicker and weaker, and needs ground truth.
 
-    The error on clean images is printed before and after, for pairs that are held out. Test the robustness by
-    `supcore benchmark`, on other pairs.
+    Errors on held-out pairs are printed before and after. Test the result by `supcore benchmark`, on other pairs. An
+    interrupted run resumes where it stopped.
     """
     from supcore.attack._steps import spread
     from supcore.attack.seen_pairs import HEADER, MOST, _tuned_on, searched_pairs_header
+    from supcore.cli._defense_check import DefenseCheck
+    from supcore.cli._defense_defaults import default_crop_size, default_settings
     from supcore.data.augmentation import AugmentationOptions
     from supcore.data.dataset import StereoDataset, whole_tiles
     from supcore.doubts import Doubt
     from supcore.doubts import report as report_doubts
     from supcore.evaluation.disparity_range import check_range
-    from supcore.evaluation.paper_data import training_split
     from supcore.evaluation.predictions import judge_matcher
     from supcore.networks import save_weights
     from supcore.networks.registry import is_onnx_file
     from supcore.progress import StepProgress
-    from supcore.training import StripeFinetuning, TrainingOptions, train_stereo
+    from supcore.training import TrainingOptions, train_stereo
     from supcore.training.result_check import ResultCheck
     from supcore.training.stereo import lack_of_truth
 
-    if is_onnx_file(network_arguments["network"]):
-        raise SupError(f"{network_arguments['network']}: cannot be fine-tuned; fine-tune its PyTorch model instead")
+    name = given["network"]
+    if is_onnx_file(name):
+        raise SupError(f"{name}: cannot be fine-tuned; fine-tune its PyTorch model instead")
+    settings = {key: given.pop(key) for key in ("steps", "batch", "learning_rate", "epsilons", *_METHOD_OF_OPTION)}
 
-    # The pairs, and crops that fit into all of them.
-    named = take_pair_options(network_arguments)
-    if not (named.dataset or named.disparity):
-        raise click.UsageError("Missing option '--disparity'. Give it with --left and --right, or give --dataset.")
-    if named.dataset and not named.split:  # the default of other commands is the reported frames
-        named = replace(named, split=training_split(named.dataset))
-    found = named.pairs(network_arguments)
+    # The pairs, and the method that suits them.
+    found = _found_pairs(given)
     samples = found.samples
-    image_size = found.image_size
+    is_universal = _method(method, any(sample.disparity for sample in samples)) == "universal"
     checkpoint = unfinished_work(output)
     trained_count = len(samples) - _held_out_count(held_out, len(samples), checkpoint)
-    pairs = StereoDataset(samples[:trained_count], image_size)
-    checked = StereoDataset(samples[trained_count:] or samples[-MOST_HELD_OUT:], image_size)
-    if crop_size is None:
-        height, width = image_size or whole_tiles(samples, (1, 1))
-        crop_size = (min(height, CROP_SIZE[0]), min(width, CROP_SIZE[1]))
+    pairs = StereoDataset(samples[:trained_count], found.image_size)
+    checked = StereoDataset(samples[trained_count:] or samples[-MOST_HELD_OUT:], found.image_size)
+    height, width = found.image_size or whole_tiles(samples, (1, 1))
 
-    # Few steps are too few for new statistics of batch norm, so these stay.
-    model = chosen_network(**network_arguments, trains=True)
+    # The network, and the settings that suit it.
+    model = chosen_network(**given, trains=True)
     if not any(parameter.requires_grad for parameter in model.parameters()):
         model.requires_grad_()  # a class that is written for predictions may freeze them all
+    if is_universal:
+        settings |= {key: value for key, value in default_settings(model).items() if not _is_given(key)}
+        crop_size = crop_size or default_crop_size(model, (height, width))
+    crop_size = crop_size or (min(height, CROP_SIZE[0]), min(width, CROP_SIZE[1]))
+    steps = settings["steps"]
     options = TrainingOptions(
         steps=steps,
-        batch=batch,
-        learning_rate=learning_rate,
+        batch=settings["batch"],
+        learning_rate=settings["learning_rate"],
         augmentation=AugmentationOptions(crop_size, vertical_flip=0, color=0, view_color=0),
+        gradient_clip=1.0 if is_universal else 5.0,
         max_target=getattr(model.options, "max_disparity", None),
-        freeze_batch_norm_from=0,
+        freeze_batch_norm_from=0,  # a few crops are too few for new statistics
         seed=seed,
-        checkpoint_every=min(steps, 10),
+        checkpoint_every=min(steps, 30 if is_universal else 10),
     )
-    stripes = StripeFinetuning(epsilons, fgsm=fgsm, seed=seed, original_share=original_share)
+    extension = _finetuning(is_universal, settings, seed)
 
     # What would make the training useless.
-    lack = lack_of_truth(pairs, options)
+    lack = None if is_universal else lack_of_truth(pairs, options)
     if lack:
         report_doubts(Doubt(lack, is_strong=True))
     check_range(model, pairs)
@@ -167,28 +178,77 @@ def defend(
         judge_matcher(model, checked)
 
     # Train.
-    name = network_arguments["network"]
     log_line(f"{counted(len(pairs), 'pair')}, crops of {crop_size[0]}x{crop_size[1]}")
+    if is_universal:
+        words = [f"--{key.replace('_', '-')} {settings[key]:g}" for key in ("steps", "batch", "learning_rate")]
+        words += [f"--epsilon {epsilon:g}" for epsilon in settings["epsilons"]]
+        log_line(f"Settings: {' '.join(words)} --clean-share {settings['clean_share']:g}")
     progress = StepProgress(steps, f"defend {name}", log_line, interval=options.checkpoint_every)
 
     def report(step: int, row: dict[str, float]) -> None:
-        progress(step, f"loss {row['loss']:.4f}")
+        # A line with a note comes at once, so the first one tells the time left.
+        has_note = not is_universal or step in (options.checkpoint_every, steps)
+        progress(step, f"loss {row['loss']:.4f}" if has_note else "")
 
     with continuable(checkpoint):
-        check = ResultCheck(model, checked, options.max_target)
-        train_stereo(model, pairs, options, checkpoint=checkpoint, progress=report, extension=stripes)
+        check: DefenseCheck | ResultCheck
+        if is_universal:
+            check = DefenseCheck(model, pairs, checked, (height, width))
+        else:
+            check = ResultCheck(model, checked, options.max_target)
+        train_stereo(model, pairs, options, checkpoint=checkpoint, progress=report, extension=extension)
+        errors, warnings = check.after_training()
 
-    # Check the result, and write it.
-    errors, warnings = check.after_training()
+    # Write the result.
     header = searched_pairs_header([samples[index] for index in spread(range(trained_count), MOST)])
     header[HEADER] = list(dict.fromkeys([*header[HEADER], *_tuned_on(model)]))
     save_weights(model, output, header | recorded_doubts())
     checkpoint.unlink(missing_ok=True)
     kind = "held out" if trained_count < len(samples) else "trained on"
-    click.echo(f"On {counted(len(checked), 'clean pair')}, {kind}: {errors}")
+    click.echo(f"On {counted(len(checked), 'pair' if is_universal else 'clean pair')}, {kind}: {errors}")
     for warning in warnings:
         log_line(f"WARNING {warning}")
     say_written(f"Wrote {output}. To test it: supcore benchmark --network {name} --weights {output}")
+
+
+def _found_pairs(given: dict[str, Any]) -> "StereoDataset":
+    """The pairs that the options name, which are taken out of ``given``."""
+    from supcore.data.plausibility import _OTHER_UNIT
+    from supcore.doubts import Doubt, noted_doubts, report
+    from supcore.evaluation.paper_data import training_split
+
+    named = take_pair_options(given)
+    if named.dataset and not named.split:  # the default of other commands is the reported frames
+        named = replace(named, split=training_split(named.dataset))
+    pairs = named.pairs(given)
+    # A training learns a wrong unit within a few steps, and then reports a gain.
+    report(*(Doubt(text, is_strong=True) for text in noted_doubts() if _OTHER_UNIT in text))
+    return pairs
+
+
+def _method(chosen: str | None, has_truth: bool) -> str:
+    """The method, after checking that the pairs and the options suit it."""
+    method = chosen or ("stripes" if has_truth else "universal")
+    if method == "stripes" and not has_truth:
+        raise click.UsageError("--method stripes needs ground truth; give --disparity, or --method universal")
+    for option, needed in _METHOD_OF_OPTION.items():
+        if _is_given(option) and method != needed:
+            raise click.UsageError(f"--{option.replace('_', '-')} needs --method {needed}; add that, or leave it out")
+    return method
+
+
+def _is_given(option: str) -> bool:
+    return click.get_current_context().get_parameter_source(option) not in (None, ParameterSource.DEFAULT)
+
+
+def _finetuning(is_universal: bool, settings: dict[str, Any], seed: int) -> "Finetuning":
+    """What perturbs the crops."""
+    from supcore.training import StripeFinetuning, UniversalFinetuning
+
+    epsilons = settings["epsilons"]
+    if is_universal:
+        return UniversalFinetuning(epsilons, 1 - settings["clean_share"], settings["gray_share"], seed=seed)
+    return StripeFinetuning(epsilons, fgsm=settings["fgsm"], seed=seed, original_share=settings["original_share"])
 
 
 def _held_out_count(given: int | None, count: int, checkpoint: Path) -> int:

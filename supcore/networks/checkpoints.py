@@ -9,6 +9,7 @@ from torch import Tensor, nn
 
 from supcore.errors import SupError, sanitized
 from supcore.files.tensors import is_safetensors, read_tensors, write_tensors
+from supcore.networks._deformed import deform_as_stored
 from supcore.networks.base import StereoNetwork, _folded_error
 from supcore.networks.state_dicts import read_state_dict
 
@@ -73,6 +74,8 @@ def load_weights(network: nn.Module, path: str | Path, *, key: str | None = None
         stored = network.convert_released_weights(stored)
     stored = _renamed(path, stored, getattr(network, "renamed_weights", {}))
     weights = _matched(path, stored, expected, prefix)
+    deform_as_stored(network, weights)
+    expected = network.state_dict()
 
     # Check them.
     if isinstance(network, StereoNetwork) and weights.keys() & set(network._folded_entries):

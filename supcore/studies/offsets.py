@@ -17,6 +17,7 @@ from supcore.evaluation.labels import label, ordered
 from supcore.evaluation.predictions import Target, predict_attacked
 from supcore.evaluation.records import image_errors, metrics_of, records_table
 from supcore.evaluation.study_job import StudyJob
+from supcore.networks._deformed import Deformed
 from supcore.networks.layers.blocks import DeformableConvolution
 from supcore.studies.base import Study
 from supcore.studies.plans.offsets import OffsetsPlan
@@ -89,13 +90,11 @@ class Offsets(OffsetsPlan, Study):
 @contextmanager
 def _recorded_offsets(network: nn.Module) -> Iterator[dict[int, list[float]]]:
     """Note the mean length of the offsets whenever a deformable convolution runs, by its number in the network."""
-    layers = [module for module in network.modules() if isinstance(module, DeformableConvolution)]
+    layers = [module for module in network.modules() if isinstance(module, DeformableConvolution | Deformed)]
     lengths: dict[int, list[float]] = defaultdict(list)
 
-    def note(layer: DeformableConvolution, inputs: tuple[Tensor]) -> None:
-        # The first two thirds of the channels are pairs (dy, dx), and the others belong to the masks.
-        outputs = layer.offset_conv(inputs[0])
-        offsets = outputs[:, : 2 * outputs.shape[1] // 3].unflatten(1, (-1, 2))
+    def note(layer: DeformableConvolution | Deformed, inputs: tuple[Tensor]) -> None:
+        offsets = layer._offsets_and_logits(inputs[0])[0].unflatten(1, (-1, 2))  # pairs (dy, dx)
         lengths[1 + layers.index(layer)].append(float(offsets.float().norm(dim=2).mean()))
 
     with ExitStack() as hooks:

@@ -1,9 +1,18 @@
 """Train stereo networks from scratch, from other weights, or against perturbations."""
 
+from supcore.training._universal_finetuning import UniversalFinetuning
 from supcore.training.options import Piecewise, TrainingOptions
 from supcore.training.stereo import train_stereo
 from supcore.training.stripe_finetuning import StripeFinetuning
 from supcore.training.sup_finetuning import AdversarialFinetuning
 from supcore.training.validation import validate
 
-__all__ = ["AdversarialFinetuning", "Piecewise", "StripeFinetuning", "TrainingOptions", "train_stereo", "validate"]
+__all__ = [
+    "AdversarialFinetuning",
+    "Piecewise",
+    "StripeFinetuning",
+    "TrainingOptions",
+    "UniversalFinetuning",
+    "train_stereo",
+    "validate",
+]

@@ -1,16 +1,49 @@
 """The base class of fine-tunings: trainings with perturbed pairs, which also validate under perturbations."""
 
 from abc import ABC, abstractmethod
+from contextlib import AbstractContextManager, nullcontext
 from typing import Any, ClassVar
 
 from torch import Tensor
 
 from supcore.attack.options import Selection
+from supcore.data.dataset import StereoDataset
 from supcore.evaluation.conditions import Views
-from supcore.networks import StereoNetwork
+from supcore.networks import StereoNetwork, StereoOutput
+from supcore.training.batches import Batch, draw_batch
+from supcore.training.options import TrainingOptions
+from supcore.training.processes import Shard
 
 
-class Finetuning(ABC):
+class _Supervised:
+    """The parts of a training that a fine-tuning may replace; here those of one on ground truth."""
+
+    _needs_truth: ClassVar[bool] = True
+
+    def _training_pairs(self, network: StereoNetwork, pairs: StereoDataset) -> AbstractContextManager[StereoDataset]:
+        """The pairs to train on, for the time of the training. The network has its initial weights."""
+        return nullcontext(pairs)
+
+    def _batch(self, pairs: StereoDataset, options: TrainingOptions, step: int, shard: Shard) -> Batch:
+        """See :func:`~supcore.training.batches.draw_batch`."""
+        return draw_batch(pairs, options, step, shard)
+
+    def _loss_of(self, network: StereoNetwork, output: StereoOutput, target: Tensor) -> Tensor:
+        """A mean over the pixels of the N×1×h×w target that are above 0."""
+        return network.loss(output, target)
+
+    def _begin(self, options: TrainingOptions, state: dict[str, Any] | None) -> None:
+        """Start anew, or from the :meth:`_state` in a checkpoint."""
+
+    def _after_backward(self) -> None:
+        """Use the gradients of a step."""
+
+    def _state(self) -> dict[str, Any] | None:
+        """What a checkpoint must keep, if anything."""
+        return None
+
+
+class Finetuning(_Supervised, ABC):
     """Changes how :func:`~supcore.training.train_stereo` trains. Each subclass perturbs pairs in its own way.
 
     Attributes:

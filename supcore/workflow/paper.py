@@ -106,14 +106,14 @@ def miniatures(plan: Plan) -> dict[str, dict[str, Any]]:
 
 
 def finetuned_against_stripes(studies: PlannedStudies) -> list[str]:
-    """Networks of the study ``finetuning`` whose fine-tuned version has a recipe with ``stripes``."""
+    """Networks of the study ``finetuning`` whose fine-tuned version has another method than the paper's."""
     if "finetuning" not in studies.by_name:
         return []
     plan = studies.plan
     original_of = {tuned: original for original, tuned in studies.by_name["finetuning"].settings["finetuned"].items()}
     originals = set()
     for network, weights in plan.used_weights:
-        if network in original_of and plan.is_trained(network, weights) and "stripes" in plan.recipe(network, weights):
+        if network in original_of and plan.is_trained(network, weights) and "sups" not in plan.recipe(network, weights):
             originals.add(original_of[network])
     return sorted(originals)
 

@@ -44,6 +44,11 @@ class CorruptionsPlan(StudyPlan):
             "type": "boolean",
             "default": False,
         },
+        "draws": {
+            "description": "average the errors of each image over so many draws of the random numbers; by default 1",
+            "type": "integer",
+            "minimum": 1,
+        },
         "baseline": {
             "description": "network that corruption errors (mCE) are relative to; by default the first",
             "type": "string",
@@ -95,7 +100,7 @@ class CorruptionsPlan(StudyPlan):
     def looks(self, plan: Plan, network: str) -> int:
         """One prediction for clean images and one for every attack, each with every corruption and without."""
         conditions = 1 + super().looks(plan, network)
-        return conditions * len(self.chosen())
+        return conditions * len(self.chosen()) * int(self.settings.get("draws", 1))
 
     def paper_cells(self, plan: Plan, dataset: str, network: str) -> Iterable[PaperCell]:
         published = published_conditions()

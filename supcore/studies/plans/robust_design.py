@@ -1,6 +1,7 @@
 """The settings, jobs and figures of the study of robust network designs."""
 
 from supcore.checks import check_names
+from supcore.errors import SupError
 from supcore.studies.plans.base import StudyPlan
 from supcore.workflow.plan import Plan
 
@@ -24,6 +25,11 @@ class RobustDesignPlan(StudyPlan):
             "other trainings. A design resists them only if it does better than those",
             "type": "string",
         },
+        "paired": {
+            "description": "the networks at the same place of each design share their training seed; `contrasts.csv` "
+            "then compares each design with those before it",
+            "type": "boolean",
+        },
     }
     required = ("designs",)
     evaluates = False
@@ -37,6 +43,8 @@ class RobustDesignPlan(StudyPlan):
     def check(self, plan: Plan) -> None:
         for networks in self.settings["designs"].values():
             check_names(f"studies.{self.name}.designs", "name", networks, plan.networks)
+        if self.settings.get("paired") and len({len(networks) for networks in self.settings["designs"].values()}) > 1:
+            raise SupError(f"config key studies.{self.name}.paired: give every design the same number of networks")
         if "control" in self.settings:
             check_names(f"studies.{self.name}.control", "design", [self.settings["control"]], self.settings["designs"])
 

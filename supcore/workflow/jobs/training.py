@@ -10,6 +10,7 @@ from supcore.data.file_hashes import Known, known_contents
 from supcore.data.manifest import read_manifest
 from supcore.files import atomic_path
 from supcore.networks import StereoNetwork, load_weights, save_weights
+from supcore.networks._deformed import deform
 from supcore.progress import StepProgress
 from supcore.seeding import derived_seed
 from supcore.training import TrainingOptions, train_stereo
@@ -21,6 +22,9 @@ from supcore.workflow.jobs.networks import new_network
 
 def job_seed(snakemake: Any) -> int:
     """Seed of everything random in this training."""
+    recipe = snakemake.params.training
+    if "shared_seed" in recipe:
+        return derived_seed(snakemake.params.settings["seed"], "shared seed", recipe["shared_seed"])
     return derived_seed(snakemake.params.settings["seed"], snakemake.wildcards.network, snakemake.wildcards.weights)
 
 
@@ -30,6 +34,8 @@ def starting_network(snakemake: Any, device: torch.device) -> StereoNetwork:
     network = new_network(snakemake.params.network, device)
     if snakemake.input.start:
         load_weights(network, snakemake.input.start)
+    if "deformable" in snakemake.params.training:
+        deform(network, **snakemake.params.training["deformable"])
     return network
 
 

@@ -1,0 +1,53 @@
+# Changes config/claims.yaml to a paired test of deformable convolutions. Add the file of one network on top:
+#   snakemake --cores all results/claims/design_rtstereonet/tables/contrasts.csv --configfile config/claims.yaml config/overlays/claims/design.yaml config/overlays/claims/design_rtstereonet.yaml
+#
+# Three arms start from the released weights, and those of one seed see the same batches: plain convolutions, learned
+# offsets, and offsets fixed at half a cell, which only blur. Explicit matching is not tested.
+#
+# The contrasts are 100 (1 - D1 of an arm / D1 of another), paired over seeds and images: learned and fixed against plain,
+# and learned against fixed. The last one tests the paper's explanation, that offsets which depend on the input avoid the
+# perturbation. The benchmark's worst error decides; own SUPs at epsilon 0.01 and the paper's corruptions are reported, too.
+# An effect is reproduced if its interval lies above 0, and not reproduced if it lies below the paper's smaller
+# like-for-like effect, 11 %. Arms whose clean errors differ by more than half a point get no verdict.
+
+benchmark: supcore benchmark 3
+
+datasets: {eth3d: null, middeval3: null}
+
+training:
+  plain: &recipe
+    start: {network: original, weights: released}
+    datasets: [{dataset: kitti2015, split: train}]
+    validation: [{dataset: kitti2015, split: history}]
+    image_size: [256, 640]
+    crop_size: [128, 320]
+    augmentation: {vertical_flip: 0, color: 0, view_color: 0}
+    freeze_batch_norm_from: 0
+    gradient_clip: 1.0
+    steps: 500
+    batch: 1
+    learning_rate: 0.0001
+    checkpoint_every: 50
+  learned: {<<: *recipe, deformable: {offsets: learned}}
+  fixed: {<<: *recipe, deformable: {offsets: fixed}}
+
+networks: {anynet: null, rtstereonet: null, raft_small: null, nvresnet2d: null, nvtiny: null}
+
+sups:
+  sources:
+    each_network: {transfer: false}
+  weights: [tuned, released]
+  step_rule: two_stage
+  steps: 40
+  sizes: [tile256x64]
+  epsilons: [0.01]
+  seeds: [0]
+
+evaluation:
+  datasets:
+    kitti2015: {weights: [tuned, released]}
+
+studies:
+  robust_design: {paired: true}
+  corruptions: {corruptions: published, draws: 3}
+  offsets: {}

@@ -1,0 +1,54 @@
+# Changes config/claims.yaml to claim 7: fine-tuning on SUPs protects from these, and from new ones.
+#   snakemake --cores all results/claims/finetuning/tables/claims.csv --configfile config/claims.yaml config/overlays/claims/finetuning.yaml
+#
+# Both sides of each contrast have three SUPs. Each network is fine-tuned once, so the intervals do not cover other trainings.
+
+pathvars:
+  results: results/claims/finetuning
+  logs: logs/claims/finetuning
+  benchmarks: benchmarks/claims/finetuning
+
+names:
+  anynet_on_sups: AnyNet, tuned on SUPs
+  rtstereonet_on_sups: RTStereoNet, tuned on SUPs
+
+datasets: {eth3d: null, middeval3: null}
+
+networks:
+  raft_small: null
+  nvresnet2d: null
+  nvtiny: null
+  anynet_on_sups: {architecture: anynet, weights: {tuned: {finetune: anynet}}}
+  rtstereonet_on_sups: {architecture: rtstereonet, weights: {tuned: {finetune: rtstereonet}}}
+
+finetuning:
+  # As in the paper, half of the batches get a fixed SUP with one of four epsilons. It takes 20,000 steps of eight pairs.
+  anynet: &recipe
+    start: {network: anynet, weights: released}
+    sups: &sups {sources: [anynet], sizes: [tile64], epsilons: [0.02, 0.01, 0.005, 0.002], seeds: [0, 1, 2]}
+    datasets: [{dataset: kitti2015, split: train}]
+    validation: {dataset: kitti2015, split: history}
+    image_size: [256, 640]
+    crop_size: [256, 320]
+    augmentation: {vertical_flip: 0, color: 0, view_color: 0}
+    freeze_batch_norm_from: 0
+    steps: 300
+    batch: 1
+    learning_rate: 0.002
+  rtstereonet:
+    <<: *recipe
+    start: {network: rtstereonet, weights: released}
+    sups: {<<: *sups, sources: [rtstereonet]}
+
+sups:
+  weights: [released, tuned]
+  sources:
+    anynet_on_sups: {transfer: false}
+    rtstereonet_on_sups: {transfer: false}
+
+evaluation:
+  datasets:
+    kitti2015: {weights: [released, tuned]}
+
+studies:
+  finetuning: {finetuned: {anynet: anynet_on_sups, rtstereonet: rtstereonet_on_sups}}

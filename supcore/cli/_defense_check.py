@@ -1,0 +1,96 @@
+"""Has a universal fine-tuning helped, and has it done harm? Measured on held-out pairs, before and after."""
+
+import copy
+from dataclasses import replace
+from typing import NamedTuple
+
+from supcore.attack._steps import spread, take_step
+from supcore.attack.two_stages import TwoStageAttack
+from supcore.benchmark._evidence import MOST_LAGGING, following
+from supcore.data.dataset import StereoDataset, StereoPair
+from supcore.networks import StereoNetwork
+from supcore.perturbation import StereoPerturbation
+from supcore.training._labels import labeled
+from supcore.training.result_check import MOST_POINTS_MORE, MOST_TIMES_BEFORE
+from supcore.training.validation import validate
+
+EPSILON = 0.02
+STEPS = 32
+TILE_WIDTH = 64  # px
+MOST_CHANGED = 10.0  # % of the clean disparities, without ground truth
+LEAST_GAIN = 0.1  # share of the error under a new SUP
+
+
+class _Errors(NamedTuple):
+    """In percent; ``lagging`` is None if no pixel has room to follow a moved view."""
+
+    clean: float
+    attacked: float
+    lagging: float | None
+
+
+class DefenseCheck:
+    """Made before the training. Without ground truth, the original network's labels take its place.
+
+    Args:
+        network: with its original weights. It is trained in place afterwards.
+        trained: the pairs that a new SUP is optimized on.
+        held_out: the pairs that errors are measured on.
+        size: (H, W) that all pairs have at least.
+    """
+
+    def __init__(
+        self, network: StereoNetwork, trained: StereoDataset, held_out: StereoDataset, size: tuple[int, int]
+    ) -> None:
+        self._network = network
+        self._original = copy.deepcopy(network.state_dict())
+        self._trained = trained
+        self._size = size
+        self._pairs = [self._cut(held_out[index]) for index in range(len(held_out))]
+        self._has_truth = any(pair.disparity.any() for pair in self._pairs)
+        if not self._has_truth:
+            self._pairs = [labeled(network, pair) for pair in self._pairs]
+
+    def after_training(self) -> tuple[str, list[str]]:
+        """The errors before and after as lines of text, and a line for each sign of harm."""
+        if not any(pair.disparity.any() for pair in self._pairs):
+            return "no error can be measured, since no pixel has a label", []
+        tuned = copy.deepcopy(self._network.state_dict())
+        self._network.load_state_dict(self._original)
+        before = self._errors()
+        self._network.load_state_dict(tuned)
+        after = self._errors()
+
+        reference = "ground truth" if self._has_truth else "the original network's clean predictions"
+        lines = [f"errors against {reference}", f"{'':50}before   after"]
+        names = ("D1 on clean images", "D1 under a new SUP (a short attack)", "pixels that do not follow a moved view")
+        for name, *values in zip(names, before, after, strict=True):
+            cells = ["–" if value is None else f"{value:.1f} %" for value in values]
+            lines.append(f"  {name:46}{cells[0]:>8}{cells[1]:>8}")
+        return "\n".join(lines), self._warnings(before, after)
+
+    def _warnings(self, before: _Errors, after: _Errors) -> list[str]:
+        warnings = []
+        if after.clean > (MOST_TIMES_BEFORE * before.clean + MOST_POINTS_MORE if self._has_truth else MOST_CHANGED):
+            warnings.append("the network got much worse on clean images; raise --clean-share, or lower --learning-rate")
+        if (after.lagging or 0) > max(MOST_LAGGING, before.lagging or 0):
+            warnings.append("the network now guesses where it matched the views; raise --clean-share, or add scenes")
+        if after.attacked > (1 - LEAST_GAIN) * before.attacked:
+            warnings.append("the network is hardly more robust; raise --steps, or lower --clean-share")
+        return warnings
+
+    def _errors(self) -> _Errors:
+        network = self._network.eval()
+        sup = StereoPerturbation((self._size[0], min(TILE_WIDTH, self._size[1])), self._size, EPSILON)
+        attack = TwoStageAttack(network, sup.to(network.device), STEPS)
+        indices = spread(range(len(self._trained)), STEPS)
+        for step in range(STEPS):
+            pair = self._cut(self._trained[indices[step % len(indices)]])
+            take_step(attack, 0, step, *pair.views(network.device), None)
+        clean = validate(network, self._pairs)["d1"]
+        attacked = validate(network, self._pairs, perturbation=sup)["d1"]
+        return _Errors(clean, attacked, following(network, self._pairs).get("lagging"))
+
+    def _cut(self, pair: StereoPair) -> StereoPair:
+        height, width = self._size
+        return replace(pair, **{name: part[:, :height, :width] for name, part in vars(pair).items()})

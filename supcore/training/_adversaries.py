@@ -1,0 +1,54 @@
+"""SUPs that attack a network while it learns. They follow the backward pass of the training, so they cost no other."""
+
+from dataclasses import dataclass
+
+import numpy as np
+from torch import Tensor
+
+from supcore.attack.step_rules import SpectralRule, divide_by_l1_norm
+from supcore.attack.stripe_patterns import random_stripes
+from supcore.attack.stripes import draw_stripes
+
+MOMENTUM = 0.8
+SMALLEST_TILE = (16, 24)  # px
+WEIGHT_OF_START = 0.5  # in steps
+
+
+@dataclass
+class Adversary:
+    """A SUP under the rule ``spectral``.
+
+    Attributes:
+        velocity: 2×3×h×w on the CPU, of which the tiles follow.
+        age: the number of its steps.
+    """
+
+    velocity: Tensor
+    age: int = 0
+
+    @classmethod
+    def random(cls, crop_size: tuple[int, int], generator: np.random.Generator, age: int = 0) -> "Adversary":
+        """Random stripes, on a tile whose sides are multiples of 8 up to those of a crop; small ones are likelier."""
+        lowest = np.minimum(SMALLEST_TILE, crop_size)
+        sides = lowest * (crop_size / lowest) ** generator.random(2)
+        height, width = (int(side) for side in np.clip(8 * np.round(sides / 8), lowest, crop_size))
+        stripes = draw_stripes([random_stripes(generator, (height, width))], (height, width), 1.0)
+        return cls(WEIGHT_OF_START * divide_by_l1_norm(stripes), age)
+
+    def signs(self, crop_size: tuple[int, int], generator: np.random.Generator) -> Tensor:
+        """Move to a random place and perhaps change the sign, so that no network learns it by heart: 2×3×H×W of ±1."""
+        rule = self._rule()
+        place = generator.integers(rule.tile_size).tolist()
+        self.velocity = int(generator.choice((-1, 1))) * self.velocity.roll(place, (2, 3))
+        counts = [-(-side // tile_side) for side, tile_side in zip(crop_size, rule.tile_size, strict=True)]
+        repeated = rule.next_tiles(self.velocity, self.velocity).repeat(1, 1, *counts)
+        return repeated[..., : crop_size[0], : crop_size[1]]
+
+    def follow(self, gradients: Tensor) -> None:
+        """Take a step by the 2×3×H×W gradients of a crop that had the latest :meth:`signs`."""
+        self.velocity = MOMENTUM * self.velocity + self._rule().direction(list(gradients))
+        self.age += 1
+
+    def _rule(self) -> SpectralRule:
+        height, width = self.velocity.shape[2:]
+        return SpectralRule(alpha=0.0, epsilon=1.0, tile_size=(height, width))

@@ -1,0 +1,77 @@
+"""Labels for pairs without ground truth: a network's own clean predictions, where both views support them."""
+
+from dataclasses import replace
+from pathlib import Path
+
+import torch
+from safetensors.torch import load_file, save_file
+from torch import Tensor
+
+from supcore.attack._steps import seeded_prediction, spread
+from supcore.data.dataset import StereoDataset, StereoPair
+from supcore.device import forked_random_state
+from supcore.doubts import Doubt, report
+from supcore.metrics import wrong_pixels
+from supcore.networks import StereoNetwork
+from supcore.networks.modes import evaluation_mode
+from supcore.networks.output_checks import network_name
+
+MOST_PAIRS = 400  # a training draws few more crops than this, and each pair costs two predictions
+LEAST_LABELED = 0.1  # of the pixels
+
+
+class LabeledPairs(StereoDataset):
+    """Up to :data:`MOST_PAIRS` of some pairs, spread evenly, with the labels of a network as it is now.
+
+    They are kept in ``folder``, so that memory does not grow with their number.
+
+    Raises:
+        DoubtError: hardly any pixel has a label.
+    """
+
+    def __init__(self, network: StereoNetwork, pairs: StereoDataset, folder: Path, *, uses_truth: bool) -> None:
+        chosen = spread(range(len(pairs)), MOST_PAIRS)
+        super().__init__([pairs.samples[index] for index in chosen], pairs.image_size)
+        self._folder = folder
+        share = 0.0
+        for number, index in enumerate(chosen):
+            pair = labeled(network, pairs[index], uses_truth=uses_truth)
+            save_file({name: part.contiguous() for name, part in vars(pair).items()}, folder / str(number))
+            share += float((pair.disparity > 0).float().mean()) / len(chosen)
+        if share < LEAST_LABELED:
+            text = (
+                f"{network_name(network)}: its predictions for the two views agree on only {share:.0%} of the pixels, "
+                "too few to learn from; check the order of the views, or resize them to fit its range"
+            )
+            report(Doubt(text, is_strong=True))
+
+    def __getitem__(self, index: int) -> StereoPair:
+        return StereoPair(**load_file(self._folder / str(range(len(self))[index])))
+
+
+def labeled(network: StereoNetwork, pair: StereoPair, *, uses_truth: bool = True) -> StereoPair:
+    """The pair with the network's supported disparities wherever it has no ground truth, or that is not used."""
+    left, right = pair.views(network.device)
+    with evaluation_mode(network), forked_random_state(network.device):
+        torch.manual_seed(0)
+        of_left = seeded_prediction(network, 0, left, right)
+        # In a mirror, the right view is the left one.
+        of_right = seeded_prediction(network, 0, right.flip(3), left.flip(3)).flip(3)
+    label = supported(of_left, of_right)[0].cpu()
+    if uses_truth:
+        label = torch.where(pair.disparity > 0, pair.disparity, label)
+    return replace(pair, disparity=label)
+
+
+def supported(of_left: Tensor, of_right: Tensor) -> Tensor:
+    """The left-right check of two N×1×H×W maps in pixels: the left one, with 0 where its match has another disparity.
+
+    Examples:
+        >>> left, right = torch.tensor([[1.0, 1, 1, 1], [1, 9, 1, 1]]).view(2, 1, 1, 1, 4)
+        >>> supported(left, right).flatten().tolist()
+        [0.0, 1.0, 0.0, 1.0]
+    """
+    of_left = of_left.nan_to_num(0, 0, 0).clamp(min=0)
+    match = (torch.arange(of_left.shape[3], device=of_left.device) - of_left).round()
+    returned = of_right.gather(3, match.clamp(min=0).long())
+    return torch.where((match >= 0) & ~wrong_pixels(returned, of_left), of_left, 0)

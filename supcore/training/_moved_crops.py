@@ -1,0 +1,39 @@
+"""Training crops whose right view is moved sideways, so that a network cannot guess disparities from one view."""
+
+from dataclasses import replace
+
+import numpy as np
+import torch
+from torch import Tensor
+
+from supcore.data.augmentation import augment
+from supcore.data.dataset import StereoPair
+from supcore.training.options import TrainingOptions
+
+MOVES = (-0.02, 0.05)  # the range of what is added to all disparities of a crop, as shares of its width
+BORDER_SHARE = 0.35  # of a crop's height, by which it is drawn beyond the image and then pushed back
+
+
+def moved_crop(
+    pair: StereoPair, options: TrainingOptions, gray_share: float, generator: np.random.Generator
+) -> tuple[Tensor, Tensor, Tensor]:
+    """Both views, 3×h×w in [0, 1], and their 1×h×w disparities in pixels, which are 0 where the crop has no match."""
+    image_height, image_width = pair.left.shape[1:]
+    height, width = options.augmentation.crop_size or (image_height, image_width)
+
+    # Evenly placed crops would seldom have the top and the bottom rows.
+    spare = max(0, image_height - height)
+    top = int(np.clip(generator.uniform(-BORDER_SHARE * height, spare + BORDER_SHARE * height), 0, spare))
+    rows = slice(top, top + height)
+
+    move = round(width * generator.uniform(*MOVES))
+    columns = (torch.arange(image_width) + move).clamp(0, image_width - 1)
+    disparity = pair.disparity[:, rows]
+    disparity = torch.where(disparity > 0, disparity + move, 0)
+    band = replace(pair, left=pair.left[:, rows], right=pair.right[:, rows, columns], disparity=disparity)
+
+    left, right, label = augment(band, options.augmentation, generator)
+    if generator.random() < gray_share:
+        left, right = (view.mean(dim=0).expand_as(view) for view in (left, right))
+    is_usable = (label > 0) & (label <= torch.arange(width)) & (label < (options.max_target or torch.inf))
+    return left, right, torch.where(is_usable, label, 0)
