@@ -4,6 +4,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from supcore.benchmark import benchmark
+from supcore.benchmark.open_data import _in_folds, _is_open_data
 from supcore.benchmark.pairs import STREETS, are_street_scenes, selected
 from supcore.benchmark.version import _PROTOCOLS
 from supcore.files import write_json
@@ -29,6 +30,8 @@ with job(snakemake) as running:
     pairs = selected(wildcards.dataset, attacked, tested)
     if are_street_scenes(snakemake.config, wildcards.dataset):
         pairs = replace(pairs, identity=STREETS)
+    elif _is_open_data(snakemake.config, wildcards.dataset) and params.attacks["protocol"] != _PROTOCOLS[2]:
+        pairs = _in_folds(tested.samples)
 
     # The row, by the version that the configuration names.
     numbers = {name: number for number, name in _PROTOCOLS.items()}

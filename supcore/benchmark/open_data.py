@@ -1,7 +1,9 @@
 """The pairs of the open leaderboard: two folds of ETH3D. Version 2 of the protocol optimizes on MiddEval3."""
 
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 from supcore.benchmark.pairs import BenchmarkPairs
 from supcore.data.dataset import load_pair
@@ -51,7 +53,20 @@ def open_pairs(cache: str | Path | None = None, root: Path | None = None) -> Ben
 
 def _open_folds(cache: str | Path | None, root: Path | None = None) -> BenchmarkPairs:
     """The same without MiddEval3, which today's protocol does not need."""
-    samples = _scenes(TESTED, cache, root)
+    return _in_folds(_scenes(TESTED, cache, root))
+
+
+def _is_open_data(config: Mapping[str, Any], dataset: str) -> bool:
+    """Whether a configuration of the workflow evaluates a data set on exactly the pairs of the open leaderboard."""
+    entry = config["datasets"][dataset]
+    scenes = entry["splits"][config["evaluation"]["datasets"][dataset]["split"]]
+    reading = (entry["layout"], entry.get("layout_options"), entry.get("fit", "resize"))
+    size = tuple(entry.get("image_size", config["image_size"]))
+    return reading == (TESTED, {"occlusions": "noc"}, "resize") and size == IMAGE_SIZE and scenes == SCENES[TESTED]
+
+
+def _in_folds(samples: Sequence[StereoSample]) -> BenchmarkPairs:
+    """The pairs of the tested scenes, which have the order of :data:`SCENES`."""
     folds = []
     for places in _PLACES:
         folds.append([index for index, scene in enumerate(SCENES[TESTED]) if scene.startswith(places)])

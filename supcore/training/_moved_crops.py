@@ -11,6 +11,10 @@ from supcore.data.dataset import StereoPair
 from supcore.training.options import TrainingOptions
 
 MOVES = (-0.02, 0.05)  # the range of what is added to all disparities of a crop, as shares of its width
+# On near scenes alone, a network forgets small disparities. So this share of the crops is moved until their background
+# has a disparity of 0, at the cost of up to the second share of their labels.
+FAR_SHARE = 1 / 3
+MOST_LOST = 0.3
 BORDER_SHARE = 0.35  # of a crop's height, by which it is drawn beyond the image and then pushed back
 
 
@@ -26,9 +30,11 @@ def moved_crop(
     top = int(np.clip(generator.uniform(-BORDER_SHARE * height, spare + BORDER_SHARE * height), 0, spare))
     rows = slice(top, top + height)
 
-    move = round(width * generator.uniform(*MOVES))
-    columns = (torch.arange(image_width) + move).clamp(0, image_width - 1)
     disparity = pair.disparity[:, rows]
+    move = round(width * generator.uniform(*MOVES))
+    if generator.random() < FAR_SHARE and disparity.any():
+        move = -round(float(np.quantile(disparity[disparity > 0].numpy(), generator.uniform(0, MOST_LOST))))
+    columns = (torch.arange(image_width) + move).clamp(0, image_width - 1)
     disparity = torch.where(disparity > 0, disparity + move, 0)
     band = replace(pair, left=pair.left[:, rows], right=pair.right[:, rows, columns], disparity=disparity)
 
