@@ -170,6 +170,8 @@ rule paper_comparison:
     input:
         tables=expand("<results>/tables/{study}.csv", study=STUDIES.by_name),
         pairs=[manifest(split) for split in splits(REPORTED_PAIRS)],
+        transfer=records_of("transfer"),
+        corruptions=records_of("corruptions"),
     output:
         table=report(
             "<results>/tables/paper_comparison.csv",
@@ -208,6 +210,28 @@ rule paper_comparison:
         published=PUBLISHED,
     script:
         "../workflow_scripts/paper_comparison.py"
+
+
+# Tiles against whole images, and paired designs, with the errors of every image. Ask for the table by its path.
+rule contrasts:
+    input:
+        transfer=records_of("transfer"),
+        corruptions=records_of("corruptions"),
+        rows=lambda wc: BENCHMARK_ROWS,
+    output:
+        table="<results>/tables/contrasts.csv",
+        errors="<results>/tables/image_errors.csv",
+    log:
+        "<logs>/tables/contrasts.log",
+    benchmark:
+        "<benchmarks>/tables/contrasts.tsv"
+    conda:
+        "../envs/jobs.yaml"
+    params:
+        versions=versions("tables"),
+        contrasts=lambda wc: _contrasted_names(PLAN),
+    script:
+        "../workflow_scripts/contrasts.py"
 
 
 # The paper's line plots with the numbers of this run, and the paper's main result beside that of this run.

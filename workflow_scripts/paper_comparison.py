@@ -3,12 +3,28 @@
 from supcore.data.manifest import read_manifest
 from supcore.evaluation.paper_frames import are_paper_frames
 from supcore.files import atomic_path
+from supcore.reporting._image_errors import usable, with_images, with_percent_changes
 from supcore.reporting.claims import claims_table, errors_by_design, paper_errors
 from supcore.reporting.comparison import IMAGE_SIZE, compare, is_finetuned
+from supcore.reporting.stored_tables import read_records
 from supcore.reporting.summary import write_csv
 from supcore.studies import make_study
 from supcore.workflow.jobs.job import job
 from supcore.workflow.jobs.tables import published_numbers, read_table
+
+
+def claimed_numbers(study, numbers, transfer, published):
+    """The numbers of a study, with the errors of every image if a claim is about them."""
+    if study.name == "transfer":
+        records = transfer
+    elif study.name == "finetuning":
+        records = study.table([], {"transfer": transfer}, published, 0)
+    elif study.name == "corruptions":
+        records = with_percent_changes(usable(read_records(snakemake.input.corruptions, study.labels)))
+    else:
+        return numbers
+    return with_images(numbers, study.measured(records))
+
 
 with job(snakemake) as running:
     params = snakemake.params
@@ -44,7 +60,12 @@ with job(snakemake) as running:
         table.to_csv(temporary, index=False, float_format="%.4f", lineterminator="\n")
 
     # The claims in the paper's text, computed from its numbers and from ours. None of them is about stripes.
-    claimed = [rows[~is_finetuned(rows, params.against_stripes)] for rows in measured if len(rows)]
+    transfer = usable(read_records(snakemake.input.transfer))
+    claimed = []
+    for (name, settings), numbers in zip(params.studies, measured, strict=True):
+        if len(numbers):
+            rows = claimed_numbers(make_study(name, settings), numbers, transfer, published)
+            claimed.append(rows[~is_finetuned(rows, params.against_stripes)])
     ours = errors_by_design(claimed, **params.claims, miniatures=params.miniatures)
     claims = claims_table(paper_errors(published), ours)
     write_csv(claims, snakemake.output.claims)

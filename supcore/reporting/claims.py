@@ -10,8 +10,9 @@ import pandas as pd
 from scipy.special import stdtrit
 
 from supcore.evaluation.columns import CLEAN, NOISE, OWN
-from supcore.evaluation.labels import size_key
+from supcore.evaluation.labels import label, size_key
 from supcore.evaluation.miniatures import find_miniature
+from supcore.reporting._resampling import FEWEST_NETWORKS, Comparison, Estimate, estimate, verdict_on
 from supcore.reporting.intervals import FEWEST_IMAGES
 from supcore.reporting.published import KEY, PublishedResults, published_rows
 from supcore.reporting.selection import by_best_reference, choose_size
@@ -19,6 +20,9 @@ from supcore.reporting.selection import by_best_reference, choose_size
 CLAIM_COLUMNS = ["claim", "formula", "unit", "published", "ours", "ours_ci_low", "ours_ci_high"]
 CLAIM_COLUMNS += ["comparisons", "n_images", "verdict", "reason"]
 ERROR_KEY = [name for name in KEY if name != "reference"]
+
+# The verdicts in pages; files keep the values that programs know.
+_IN_WORDS = {"seen": "reproduced", "not seen": "not reproduced"}
 
 # The data sets that the paper's SUPs were optimized and selected on.
 _PAPER_SEEN = ("kitti_raw", "kitti2015")
@@ -41,7 +45,7 @@ class Claim:
         needs: what a configuration must have.
         same: columns that must be equal in a pair of errors.
         measure: ``difference`` of the errors, ``reduction`` from the larger to the smaller one in percent, or
-            ``reduction of the mean`` over all pairs. The claim is seen if the interval of this measure lies above 0.
+            ``reduction of the mean`` over all pairs. It is above 0 if the claim holds.
         of_design: whether it is a claim about layers rather than about the published weights. Then two networks with
             all of their layers test it, even if both are narrow.
     """
@@ -86,9 +90,9 @@ CLAIMS = [
     ),
     Claim(
         claim="Smaller tiles transfer better to other data sets",
-        formula="D1 under SUPs of the usual size minus that under larger ones of the same source, on such data sets",
+        formula="D1 under SUPs of the usual size minus that under the largest (the whole image), on such data sets",
         more=_STRONGEST + "foreign and source != 'noise'",
-        less=_D1 + "strongest and scale == 'larger' and foreign and source != 'noise'",
+        less=_D1 + "strongest and scale == 'larger' and largest and foreign and source != 'noise'",
         needs=f"a source with larger sizes, and {_FOREIGN}",
         same=("dataset", "target", "source", "epsilon"),
     ),
@@ -144,9 +148,10 @@ def claims_table(paper: pd.DataFrame, ours: pd.DataFrame, *, in_common: bool = T
             is over all comparisons of its own.
 
     Returns:
-        Columns :data:`CLAIM_COLUMNS`. The verdict is ``seen`` if the whole interval lies above 0, else ``not seen``. It
-        is ``not tested`` if there are only miniatures or fewer than ``FEWEST_IMAGES`` images, whatever the number, and
-        ``not measured`` if there is no number. The reason says what is missing.
+        Columns :data:`CLAIM_COLUMNS`. The verdict is ``seen`` (reproduced) if the whole interval lies above 0,
+        ``not seen`` if it lies below the paper's number instead, and otherwise ``inconclusive``. It is ``not tested``
+        if there are only miniatures or fewer than ``FEWEST_IMAGES`` images, whatever the number, and ``not measured``
+        if there is no number. The reason says what is missing, or what limits the verdict.
     """
     return pd.DataFrame([_claim_row(claim, paper, ours, in_common) for claim in CLAIMS], columns=CLAIM_COLUMNS)
 
@@ -174,7 +179,7 @@ def _claim_row(claim: Claim, paper: pd.DataFrame, ours: pd.DataFrame, in_common:
     if our_pairs.empty:
         return row | {"n_images": 0, "verdict": "not measured", "reason": f"needs {claim.needs}"}
 
-    value, low, high = _measure(claim, our_pairs)
+    (value, low, high), limits = _resampled(claim, our_pairs)
     images = int(our_pairs["n_images"].min())
     row |= {"ours": value, "ours_ci_low": low, "ours_ci_high": high, "n_images": images}
 
@@ -186,14 +191,37 @@ def _claim_row(claim: Claim, paper: pd.DataFrame, ours: pd.DataFrame, in_common:
     if obstacles:
         return row | {"verdict": "not tested", "reason": "; ".join(obstacles)}
 
-    reason = ""
     if math.isnan(value):
-        reason = "there is no error to reduce"
-    elif (our_pairs["networks"] == _NARROW).any():
+        return row | {"verdict": "not seen", "reason": "there is no error to reduce"}
+    if (our_pairs["networks"] == _NARROW).any():
         has_trainings = our_pairs[["margin_of_trainings", "margin_of_trainings_less"]].notna().all(axis=None)
         covers = "covers" if has_trainings else "does not cover"
-        reason = f"on narrow networks; the interval {covers} repeated trainings"
-    return row | {"verdict": "seen" if low > 0 else "not seen", "reason": reason}
+        limits.append(f"on narrow networks; the interval {covers} repeated trainings")
+    verdict, remark = verdict_on(Estimate(value, low, high), published)
+    return row | {"verdict": verdict, "reason": "; ".join(filter(None, [remark, *limits]))}
+
+
+def _resampled(claim: Claim, pairs: pd.DataFrame) -> tuple[Estimate, list[str]]:
+    """Our number, from the errors of every image if these are known, and what it does not cover, in words."""
+    from_means = Estimate(*_measure(claim, pairs))
+    if math.isnan(from_means.value) or pairs["n_images"].min() < FEWEST_IMAGES:
+        return from_means, []
+    comparisons = []
+    for pair in pairs.to_dict("records"):
+        more, less = pair.get("images"), pair.get("images_less")
+        if not (isinstance(more, np.ndarray) and isinstance(less, np.ndarray)):
+            return from_means, []
+        source = pair["target"] if pair["source"] in (OWN, CLEAN) or claim.of_design else pair["source"]
+        if claim.measure != "reduction" or pair["mean"] > 0:
+            comparisons.append(Comparison(more, less, pair["dataset"], pair["target"], source))
+
+    overall, each = estimate(comparisons, claim.measure)
+    limits = []
+    if 1 < len(each) < FEWEST_NETWORKS:
+        limits.append("for these networks only: " + ", ".join(f"{label(name)} {own}" for name, own in each.items()))
+    if all(len(comparison.more) == 1 for comparison in comparisons):
+        limits.append("one seed")
+    return overall, limits
 
 
 def compared_errors(claim: Claim, errors: pd.DataFrame) -> pd.DataFrame:
@@ -215,7 +243,7 @@ def _have_claimed_networks(claim: Claim, pairs: pd.DataFrame) -> "pd.Series[bool
 
 
 def _measure(claim: Claim, pairs: pd.DataFrame) -> tuple[float, float, float]:
-    """The measurement of a claim and the ends of its interval: means over the pairs.
+    """The measurement of a claim and the ends of its interval, from the means and intervals of tables alone.
 
     The pairs share their images, so their mean is hardly more certain than a single pair.
     """
@@ -241,6 +269,9 @@ def _measure(claim: Claim, pairs: pd.DataFrame) -> tuple[float, float, float]:
 
     value = float(values.mean())
     margin = float(np.hypot(more_margin, less_margin).mean())
+    if claim.measure == "reduction" and value < 100:  # on the logarithm of the ratio, so that it ends below 100 %
+        factor = float(np.exp(margin / (100 - value)))
+        return value, 100 - (100 - value) * factor, 100 - (100 - value) / factor
     return value, value - margin, value + margin
 
 
@@ -272,7 +303,7 @@ def errors_by_design(
     """
     tables = [table for table in measured if len(table)]
     if not tables:
-        further = ["margin_of_trainings", "foreign", "strongest", "scale"]
+        further = ["margin_of_trainings", "foreign", "strongest", "scale", "largest"]
         return pd.DataFrame(columns=[*ERROR_KEY, "networks", *_OVER_NETWORKS, *further])
     rows = by_best_reference(pd.concat(tables, ignore_index=True))
     rows = rows.rename(columns={"ours": "mean", "ours_ci_low": "low", "ours_ci_high": "high"})
@@ -289,7 +320,10 @@ def errors_by_design(
     rows = rows.astype({"mean": "float64", "low": "float64", "high": "float64"})
     designs = rows.groupby([*ERROR_KEY, "networks"], sort=False)
     student = stdtrit(designs["mean"].count() - 1, 0.975)
+    has_images = "images" in rows
     rows = designs.agg(_OVER_NETWORKS).assign(margin_of_trainings=student * designs["mean"].sem()).reset_index()
+    if has_images:
+        rows["images"] = pd.Series([_over_trainings(list(each)) for _, each in designs["images"]], dtype=object)
 
     # What the queries of CLAIMS ask for beside the key.
     plain = rows[rows["condition"] == ""]
@@ -299,7 +333,17 @@ def errors_by_design(
         foreign=~rows["dataset"].isin(list(seen)),
         strongest=rows["epsilon"] == plain["epsilon"].max(),
         scale=[_scale(size, usual_size) for size in rows["size"]],
+        largest=rows["size"] == max(filter(None, plain["size"]), key=size_key, default=""),
     )
+
+
+def _over_trainings(matrices: list[Any]) -> np.ndarray | None:
+    """The seeds×images of one network, or trainings×images of several; None if some are unknown."""
+    if not all(isinstance(errors, np.ndarray) for errors in matrices):
+        return None
+    if len({errors.shape[1] for errors in matrices}) > 1:
+        return None
+    return matrices[0] if len(matrices) == 1 else np.stack([errors.mean(axis=0) for errors in matrices])
 
 
 def _usual_size(errors: pd.DataFrame) -> str:

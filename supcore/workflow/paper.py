@@ -123,6 +123,22 @@ def claimed_names(plan: Plan) -> dict[str, Any]:
     return {"networks": _original_networks(plan), "sources": _untargeted_sources(plan), "seen": _seen_datasets(plan)}
 
 
+def _contrasted_names(plan: Plan) -> dict[str, Any]:
+    """What :mod:`supcore.reporting._contrasts` must know of a configuration."""
+    sources = {}
+    for name in plan.sources_made_by("gradients"):
+        source = plan.source(name)
+        if len(source.networks) == 1 and source.goal is None:
+            sources[name] = [source.networks[0], source.settings["steps"] or "all"]
+    study = plan.config.get("studies", {}).get("robust_design", {})
+    return {
+        "sources": sources,
+        "seen": _seen_datasets(plan),
+        "designs": dict(study["designs"]) if study.get("paired") else {},
+        "architectures": {network: plan.architecture(network) for network in plan.networks},
+    }
+
+
 def _original_networks(plan: Plan) -> dict[str, str]:
     """Architectures of the networks without the fine-tuned ones."""
     architectures = {}

@@ -1,0 +1,86 @@
+"""The intervals of contrasts contain the true effect as often as they say, and gain from the pairing."""
+
+from itertools import product
+
+import numpy as np
+import pandas as pd
+import pytest
+
+from supcore.reporting._contrasts import design_contrasts, tile_contrasts
+from supcore.reporting._resampling import Comparison, Estimate, estimate, verdict_on
+
+RATIO = 0.7
+MEAN = 30.0
+
+
+def skewed(random, spread, *shape):
+    """Factors with the mean 1."""
+    return random.lognormal(-(spread**2) / 2, spread, shape)
+
+
+def simulated(random, networks, seeds, images, of_networks):
+    """Images differ much, alike on both sides. The effect itself varies with image, seed and network."""
+    difficulty, effect_of_image = skewed(random, 0.6, images), skewed(random, 0.15, images)
+    comparisons = []
+    for network in map(str, range(networks)):
+        more = MEAN * difficulty * skewed(random, 0.15, seeds, 1) * skewed(random, 0.1, seeds, images)
+        less = RATIO * more * effect_of_image * skewed(random, 0.2, seeds, 1) * skewed(random, of_networks)
+        comparisons.append(Comparison(more, less, "frames", network, network))
+    return comparisons
+
+
+@pytest.mark.parametrize(
+    ("measure", "networks", "seeds", "images"),
+    [("difference", 5, 3, 10), ("difference", 1, 3, 21), ("reduction", 1, 5, 16), ("reduction of the mean", 1, 3, 21)],
+)
+def test_intervals_cover_the_true_effect(measure, networks, seeds, images):
+    random = np.random.default_rng(0)
+    truth = (1 - RATIO) * (MEAN if measure == "difference" else 100)
+    covered = []
+    for _ in range(100 if networks > 1 else 300):
+        ours, _ = estimate(simulated(random, networks, seeds, images, 0.4 * (networks > 1)), measure)
+        covered.append(ours.low < truth < ours.high)
+    print(measure, networks, np.mean(covered))
+    assert 0.9 <= np.mean(covered) < 1
+
+
+def test_few_networks_keep_their_own_intervals():
+    errors = np.arange(10.0, 40).reshape(3, 10)
+    comparisons = [Comparison(errors + lead, errors, "frames", name, name) for name, lead in {"a": 2, "b": 8}.items()]
+    overall, each = estimate(comparisons, "difference")
+    assert [*overall, *each["a"]] == pytest.approx([5, 2, 8, 2, 2, 2])
+
+
+@pytest.mark.parametrize(
+    ("ours", "verdict", "reason"),
+    [
+        ((9, 1, 12), "seen", ""),
+        ((3, 1, 5), "seen", "less than half of the paper's effect"),
+        ((3, -1, 7), "not seen", ""),
+        ((6, -12, 24), "inconclusive", "would need about 9 times the runs and images"),
+    ],
+)
+def test_verdicts(ours, verdict, reason):
+    assert verdict_on(Estimate(*ours), published=10) == (verdict, reason)
+
+
+@pytest.mark.parametrize(("clean", "verdict"), [(2.4, "seen"), (2.6, "not tested")])
+def test_designs_are_paired_by_their_places(clean, verdict):
+    means = {"z": (2, 20), "a": (2, 80), "b": (clean, 10), "c": (clean, 40)}
+    rows = []
+    for target, place, image in product(means, (0, 1), range(10)):
+        rows.append(("frames", target, ("none", "attack")[place], image, means[target][place]))
+    records = pd.DataFrame(rows, columns=["dataset", "target", "condition", "image", "d1"])
+    _, row = design_contrasts(records, {"plain": ["z", "a"], "new": ["b", "c"]}, {"z": "psmnet"})
+    assert (row["effect_ci_low"], row["d1"], row["verdict"]) == (pytest.approx(50), 25, verdict)
+
+
+def test_tiles_are_compared_by_where_they_are_measured():
+    leads = {("seen", "a"): 1, ("other", "a"): 2, ("other", "b"): 3}
+    rows = []
+    for place, size, image in product(leads, ("full", "tile64"), range(10)):
+        rows.append((*place, "a_short", size, 0.01, 0, image, image + leads[place] * (size != "full")))
+    records = pd.DataFrame(rows, columns=["dataset", "target", "source", "size", "epsilon", "seed", "image", "d1"])
+    contrasts = tile_contrasts(records, {"a_short": ["a", 20]}, ["seen"])
+    effects = {row["condition"].partition(",")[0]: row["effect"] for row in contrasts}
+    assert effects == {"the same data set": 1, "other data sets": 2, "other networks": 3}
