@@ -64,10 +64,16 @@ test-all: $(VENV)/ready
 	$(PYTEST) $(PART)
 
 # Time and memory of the published networks, and how they grow. Run nothing else meanwhile.
+# OWN=file.py:build adds your network to those that are compared with plain PyTorch.
+PEERS = $(BIN)/python tests/benchmarks/peers.py --threads $$threads
 bench: $(VENV)/ready
 	$(BIN)/python tests/benchmarks/networks.py --threads $$(getconf _NPROCESSORS_ONLN) --precision auto \
 		--networks psmnet psmnet_deform25 deeppruner aanet anynet rtstereonet nvtiny nvresnet2d raft_small $(BENCH)
-	$(BIN)/python tests/benchmarks/peers.py
+	for threads in 1 2; do \
+		$(PEERS) && \
+		$(PEERS) --width 320 --engines pytorch --networks hitnet.onnx exported-nvresnet2d exported-nvtiny exported-rtstereonet $(OWN) && \
+		$(PEERS) --width 320 --engines alone --networks defended-psmnet || exit; \
+	done
 	$(BIN)/python tests/benchmarks/fast_code.py
 	$(BIN)/python tests/benchmarks/growth.py
 

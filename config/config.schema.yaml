@@ -764,6 +764,6 @@ $defs:
             - required: [untrained]
   architecture:
     type: string
-    if: {pattern: ":"}  # a network from elsewhere, package.module:ClassName
-    then: {pattern: '^\w+(\.\w+)*:\w+$'}
+    if: {pattern: ":"}  # a network from elsewhere, package.module:Name or path/file.py:Name
+    then: {pattern: '^(\w+(\.\w+)*|[^:]+\.py):\w+$'}
     else: {registry: networks}

@@ -1,15 +1,11 @@
-r"""A PyTorch network that exists already, with the interface of this library: put yours in place of ``BlockMatcher``.
+"""Your PyTorch network: let ``build`` return it in place of ``BlockMatcher``.
 
-``BlockMatcher`` takes images in 0 … 255 and returns N×H×W disparities. ``Wrapped`` converts the images and the output,
-and defines the loss that attacks increase. With your weights, the network is then ready for all commands::
+Then every command takes it::
 
-    supcore attack --network examples.foreign_network:Wrapped --weights weights.pth \
-        --left LEFT --right RIGHT -o sup.safetensors
+    supcore benchmark --open-data --network examples/foreign_network.py:build --weights checkpoint.pth
 
-A checkpoint needs no conversion: its state dict is found, and its names may lack the wrapper's prefix ``net.``. If
-there is more than one choice, ``--key`` names one, or a configuration does::
-
-    weights: {mine: {bundled: weights.pth, key: weights, prefix: net.}}
+The range of its images, its finest output and the multiple of its sides are probed, and printed. You need a subclass
+such as ``Wrapped`` only for a loss of your own, or to state these yourself.
 """
 
 from dataclasses import dataclass
@@ -20,6 +16,11 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from supcore.networks import StereoNetwork, StereoOutput, masked_smooth_l1
+
+
+def build(max_disparity: int = 32) -> nn.Module:
+    """Any module that takes the left and the right images. Arguments are what ``--option`` can set."""
+    return BlockMatcher(max_disparity)
 
 
 class BlockMatcher(nn.Module):
@@ -53,7 +54,7 @@ class WrappedOptions:
 
 
 class Wrapped(StereoNetwork):
-    """The foreign network with the interface of this library."""
+    """The same module, with its conventions and its loss written out."""
 
     family = "correlation"
     image_mean = (0.0, 0.0, 0.0)

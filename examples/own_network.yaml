@@ -1,6 +1,7 @@
 # Your network beside one of the demo's: a SUP for each, and what both SUPs do to both networks.
 #   supcore run --configfile config/config.yaml examples/own_network.yaml
 # Unchanged, it takes the network in foreign_network.py, with random weights, and some minutes on one core.
+# These are small rendered scenes. For photographs, add overlays/demo/own_photographs.yaml to the command.
 
 pathvars:  # where results go
   results: results/own_network
@@ -9,8 +10,8 @@ pathvars:  # where results go
 
 networks:
   mine:
-    architecture: examples.foreign_network:Wrapped  # module:ClassName
-    options: {max_disparity: 32}  # fields of WrappedOptions
+    architecture: examples.foreign_network:build  # or a path, such as ../RAFT-Stereo/mine.py:build
+    options: {}  # arguments of build, such as {max_disparity: 64}
     weights:
       mine: {untrained: true}  # replace by your file: {bundled: weights.pth}
 

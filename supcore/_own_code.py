@@ -1,14 +1,14 @@
 """Which of a user's source files make up a network, so that an edit of them is noticed."""
 
-import hashlib
 import sys
-import sysconfig
 from contextlib import suppress
 from pathlib import Path
+from typing import cast
 
 from torch import nn
 
-from supcore.imports import _imported
+from supcore._own_sources import digest, is_installed, own_sources
+from supcore.imports import _imported, is_import_path
 
 
 def own_code_hash(network: nn.Module) -> str | None:
@@ -17,20 +17,31 @@ def own_code_hash(network: nn.Module) -> str | None:
     Their paths do not count. Neither do installed packages, except that of the network's class. None if there are no
     such files, as for the library's networks.
     """
+    if "_code_hash" in vars(network):  # from when it was built
+        return cast(str | None, vars(network)["_code_hash"])
     package = type(network).__module__.partition(".")[0]
     pending = [type(layer).__module__ for layer in network.modules()]
-    contents: dict[str, bytes] = {}
+    files: set[Path] = set()
     while pending:
         name = pending.pop()
         file = _own_source(name, package)
-        if file is None or name in contents:
+        if file is None or file in files:
             continue
-        contents[name] = file.read_bytes().replace(b"\r\n", b"\n")
+        files.add(file)
         with suppress(ImportError, SyntaxError):  # a relative import that never runs, or an edit in progress
             pending += _imported(file, sys.modules[name].__package__ or "")
-    if not contents:
-        return None
-    return hashlib.sha256(b"\0".join(sorted(contents.values()))).hexdigest()[:16]
+    for part in network.modules():
+        name = getattr(part, "architecture", "")
+        if isinstance(name, str) and is_import_path(name) and name.rpartition(":")[2].isidentifier():
+            files |= own_sources(name)
+    return digest(files) if files else None
+
+
+def files_of_layers(network: nn.Module) -> set[Path]:
+    """The sources of the classes of all layers, installed ones too, without those of PyTorch and of the library."""
+    names = {type(layer).__module__ for layer in network.modules()}
+    files = [_own_source(name, name.partition(".")[0]) for name in names if not name.startswith("torch.")]
+    return {file for file in files if file is not None}
 
 
 def _own_source(module: str, own_package: str) -> Path | None:
@@ -39,8 +50,6 @@ def _own_source(module: str, own_package: str) -> Path | None:
     file = Path(getattr(sys.modules.get(module), "__file__", None) or "")
     if package == "supcore" or file.suffix != ".py" or not file.is_file():
         return None
-    is_installed = {"site-packages", "dist-packages"} & set(file.parts)
-    is_standard = file.is_relative_to(sysconfig.get_path("stdlib"))
-    if package != own_package and (is_installed or is_standard):
+    if package != own_package and is_installed(file):
         return None
     return file

@@ -27,9 +27,11 @@ from supcore.files import read_json, write_json
 from supcore.files.package_files import shipped_file
 from supcore.metrics import d1_error
 from supcore.networks import NETWORKS, StereoNetwork, build_network, load_pretrained
+from supcore.networks.acceleration import accelerate
 from supcore.networks.options import IterativeOptions, RAFTSmallOptions
 from supcore.networks.pretrained import DEMO, REGISTRY, default_cache
 from supcore.ops import backend, deform_conv2d
+from supcore.ops.convolution_kernels import convolution_backend
 from supcore.ops.deform_conv import VARIABLE
 from supcore.ops.extension import must_compile
 from supcore.provenance import versions
@@ -87,6 +89,7 @@ def findings(
     with _without_kernels() if is_quick and lacks_kernels else nullcontext():
         for kind in ("cpu", "cuda") if gpus else ("cpu",):
             yield _finding(f"deformable convolution, {kind}", _check_operator, kind)
+        yield _finding("kernels of convolutions (optional)", _check_kernels)
         yield from _shipped_weights(device)
 
     if weights is not None:
@@ -148,6 +151,22 @@ def _check_operator(device: str) -> tuple[str, bool]:
     if torch.allclose(moved, expected, rtol=0, atol=1e-4):
         return backend(device), False
     return f"{backend(device)}: computes wrong values; see SUPCORE_DEFORM_BACKEND", True
+
+
+def _check_kernels() -> tuple[str, bool]:
+    """Compare a prediction and a gradient by the kernels with PyTorch's."""
+    instructions = convolution_backend()
+    if instructions == "torch":
+        return "not used, so networks take up to three times as long; they need Linux and a C++ compiler", False
+    left, right, _ = _street(DEMO_SIZE, "cpu")
+    results = []
+    for network in (load_pretrained("psmnet", DEMO), accelerate(load_pretrained("psmnet", DEMO))):
+        disparity = network.requires_grad_(False)(left.requires_grad_(), right).disparity
+        results.append((disparity, *torch.autograd.grad(disparity.mean(), left)))
+    for plain, fast, tolerance in zip(*results, (1e-4, 0.03), strict=True):
+        if not (fast - plain).norm() <= tolerance * plain.norm():
+            return f"{instructions}: compute wrong values; set SUPCORE_CONV_BACKEND=torch", True
+    return f"{instructions}: forward and backward match PyTorch", False
 
 
 def _shipped_weights(device: str) -> Iterator[Finding]:

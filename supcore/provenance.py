@@ -104,7 +104,8 @@ def operator_backends(artifacts: Iterable[str | Path]) -> dict[str, list[str]]:
             name = str(read_json(Path(artifact).with_suffix(".json"))["device"]["deform_conv_backend"])
         except (OSError, ValueError, TypeError, KeyError):
             name = "unknown"
-        backends.setdefault(name, []).append(str(artifact))
+        if name != "None":  # a job without such a layer
+            backends.setdefault(name, []).append(str(artifact))
     return backends
 
 

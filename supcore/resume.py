@@ -17,13 +17,14 @@ from contextlib import suppress
 from dataclasses import fields, is_dataclass
 from importlib import import_module
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 import numpy as np
 import torch
 from safetensors.torch import load, save
 from torch import Tensor, nn
 
+from supcore._own_code import own_code_hash
 from supcore.errors import SupError, sanitized
 from supcore.files import atomic_path
 from supcore.files.tensors import first_line, read_torch, refuse_zip_bomb
@@ -31,12 +32,15 @@ from supcore.files.tensors import first_line, read_torch, refuse_zip_bomb
 logger = logging.getLogger(__name__)
 
 # The files in the zip.
+_OWN_CODE = "source_files"
 _VALUES = "values.json"
 _TENSORS = "tensors.safetensors"
 
 
 def network_identity(network: nn.Module) -> dict[str, Any]:
-    """Class, options, precision and a hash of the weights: a checkpoint of a job belongs to one network."""
+    """Class, options, precision, and hashes of the weights and of a user's code: what a result belongs to."""
+    if hasattr(network, "_complete_options"):
+        cast(Any, network)._complete_options()
     digest = hashlib.sha256()
     weights = vars(network).get("identifying_weights") or network.state_dict()  # see `accelerate`
     for name, value in weights.items():
@@ -45,12 +49,16 @@ def network_identity(network: nn.Module) -> dict[str, Any]:
 
     options: Any = getattr(network, "options", None)
     has_named_options = is_dataclass(options) and not isinstance(options, type)
-    return {
+    identity = {
         "class": f"{type(network).__module__}.{type(network).__qualname__}",
         "options": _decisive_options(options) if has_named_options else str(options),
         "precision": getattr(network, "precision", "float32"),
         "weights": digest.hexdigest(),
     }
+    code = own_code_hash(network)
+    if code is not None:
+        identity[_OWN_CODE] = code
+    return identity
 
 
 def _bytes_of(entry: Any) -> bytes:
@@ -208,7 +216,9 @@ def _is_same_job(stored: dict[str, Any], job: dict[str, Any]) -> bool:
     """
     params = stored.get("rest", {}).get("params")
     has_hashes = params is not None and "versions" not in params
-    ignored = ("code", "changes", "images", "versions") if has_hashes else ()
+    ignored: tuple[str, ...] = ("code", "changes", "images", "versions") if has_hashes else ()
+    if _OWN_CODE not in str(stored):  # as in all checkpoints up to version 0.6
+        ignored = (*ignored, _OWN_CODE)
     return bool(_decisive(stored, ignored) == _decisive(job, ignored))
 
 

@@ -17,6 +17,8 @@ from supcore.perturbation import StereoPerturbation
 
 BAND_HEIGHT = 48  # px, at least; in narrower bands of a collage, a network would see little but seams
 MOST_BANDS = 4
+BATCH = 4
+MOST_BATCHED_PIXELS = 100_000  # of one view; batches of larger ones leave the cache
 CLEARLY_WRONG = 6.0  # px, twice the threshold of D1
 
 Candidate = TypeVar("Candidate", bound=Hashable)
@@ -81,12 +83,25 @@ class Scenes:
 
     def error(self, tiles: Tensor, mix: Mix) -> float:
         """D1 of a collage under 2×3×h×w tiles, in percent; see ``with_margin``."""
-        left, right, reference = self.scene(mix)
-        disparity = seeded_prediction(self.network, 0, *self.sup(tiles)(left, right))
-        error = float(d1_error(disparity, reference))
-        if not self._with_margin:
-            return error
-        return (error + float(bad_pixels(disparity, reference, CLEARLY_WRONG))) / 2
+        return self.errors([(tiles, mix)])[0]
+
+    @property
+    def batch(self) -> int:
+        """How many collages to predict at once. Only the smallest networks gain from more than one."""
+        return BATCH if self.network._has_few_channels and self.size[0] * self.size[1] <= MOST_BATCHED_PIXELS else 1
+
+    def errors(self, trials: Sequence[tuple[Tensor, Mix]]) -> list[float]:
+        """The :meth:`error` of several pairs of tiles and collage, in one pass."""
+        scenes = []
+        for tiles, mix in trials:
+            left, right, reference = self.scene(mix)
+            scenes.append((*self.sup(tiles)(left, right), reference))
+        left, right, reference = map(torch.cat, zip(*scenes, strict=True))
+        disparity = seeded_prediction(self.network, 0, left, right, **self.network._search_options)
+        errors = d1_error(disparity, reference).double()
+        if self._with_margin:
+            errors = (errors + bad_pixels(disparity, reference, CLEARLY_WRONG)) / 2
+        return errors.tolist()
 
     def _reference(self, index: int) -> Tensor:
         """The ground truth of a pair, or else its clean prediction: 1×H×W in pixels."""
@@ -116,14 +131,26 @@ class Race(Generic[Candidate]):
 
     def error(self, candidate: Candidate, length: int) -> float:
         """The mean D1 of a candidate on the first ``length`` collages, in percent."""
-        errors = self._errors.setdefault(candidate, [])
-        for mix in self._course[len(errors) : length]:
-            errors.append(self._scenes.error(self._tiles_of(candidate), mix))
-        return fmean(errors[:length])
+        self._measure([candidate], length)
+        return fmean(self._errors[candidate][:length])
+
+    def _measure(self, candidates: Iterable[Candidate], length: int) -> None:
+        """Make the predictions that are missing."""
+        missing = []
+        for candidate in candidates:
+            known = self._errors.setdefault(candidate, [])
+            missing += [(candidate, mix) for mix in self._course[len(known) : length]]
+        for first in range(0, len(missing), self._scenes.batch):
+            batch = missing[first : first + self._scenes.batch]
+            errors = self._scenes.errors([(self._tiles_of(candidate), mix) for candidate, mix in batch])
+            for (candidate, _), error in zip(batch, errors, strict=True):
+                self._errors[candidate].append(error)
 
     def ranked(self, candidates: Iterable[Candidate], length: int) -> list[Candidate]:
         """The candidates by their :meth:`error`, the strongest first; equal ones keep their order."""
-        return sorted(dict.fromkeys(candidates), key=lambda candidate: -self.error(candidate, length))
+        distinct = list(dict.fromkeys(candidates))
+        self._measure(distinct, length)
+        return sorted(distinct, key=lambda candidate: -self.error(candidate, length))
 
 
 def scaled(count: int, factor: float) -> int:

@@ -40,9 +40,9 @@ def try_patterns(search: StripeSearch, predictions: int) -> Iterator[Attempt]:
         yield search.step()
 
 
-def seeded_prediction(network: StereoNetwork, seed: int, left: Tensor, right: Tensor) -> Tensor:
+def seeded_prediction(network: StereoNetwork, seed: int, left: Tensor, right: Tensor, **options: bool) -> Tensor:
     """N×1×H×W disparities in pixels for N×3×H×W views; a network that takes a generator gets one with this seed."""
-    return network.predict(left, right, **network.random_options(torch.Generator().manual_seed(seed)))
+    return network.predict(left, right, **network.random_options(torch.Generator().manual_seed(seed)), **options)
 
 
 def spread(indices: Sequence[int], count: int) -> list[int]:

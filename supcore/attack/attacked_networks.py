@@ -32,7 +32,7 @@ def as_networks(network: StereoNetwork | Sequence[StereoNetwork]) -> tuple[Stere
     for each in networks:
         if not isinstance(each, StereoNetwork):
             kind = type(each).__name__
-            raise SupError(f"{kind} is no StereoNetwork; call it from a sub-class, as examples/foreign_network.py does")
+            raise SupError(f"{kind} is no StereoNetwork; get it by load_pretrained('file.py:build', weights)")
         check_gradients(each)
     return networks
 

@@ -13,7 +13,6 @@ import pandas as pd
 import torch
 
 from supcore import __version__
-from supcore._own_code import own_code_hash
 from supcore.attack.attacked_networks import frozen
 from supcore.benchmark import _evidence, checks
 from supcore.benchmark._outcome import ATTACK_NAMES
@@ -46,7 +45,7 @@ from supcore.networks import StereoNetwork
 from supcore.networks.base import _precision_of, stated
 from supcore.networks.registry import is_onnx_file
 from supcore.reporting._row import origin_name
-from supcore.resume import network_identity
+from supcore.resume import _OWN_CODE, network_identity
 from supcore.sup_names import epsilon_text
 
 CHECKED_PAIRS = 4
@@ -138,7 +137,7 @@ def benchmark(
         if checkpoint is not None:
             job = _job(network, identity, chosen, seed, protocol)
             if protocol != 2:
-                job |= {"effort": effort, "code": verdict["code_hash"], "folds": list(map(list, chosen.folds))}
+                job |= {"effort": effort, "folds": list(map(list, chosen.folds))}
             # A network may depend on files that nothing here knows. Most changes of these show in this number.
             job["predictions"] = None if is_random else round(numbers["change_by_a_view"], 1)
             run.resume(checkpoint, job, network.device)
@@ -190,7 +189,7 @@ def _description(network: StereoNetwork, identity: dict[str, Any], name: str, we
         "target": name or network.architecture or type(network).__name__,
         "weights": weights,
         "weights_hash": weights_hash[:16],
-        "code_hash": own_code_hash(network),
+        "code_hash": identity.get(_OWN_CODE),
         "options": options,
         "precision": _precision_of(network),
         "family": network.family,
@@ -286,7 +285,7 @@ def _job(
         "pairs": pairs.identity or [digest_of(pairs.attacked), digest_of(pairs.tested)],
         "seed": seed,
     }
-    if network.architecture and is_import_path(network.architecture):
+    if protocol == 2 and network.architecture and is_import_path(network.architecture):  # as its checkpoints have it
         with suppress(ImportError, ValueError):  # a class in a notebook has no file
             job["code"] = code_of(network.architecture)
     return job

@@ -108,7 +108,7 @@ def network_options(command: Command, *, required: bool = True, several: bool = 
         several: whether ``--network`` and ``--weights`` may be repeated, see :func:`networks_with_weights`.
             All networks share the other options.
     """
-    network = "A name from `supcore networks`, an ONNX file, or module:ClassName"
+    network = "A name from `supcore networks`, an ONNX file, or your code as file.py:build or module:ClassName"
     network += "; may be repeated." if several else "."
     weights = (
         "demo, a name from `supcore networks`, a file, or hf://owner/name/file on the Hugging Face Hub; "
@@ -451,6 +451,7 @@ def chosen_network(
     from supcore.device import use_full_float32
     from supcore.networks import load_pretrained
     from supcore.networks.acceleration import accelerate
+    from supcore.networks.registry import _is_own, _own_networks
     from supcore.workflow.jobs.memory import keep_freed_memory
 
     # Prepare the process as the jobs of the workflow do.
@@ -464,6 +465,8 @@ def chosen_network(
     loaded = load_pretrained(network, file, cache=cache, as_published=as_published, key=key, **named_values(options))
     loaded.precision = precision
     loaded.to(device)
+    if _is_own(network):
+        _own_networks().check_conventions(loaded)
     if trains:
         return loaded
     return accelerate(loaded)

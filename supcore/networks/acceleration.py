@@ -7,14 +7,12 @@ from torch import nn
 from supcore.networks.base import StereoNetwork
 from supcore.networks.fast._foreign_kernels import ForeignKernels
 from supcore.networks.fast.batch_norm import CONVOLUTIONS, fold_batch_norm
-from supcore.networks.fast.compiled_convolution import CompiledConvolution, compile_convolution
+from supcore.networks.fast.compiled_convolution import compile_convolution
 from supcore.networks.fast.fusion import FusedSequential
 from supcore.networks.fast.instance_norm import InstanceNorm2d
 from supcore.networks.output_checks import network_name
 from supcore.networks.registry import NETWORKS
 from supcore.ops.allocation import CHANNELS_LAST
-
-_FULL_VECTOR = 16  # channels; with a multiple of this, Winograd's method beats the planar one
 
 
 def accelerate(network: StereoNetwork) -> StereoNetwork:
@@ -84,9 +82,7 @@ def _compile(network: StereoNetwork) -> None:
     network.is_accelerated = True
     for module in network.modules():
         if isinstance(module, CONVOLUTIONS):
-            compile_convolution(module)
-            if network._has_few_channels and isinstance(module, CompiledConvolution):
-                module._is_planar = bool(module.in_channels % _FULL_VECTOR and module.out_channels % _FULL_VECTOR)
+            compile_convolution(module, has_few_channels=network._has_few_channels)
         elif type(module) is nn.Sequential:
             module.__class__ = FusedSequential
         elif type(module) is nn.InstanceNorm2d and not (module.affine or module.track_running_stats):

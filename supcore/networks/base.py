@@ -3,7 +3,7 @@
 import warnings
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping, Sequence, Sized
-from contextlib import nullcontext
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass
 from numbers import Integral
 from typing import Any, ClassVar, Literal
@@ -112,6 +112,9 @@ class StereoNetwork(nn.Module, ABC):
     # What `accelerate` sets: the entries of the state dict that it has folded away, and what runs code of a user.
     _folded_entries: tuple[str, ...] = ()
     _foreign_kernels: Callable[..., list[Tensor]] | None = None
+    _surroundings: Callable[[torch.device], AbstractContextManager[None]] | None = None  # of a user's code
+    _search_options: ClassVar[Mapping[str, bool]] = {}  # of predictions that only rank perturbations
+    _saved_part: ClassVar[str] = ""  # the module whose names its files of weights have
     _mean: Tensor
     _std: Tensor
 
@@ -140,6 +143,21 @@ class StereoNetwork(nn.Module, ABC):
         if any(prefix + name in state_dict for name in self._folded_entries):
             raise _folded_error(self, "load these weights")
         super()._load_from_state_dict(state_dict, prefix, *args, **kwargs)
+
+    def _apply(self, fn: Callable[[Tensor], Tensor], *args: Any, **kwargs: Any) -> Any:
+        if self._surroundings is not None:
+            # Such code makes tensors on the GPU instead of registering them, and got them on the CPU.
+            for layer in self.modules():
+                tensors = {name: value for name, value in vars(layer).items() if type(value) is Tensor}
+                vars(layer).update({name: value.to(fn(value).device) for name, value in tensors.items()})
+        return super()._apply(fn, *args, **kwargs)
+
+    def _complete_options(self) -> None:
+        """Find the options that depend on the weights, if there are any."""
+
+    def _surrounded(self) -> AbstractContextManager[None]:
+        """The context for calls of a user's code."""
+        return nullcontext() if self._surroundings is None else self._surroundings(self.device)
 
     @property
     def device(self) -> torch.device:
@@ -190,6 +208,7 @@ class StereoNetwork(nn.Module, ABC):
     def _run(self, left: Tensor, right: Tensor, extra_block: bool, **options: Any) -> list[Tensor]:
         """From images in [0, 1] to all disparity maps that :meth:`estimate` returns, in pixels of these images."""
         self._check_pair(left, right)
+        self._complete_options()
         height, width = left.shape[-2:]
         self.__check_size(height, width)
 
@@ -224,7 +243,10 @@ class StereoNetwork(nn.Module, ABC):
         # Normalize. Dividing in place spares fresh memory, which matters to the smallest networks.
         left = (left - self._mean).div_(self._std)
         right = (right - self._mean).div_(self._std)
+        return self._estimate_normalized(left, right, extra_block, **options)
 
+    def _estimate_normalized(self, left: Tensor, right: Tensor, extra_block: bool, **options: Any) -> list[Tensor]:
+        """The same for normalized images."""
         # Pad.
         height, width = map(int, left.shape[-2:])  # they are tensors while a graph is traced
         padding = self._padding(height, width, extra_block)
@@ -233,7 +255,7 @@ class StereoNetwork(nn.Module, ABC):
 
         # Estimate.
         try:
-            with self._autocast(left.device):
+            with self._autocast(left.device), self._surrounded():
                 if self._foreign_kernels is None or self.training:
                     maps = self.estimate(left, right, **options)
                 else:

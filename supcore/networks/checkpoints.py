@@ -1,21 +1,27 @@
 """Save the weights of a network, and load those of a file into it."""
 
+import json
+import re
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
 from torch import Tensor, nn
 
+from supcore.doubts import Doubt, report
 from supcore.errors import SupError, sanitized
 from supcore.files.tensors import is_safetensors, read_tensors, write_tensors
 from supcore.networks._deformed import deform_as_stored
 from supcore.networks.base import StereoNetwork, _folded_error
+from supcore.networks.registry import _is_own
 from supcore.networks.state_dicts import read_state_dict
 
 # Entries whose names end like this count batches. Files from before PyTorch 0.4.1 lack them, and evaluation does not
 # use them.
 _BATCH_COUNTER = "num_batches_tracked"
+_PYTORCH_WRAPPERS = re.compile(r"(?<![^.])(module|_orig_mod)\.")
 
 
 def save_weights(network: nn.Module, path: str | Path, metadata: Mapping[str, Any] | None = None) -> None:
@@ -34,19 +40,32 @@ def save_weights(network: nn.Module, path: str | Path, metadata: Mapping[str, An
         # A buffer may be infinite on purpose, as a mask of attention is.
         if value.isnan().any() or (name in parameters and value.isinf().any()):
             raise SupError(f"{path}: not written, because {name} is not finite; train with a lower learning rate")
+    if isinstance(network, StereoNetwork):
+        network._complete_options()
     header: dict[str, Any] = {}
     architecture = getattr(network, "architecture", None)
     if architecture:
         header["architecture"] = architecture
-        header["options"] = asdict(network.options)  # type: ignore[call-overload]
+        header["options"] = _storable(network.options)
     header.update(metadata or {})
-    write_tensors(path, network.state_dict(), header)
+    write_tensors(path, network.get_submodule(getattr(network, "_saved_part", "")).state_dict(), header)
+
+
+def _storable(options: Any) -> dict[str, Any]:
+    """The options that JSON can hold. Others, such as a path or a class, have to be the default or be given again."""
+    storable = {}
+    for name, value in asdict(options).items():
+        with suppress(TypeError):
+            json.dumps(value)
+            storable[name] = value
+    return storable
 
 
 def load_weights(network: nn.Module, path: str | Path, *, key: str | None = None, prefix: str = "") -> list[str]:
     """Load weights into a network, from safetensors or a file as its authors released it: ``.tar``, ``.pth``, ``.bin``.
 
     Names and shapes must match exactly, except for entries that the network declares optional (``optional_weights``).
+    For a user's own network, further entries of the file are left out, and named in a warning.
 
     Args:
         network: the network to load into.
@@ -82,8 +101,14 @@ def load_weights(network: nn.Module, path: str | Path, *, key: str | None = None
         raise _folded_error(network, "load these weights")
     optional = tuple(getattr(network, "optional_weights", ()))
     ignored = [name for name in weights if name not in expected and name.startswith(optional)]
-    _check_names_and_shapes(path, weights, expected, ignored)
+    further = []
+    if expected and _is_own(getattr(network, "architecture", None) or ""):
+        further = [name for name in weights if name not in expected and name not in ignored]
+    _check_names_and_shapes(path, weights, expected, ignored + further)
     _check_types(path, weights, expected)
+    if further:
+        text = f"{path}: the network has no place for {len(further)} of its entries, {_in_short(further)}"
+        report(Doubt(f"{text}; if they matter, check its options"))
 
     # Load them. Optional entries that the file lacks keep their values.
     loaded = {}
@@ -97,6 +122,13 @@ def load_weights(network: nn.Module, path: str | Path, *, key: str | None = None
 
 
 # ---- names -----------------------------------------------------------------------------------------------------------
+def _in_short(names: Sequence[str]) -> str:
+    """Some entries, or the modules that they belong to."""
+    if len(names) > 5:
+        names = list(dict.fromkeys(".".join(name.split(".")[:2]) for name in names))
+    return ", ".join(map(sanitized, names[:5])) + (", …" if len(names) > 5 else "")
+
+
 def _renamed(path: str | Path, stored: dict[str, Tensor], changes: Mapping[str, str | None]) -> dict[str, Tensor]:
     """The weights by today's names; for ``changes`` see ``renamed_weights`` of a network."""
     renamed: dict[str, Tensor] = {}
@@ -125,6 +157,23 @@ def _matched(
     path: str | Path, stored: dict[str, Tensor], expected: Mapping[str, Tensor], prefix: str
 ) -> dict[str, Tensor]:
     """The weights with the prefix that makes their names those of the network; see :func:`load_weights`."""
+    matched = _with_prefix(path, stored, expected, prefix)
+    if prefix or all(name in matched or name.endswith(_BATCH_COUNTER) for name in expected):
+        return matched
+
+    # DataParallel and torch.compile put their names before those of any part, in the file or in the network.
+    bare_stored = {_PYTORCH_WRAPPERS.sub("", name): value for name, value in stored.items()}
+    full_names = {_PYTORCH_WRAPPERS.sub("", name): name for name in expected}
+    if len(bare_stored) < len(stored) or len(full_names) < len(expected):
+        return matched
+    matched = _with_prefix(path, bare_stored, {bare: expected[name] for bare, name in full_names.items()}, prefix)
+    return {full_names.get(name, name): value for name, value in matched.items()}
+
+
+def _with_prefix(
+    path: str | Path, stored: dict[str, Tensor], expected: Mapping[str, Tensor], prefix: str
+) -> dict[str, Tensor]:
+    """The weights with the given prefix, or else with that of the network in place of their own."""
     if not prefix:
         stored = _without_wrapper(path, stored, expected)
         prefix = _prefix_of_module(stored, expected)

@@ -112,7 +112,9 @@ class OutputCheck:
         doubts = []
         if fit.depth_product is not None:
             text = f"{name}: its output seems to be a depth, since {number_text(fit.depth_product)} divided by it fits"
-            doubts.append(Doubt(f"{text} the images; return that, the disparity in pixels", is_strong=True))
+            inverse = np.divide(np.float32(fit.depth_product), values, out=np.zeros_like(values), where=values != 0)
+            if _beats_a_plane(*views, inverse):
+                doubts.append(Doubt(f"{text} the images; return that, the disparity in pixels", is_strong=True))
         if fit.is_of_right_view:
             doubts.append(Doubt(f"{name}: its output fits the right view better than the left; return the left view's"))
         if doubts or fit.fits:

@@ -14,7 +14,7 @@ from supcore.errors import SupError, sanitized
 from supcore.files import is_sha256, read_json, sha256
 from supcore.files.package_files import shipped_file
 from supcore.imports import is_import_path
-from supcore.networks.registry import NETWORKS, build_network, find_network, is_onnx_file
+from supcore.networks.registry import NETWORKS, _is_own, _is_same_network, build_network, find_network, is_onnx_file
 from supcore.provenance import network_options
 
 if TYPE_CHECKING:
@@ -187,7 +187,9 @@ def _from_file(name: str, path: Path, options: dict[str, Any], key: str | None, 
     from supcore.networks.checkpoints import load_weights
 
     architecture, stored = _read_network(name, path)
-    if is_import_path(name) and architecture in NETWORKS:
+    if _is_same_network(str(architecture), name):
+        architecture = name
+    elif is_import_path(name) and (architecture in NETWORKS or _is_own(str(architecture))):
         # The weights are of a network inside this one, which has options of its own.
         architecture = name
         stored = {}

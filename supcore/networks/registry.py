@@ -1,6 +1,7 @@
 """The stereo networks by name. To add one, write a module and add an entry here; an import path works, too."""
 
 import importlib
+import re
 import sys
 from collections.abc import Mapping
 from dataclasses import MISSING, dataclass, field, fields, is_dataclass
@@ -8,6 +9,7 @@ from importlib.util import find_spec
 from inspect import signature
 from typing import Any, get_type_hints
 
+from supcore._own_sources import located
 from supcore.checks import check_options
 from supcore.earlier.adapters import adapted_by
 from supcore.errors import SupError, known_names
@@ -124,8 +126,8 @@ def build_network(name: str, **options: Any) -> Any:
 
     Args:
         name: a key of :data:`NETWORKS`; ``"stereo_matching/s2m2-l"`` for a network of the package ``stereo-matching``;
-            ``"package.module:ClassName"`` for a network from a module that Python can import; or the path of an ONNX
-            file, which has its weights.
+            ``"path/file.py:build"`` or ``"package.module:build"`` for your own function or class that gives a module;
+            or the path of an ONNX file, which has its weights.
         **options: fields of the network's options dataclass; the defaults are the published network.
 
     Returns:
@@ -140,9 +142,29 @@ def build_network(name: str, **options: Any) -> Any:
         >>> network.options.deformable_layers
         (3, 4)
     """
-    entry = find_network(name)
-    class_of_network, class_of_options = _classes(name, entry)
-    network_options = _make_options(name, entry, class_of_options, options)
+    if _is_own(name):
+        return _own_networks().build_own(name, options)
+    return _built(name, *_classes(name, find_network(name)), options)
+
+
+def _is_own(name: str) -> bool:
+    """Whether a name leads to a user's code."""
+    return is_import_path(name) and not is_onnx_file(name) and not name.startswith("supcore.")
+
+
+def _own_networks() -> Any:
+    """What builds these. Like the module of any other network, it imports PyTorch."""
+    return importlib.import_module("supcore.networks._own_networks")
+
+
+def _is_same_network(name: str, other: str) -> bool:
+    """Whether two names are equal, apart from the path to a user's file."""
+    return len({re.sub(r"^.*[./](?=[^./]+:)", "", each.replace(".py:", ":")) for each in (name, other)}) == 1
+
+
+def _built(name: str, class_of_network: Any, class_of_options: Any, options: Mapping[str, Any]) -> Any:
+    """A network of these classes."""
+    network_options = _make_options(name, find_network(name), class_of_options, options)
     has_options = class_of_options is not NoOptions
     network = class_of_network(network_options) if has_options else class_of_network()
     network.eval()
@@ -159,12 +181,16 @@ def is_network(name: str) -> bool:
 
 def network_class(name: str) -> Any:
     """The class of a network, by a name as for :func:`build_network`."""
+    if _is_own(name):
+        return _own_networks().own_class_and_options(name)[0]
     class_of_network, _ = _classes(name, find_network(name))
     return class_of_network
 
 
 def option_names(name: str) -> list[str]:
     """The names of the options of a network, by a name as for :func:`build_network`."""
+    if _is_own(name):
+        return list(_own_networks().own_class_and_options(name)[1])
     _, class_of_options = _classes(name, find_network(name))
     return [option.name for option in fields(class_of_options)]
 
@@ -172,11 +198,17 @@ def option_names(name: str) -> list[str]:
 def check_network_options(name: str, options: Mapping[str, Any]) -> None:
     """Check the options of a network of the library, without importing PyTorch.
 
-    The options of other networks are checked when these are built.
+    Of a user's network, only the names are checked, as far as its source tells.
     """
+    from supcore.networks._declared_options import declared_options
+
     entry = find_network(name)
     if entry.module.startswith("supcore."):
         _make_options(name, entry, own_options(entry), options)
+        return
+    names = declared_options(name)
+    if names is not None:
+        check_options(f"network {name}", dict.fromkeys(names), options)
 
 
 def own_options(entry: NetworkEntry) -> Any:
@@ -223,13 +255,12 @@ def find_network(name: str) -> NetworkEntry:
         for suffixes, remedy in _OTHER_FORMATS.items():
             if name.lower().endswith(suffixes):
                 raise SupError(f"{name}: of all exported networks, only ONNX files are read; {remedy}")
+        if name.endswith(".py"):
+            raise SupError(f"network {name}: add the function or class that builds it, as in {name}:build")
         known = [*NETWORKS, *ZOO_NETWORKS, "an ONNX file", "or an import path package.module:ClassName"]
         raise SupError(f"unknown network {name!r}; {known_names(name, known)}")
-    module, _, network = name.partition(":")
-    if module.endswith(".py") or module.startswith(".") or "/" in module:
-        stem = module.rpartition("/")[2].removesuffix(".py").lstrip(".")
-        raise SupError(f"network {name}: is a path; write {stem}:{network}, and run the command in the file's folder")
-    return NetworkEntry(module, network)
+    _, module = located(name)
+    return NetworkEntry(module, name.rpartition(":")[2])
 
 
 def _classes(name: str, entry: NetworkEntry) -> tuple[Any, Any]:
@@ -241,6 +272,12 @@ def _classes(name: str, entry: NetworkEntry) -> tuple[Any, Any]:
     network = getattr(module, entry.network, None)
     if not (isinstance(network, type) and issubclass(network, StereoNetwork)):
         raise SupError(f"network {name}: {entry.module} has no sub-class of StereoNetwork called {entry.network}")
+    return _checked_classes(name, network)
+
+
+def _checked_classes(name: str, network: Any) -> tuple[Any, Any]:
+    """A subclass of ``StereoNetwork`` that has all it needs, and the class of its options."""
+    entry = find_network(name)
     missing = sorted(network.__abstractmethods__)
     if missing:
         raise SupError(f"network {name}: {entry.network} does not implement {', '.join(missing)}")
@@ -270,11 +307,7 @@ def _import_module(name: str, module: str) -> Any:
     try:
         return importlib.import_module(module)
     except (ImportError, SyntaxError) as error:
-        problem = f"network {name}: module {module} cannot be imported: {error}"
-        package = module.partition(".")[0]
-        if getattr(error, "name", None) == package:
-            problem += "; run the command in its folder, or install its package"
-        raise SupError(problem) from error
+        raise SupError(f"network {name}: module {module} cannot be imported: {error}") from error
 
 
 def _options_beside(network: type) -> Any:

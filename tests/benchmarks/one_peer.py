@@ -16,13 +16,18 @@ from pathlib import Path
 import torch
 from timing import CLOCKS, peak_memory
 
+from examples.defense import Rounded
 from supcore import StereoPerturbation, UniversalAttack
-from supcore.networks import build_network
+from supcore.networks import build_network, load_pretrained
 from supcore.networks.acceleration import accelerate
+from supcore.workflow.jobs.memory import keep_freed_memory
 
 # Both engines would report to their makers. OpenVINO does not if it cannot import its package for that.
 os.environ["ORT_DISABLE_TELEMETRY"] = "1"
 sys.modules["openvino_telemetry"] = None
+
+WEIGHTS = {"hitnet.onnx": "eth3d", "anynet": "kitti15", "rtstereonet": "kitti15"}
+WEIGHTS |= {"nvresnet2d": "kitti_raw", "nvtiny": "kitti_raw"}
 
 Tasks = dict[str, Callable[[], object]]
 
@@ -48,9 +53,10 @@ def main() -> None:
 
     torch.set_num_threads(options.threads)
     torch.manual_seed(0)
-    network = build_network(options.network).eval().requires_grad_(False)
-    left, right = torch.rand(2, 1, 3, options.height, options.width)
+    left, right = torch.rand(2, options.batch, 3, options.height, options.width)
+    folder = tempfile.TemporaryDirectory()
     try:
+        network = named_network(options.network, left, right, folder.name).eval().requires_grad_(False)
         tasks = PREPARATIONS[options.engine](network, left, right, options.threads)
     except Exception as error:
         sys.exit(f"{type(error).__name__}: {' '.join(str(error).split())[:200]}")
@@ -63,11 +69,39 @@ def main() -> None:
         print(json.dumps({"seconds": clock() - started, "peak": peak_memory()}), file=answers, flush=True)
 
 
-def library(network, left, right, _threads: int) -> Tasks:
+def named_network(name: str, left, right, folder: str):
+    """See ``peers.py``. Random weights cannot be probed, so their conventions are given."""
+    conventions = {"values": "0..1", "bgr": False, "right_first": False, "output": 0, "factor": 1, "is_depth": False}
+    kind, _, inner = name.partition("-")
+    if kind == "defended":
+        defense = Rounded()
+        defense.network = build_network(inner)
+        return defense
+    if kind == "exported":
+        return build_network(exported(load_pretrained(inner, WEIGHTS[inner]), left, right, folder), **conventions)
+    if name in WEIGHTS and name.endswith(".onnx"):
+        return load_pretrained(name, WEIGHTS[name])
+    if ":" in name:
+        return build_network(name, **conventions, channel=0, padding_unit=32)
+    return build_network(name)
+
+
+def library(network, left, right, threads: int) -> Tasks:
+    """As the commands run it."""
+    return pytorch(accelerate(network), left, right, threads)
+
+
+def alone(defense, left, right, threads: int) -> Tasks:
+    """The network of a defense by itself."""
+    return library(defense.network, left, right, threads)
+
+
+def pytorch(network, left, right, _threads: int) -> Tasks:
     """A prediction, and a step of a SUP's optimization."""
-    accelerate(network)
+    keep_freed_memory(of_any_size=False)
     attack = UniversalAttack(network, StereoPerturbation((64, 64), left.shape[-2:], 0.02), 1e-4, torch.Generator())
-    return {"prediction": lambda: network.predict(left, right), "step": lambda: attack.step(left, right)}
+    clean = [torch.full_like(left[:, :1], 20)]  # attacks predict each clean pair once, not in every step
+    return {"prediction": lambda: network.predict(left, right), "step": lambda: attack.step(left, right, clean=clean)}
 
 
 def onnxruntime(network, left, right, threads: int) -> Tasks:
@@ -124,7 +158,14 @@ def compiled(network, left, right, _threads: int) -> Tasks:
     return {"prediction": lambda: predict(left, right)}
 
 
-PREPARATIONS = {"library": library, "onnxruntime": onnxruntime, "openvino": openvino, "compile": compiled}
+PREPARATIONS = {
+    "library": library,
+    "alone": alone,
+    "pytorch": pytorch,
+    "onnxruntime": onnxruntime,
+    "openvino": openvino,
+    "compile": compiled,
+}
 
 if __name__ == "__main__":
     main()

@@ -1,10 +1,13 @@
-"""The speed of the library beside inference engines and an older version of it, as ratios in one run.
+"""The speed of the library beside plain PyTorch, inference engines and an older version, as ratios in one run.
 
 Every variant has a process of its own, and they take turns, so that a busy machine slows all of them. The fastest of
 some runs counts. Weights are random, and the precision is float32. The engines only predict, from an exported file or
 a recorded graph of the network; one that is not installed, or that fails, is left out with a note.
 
-    python tests/benchmarks/peers.py --networks psmnet nvtiny --engines onnxruntime openvino compile --against 6019e7b7
+    python tests/benchmarks/peers.py --networks psmnet nvtiny --engines onnxruntime openvino pytorch --against 088b2c62
+
+A network may also be a user's `file.py:build`, `hitnet.onnx`, `exported-NAME` for the ONNX file of a small released
+network, or `defended-NAME` for one behind a rounding, which the engine `alone` runs without it.
 """
 
 import argparse
@@ -21,8 +24,9 @@ from pathlib import Path
 from timing import parser
 
 REPOSITORY = Path(__file__).resolve().parents[2]
-ENGINES = {"onnxruntime": "onnxruntime", "openvino": "openvino", "compile": "torch"}  # and the package of each
-COLUMNS = ("network", "threads", "task", "variant", "seconds", "times_slower", "peak_mb")
+ENGINES = {"onnxruntime": "onnxruntime", "openvino": "openvino", "compile": "torch", "pytorch": "torch"}  # and packages
+WITH_GRADIENTS = ("library", "pytorch", "alone")
+COLUMNS = ("network", "threads", "task", "variant", "seconds", "times_slower", "peak_mb", "input")
 
 
 class Variant:
@@ -34,6 +38,8 @@ class Variant:
         script = Path(__file__).with_name("one_peer.py")
         command = [sys.executable, str(script), json.dumps({**options, "engine": engine})]
         environment = {**os.environ, "OMP_WAIT_POLICY": "PASSIVE"}
+        if engine == "pytorch":
+            environment["SUPCORE_CONV_BACKEND"] = "torch"
         environment["PYTHONPATH"] = os.pathsep.join(filter(None, [str(library), os.environ.get("PYTHONPATH")]))
         self.process = subprocess.Popen(
             command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=environment
@@ -67,9 +73,10 @@ def arguments() -> argparse.Namespace:
     """Those of the command line."""
     made = parser(__doc__, repeats=3)
     made.add_argument("--networks", nargs="+", default=["psmnet", "nvtiny", "nvresnet2d", "rtstereonet"])
-    made.add_argument("--engines", nargs="*", choices=ENGINES, default=list(ENGINES))
+    made.add_argument("--engines", nargs="*", choices=[*ENGINES, "alone"], default=list(ENGINES))
     made.add_argument("--tasks", nargs="+", choices=["prediction", "step"], default=["prediction", "step"])
     made.add_argument("--threads", type=int, default=1)
+    made.add_argument("--batch", type=int, default=1)
     made.add_argument("--height", type=int, default=256)
     made.add_argument("--width", type=int, default=640)
     made.add_argument("--against", help="a commit")
@@ -82,12 +89,13 @@ def rows(network: str, options: argparse.Namespace, clone: Path) -> list[tuple[o
     if options.against:
         choices.append((options.against, "library", clone))
     for engine in options.engines:
-        if find_spec(ENGINES[engine]):
+        if find_spec(ENGINES.get(engine, "torch")):
             choices.append((engine, engine, REPOSITORY))
         else:
             print(f"{network}: {engine} is not installed", file=sys.stderr)
 
     measured = []
+    shape = f"{options.batch}x{options.height}x{options.width}"
     with ExitStack() as processes:
         # One after the other is prepared, so that none disturbs a measurement.
         variants = []
@@ -102,7 +110,7 @@ def rows(network: str, options: argparse.Namespace, clone: Path) -> list[tuple[o
                 print(f"{network}: {name} cannot run it", file=sys.stderr)
 
         for task in options.tasks:
-            runs = {variant: [] for variant in variants if task == "prediction" or variant.engine == "library"}
+            runs = {variant: [] for variant in variants if task == "prediction" or variant.engine in WITH_GRADIENTS}
             for _ in range(options.repeats):
                 for variant, results in runs.items():
                     results.append(variant.run(task))
@@ -110,11 +118,11 @@ def rows(network: str, options: argparse.Namespace, clone: Path) -> list[tuple[o
             for variant, results in runs.items():
                 seconds = min(result["seconds"] for result in results)
                 figures = (
-                    f"{seconds:.3f}",
+                    f"{seconds:.4f}",
                     f"{seconds / ours:.2f}",
                     round(results[-1]["peak"]) if task == "step" else "",
                 )
-                measured.append((network, options.threads, task, variant.name, *figures))
+                measured.append((network, options.threads, task, variant.name, *figures, shape))
     return measured
 
 

@@ -9,7 +9,7 @@ from torch import Tensor
 
 from supcore.errors import SupError
 from supcore.networks.base import IMAGENET_MEAN, IMAGENET_STD
-from supcore.networks.exported.onnx_file import Input, OnnxFile
+from supcore.networks.exported._inputs import Input, Probed
 from supcore.networks.options import OnnxPacking, OnnxValues
 from supcore.networks.semi_global import fill_from_background
 
@@ -60,7 +60,7 @@ def is_gray(inputs: Sequence[Input]) -> bool:
     return inputs[-1].channels < 3
 
 
-def packings(file: OnnxFile) -> list[OnnxPacking]:
+def packings(file: Probed) -> list[OnnxPacking]:
     """The ways in which both views may be in the inputs of a file, as far as its signature tells."""
     last = file.inputs[-1]
     if len(file.inputs) > 1:

@@ -16,6 +16,7 @@ from onnx2pytorch import ConvertModel
 from torch import Tensor
 
 from supcore.errors import NoGradientError
+from supcore.networks.exported._rewriting import rewrite
 from supcore.networks.exported.onnx_content import read_with_data
 from supcore.networks.exported.onnx_file import OnnxFile
 from supcore.networks.exported.recording import recorded
@@ -29,13 +30,15 @@ class TorchGraph:
 
     Attributes:
         repetitions: how often the graph applies the weights of one convolution, at most.
+        by_kernels: whether it is rewritten for our kernels.
 
     Raises:
         NoGradientError: the graph is quantized dynamically.
         Exception: of any class, if the graph has something that the package does not know.
     """
 
-    def __init__(self, file: OnnxFile, shapes: Sequence[Sequence[int]]) -> None:
+    def __init__(self, file: OnnxFile, shapes: Sequence[Sequence[int]], *, by_kernels: bool = False) -> None:
+        self.by_kernels = by_kernels
         self.kinds = [getattr(torch, given.kind.replace("float16", "float32")) for given in file.inputs]
         model = _folded(file, shapes)
         if any(node.op_type == "DynamicQuantizeLinear" for node in model.graph.node):
@@ -51,6 +54,8 @@ class TorchGraph:
         with warnings.catch_warnings(action="ignore"):
             module = ConvertModel(model).eval().requires_grad_(False)
             self.module = recorded(partial(_outputs, module), self._inputs(noise))
+        if by_kernels:
+            rewrite(self.module, self._inputs(noise))
 
     def __call__(self, tensors: Sequence[Tensor]) -> list[Tensor]:
         """All outputs for a tensor of each input. Several threads may call it at once."""

@@ -5,6 +5,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import asdict, replace
 from functools import partial
 from pathlib import Path
+from types import MappingProxyType
 from typing import Any
 
 import torch
@@ -14,7 +15,8 @@ from supcore.doubts import Doubt, report
 from supcore.errors import NoGradientError, SupError, sanitized
 from supcore.files.package_files import resolve_path
 from supcore.networks.base import StereoNetwork, StereoOutput
-from supcore.networks.exported.conventions import Feeding, is_gray, view_size
+from supcore.networks.exported._findings import findings
+from supcore.networks.exported.conventions import is_gray, view_size
 from supcore.networks.exported.gradients import TorchGraph
 from supcore.networks.exported.normalization import stated_conventions
 from supcore.networks.exported.onnx_content import read_graph
@@ -24,6 +26,7 @@ from supcore.networks.exported.side_by_side import side_by_side
 from supcore.networks.finite_differences import slope_ratio
 from supcore.networks.layers.losses import masked_smooth_l1
 from supcore.networks.options import OnnxNetworkOptions
+from supcore.ops.convolution_kernels import convolution_backend
 
 logger = logging.getLogger(__name__)
 
@@ -49,6 +52,7 @@ class OnnxNetwork(StereoNetwork):
     image_std = (1.0, 1.0, 1.0)
     padding_mode = "replicate"
     padding_side = "bottom right"
+    _search_options = MappingProxyType({"is_search": True})
 
     def __init__(self, options: OnnxNetworkOptions) -> None:
         super().__init__()
@@ -99,6 +103,9 @@ class OnnxNetwork(StereoNetwork):
         """The disparity map of the file, as the only element of the list."""
         views = left.cpu(), right.cpu()
         needs_gradient = torch.is_grad_enabled() and (left.requires_grad or right.requires_grad)
+        known = self._graphs.get(tuple(left.shape[2:]))
+        if options.get("is_search") and known is not None and known.by_kernels and not self.is_quantized:
+            return [side_by_side(partial(self._differentiable, known), *views).to(left.device)]
         if not needs_gradient or self.target_only:
             return [side_by_side(self._exact, views[0].detach(), views[1].detach()).to(left.device)]
         graph = self._graph(views[0][:1], views[1][:1])
@@ -138,13 +145,25 @@ class OnnxNetwork(StereoNetwork):
         size = tuple(left.shape[2:])
         if size in self._graphs:
             return self._graphs[size]
+        has_kernels = convolution_backend() != "torch"
+        try:
+            self._graphs[size] = self._checked_graph(left, right, by_kernels=has_kernels)
+        except NoGradientError:
+            if not has_kernels:
+                raise
+            self._graphs[size] = self._checked_graph(left, right, by_kernels=False)
+            logger.warning("%s: runs without our faster kernels, which change its results", self.options.path)
+        return self._graphs[size]
 
+    def _checked_graph(self, left: Tensor, right: Tensor, by_kernels: bool) -> TorchGraph:
+        """A new graph, see :meth:`_graph`."""
+        size = tuple(left.shape[2:])
         with torch.inference_mode(False), torch.enable_grad():
             views = [view.detach().clone().requires_grad_() for view in (left, right)]
             tensors = self.feeding.tensors(self.file.inputs, *views)
             exact = self._exact(*views)
             try:
-                graph = TorchGraph(self.file, [tensor.shape for tensor in tensors])
+                graph = TorchGraph(self.file, [tensor.shape for tensor in tensors], by_kernels=by_kernels)
                 smooth = self._disparity(graph(tensors), size)
                 gradients = torch.autograd.grad(smooth.mean(), views)
             except NoGradientError:
@@ -165,7 +184,6 @@ class OnnxNetwork(StereoNetwork):
                 "which weakens attacks by its gradient; make SUPs on the PyTorch network, too"
             )
             report(Doubt(text))
-        self._graphs[size] = graph
         return graph
 
     def _check_slope(self, graph: TorchGraph, views: Tensor, gradient: Tensor) -> None:
@@ -196,27 +214,7 @@ class OnnxNetwork(StereoNetwork):
             del values["bgr"]
         if given.no_match is None:
             del values["no_match"]
-        settings: dict[str, list[str]] = {"given": [], "found": [], "guessed": []}
-        for name, value in values.items():
-            is_open = name == "bgr" or (name == "values" and last.kind != "uint8")
-            kind = "guessed" if is_open and name not in stated else "found"
-            settings["given" if getattr(given, name) is not None else kind].append(_as_option(name, value))
-
+        by_user = [name for name in values if getattr(given, name) is not None]
+        guessed = {"bgr"} if last.kind == "uint8" else {"bgr", "values"}
         lines = [f"{given.path}: SHA-256 {self.file.sha256}", f"  takes: {sides}, {colors}, {layout}, {last.kind}"]
-        lines += [f"  {kind}: {' '.join(options)}" for kind, options in settings.items() if options]
-        if settings["guessed"]:
-            lines[-1] += f"{_rivals(found.feeding, found.rivals)}; if you know better, give it as --option"
-        lines += [f"  error on pairs of known disparity: {found.error:.2f} px"]
-        return "\n".join(lines)
-
-
-def _as_option(name: str, value: object) -> str:
-    """A setting as ``--option`` takes it."""
-    return f"{name}={f'{value:g}' if isinstance(value, float) else str(value).lower()}"
-
-
-def _rivals(best: Feeding, rivals: Sequence[Feeding]) -> str:
-    """What else fits nearly as well, to follow the guessed settings; empty if nothing does."""
-    others = [f"values={rival.values}" for rival in rivals if rival.values != best.values]
-    others += [_as_option("bgr", rival.bgr) for rival in rivals if rival.values == best.values]
-    return f" (nearly as good: {', '.join(others)})" if others else ""
+        return "\n".join([*lines, *findings(values, by_user, guessed - set(stated), found)])

@@ -5,7 +5,6 @@ import re
 import subprocess
 import sys
 from collections.abc import Sequence
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
@@ -16,10 +15,11 @@ from torch import Tensor
 
 from supcore.errors import SupError, sanitized
 from supcore.networks.exported import trial
+from supcore.networks.exported._inputs import FREE_SIZE as FREE_SIZE
+from supcore.networks.exported._inputs import Input as Input
 from supcore.networks.exported.onnx_content import content_hash, read_graph
 
 MOST_PIXELS = 2**24  # of one input, such as 4096×4096
-FREE_SIZE = (256, 384)  # px; the sides that a file gets while it is tried, if it leaves them open
 
 _TYPES = {
     onnx.TensorProto.FLOAT: "float32",
@@ -28,43 +28,6 @@ _TYPES = {
     onnx.TensorProto.UINT8: "uint8",
 }
 _CHANNELS = (1, 2, 3, 6)  # gray or color, of one view or both
-
-
-@dataclass(frozen=True)
-class Input:
-    """One input of a graph: a batch of images.
-
-    Attributes:
-        name: its name in the graph.
-        kind: NumPy's name of its type.
-        batch: the number of images; 1 if it is open, and None if the input has no such axis.
-        channels: the number of channels.
-        sides: height and width in pixels; None for one that is open.
-        channels_last: whether its layout is NHWC, and not NCHW.
-        has_open_batch: whether it takes any number of images.
-    """
-
-    name: str
-    kind: str
-    batch: int | None
-    channels: int
-    sides: tuple[int | None, int | None]
-    channels_last: bool
-    has_open_batch: bool = False
-
-    def shape(self, sides: tuple[int, int]) -> list[int]:
-        """The shape with these sides where the file leaves them open."""
-        height, width = (own or given for own, given in zip(self.sides, sides, strict=True))
-        shape = [height, width, self.channels] if self.channels_last else [self.channels, height, width]
-        return shape if self.batch is None else [self.batch, *shape]
-
-    def tensor(self, images: Tensor) -> Tensor:
-        """N×C×H×W images in the layout of this input. A single image fills a larger batch."""
-        if self.channels_last:
-            images = images.permute(0, 2, 3, 1)
-        if self.has_open_batch:
-            return images
-        return images[0] if self.batch is None else images.expand(self.batch, -1, -1, -1)
 
 
 class OnnxFile:
@@ -87,6 +50,8 @@ class OnnxFile:
     Raises:
         SupError: the file is damaged, takes no images, or is beyond one of the limits.
     """
+
+    _remedy = "check the file, or give its conventions as options"
 
     def __init__(
         self,

@@ -1,4 +1,4 @@
-"""Find the conventions of an exported file by pairs whose disparities are known.
+"""Find the conventions of an exported file, or of PyTorch code, by pairs whose disparities are known.
 
 The order of the views and the output with its sign and scale decide whether disparities are right at all, so they are
 found. The range of values and the order of colors only make them a little better or worse, so they can only be guessed.
@@ -7,6 +7,7 @@ found. The range of values and the order of colors only make them a little bette
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cache
+from importlib.util import find_spec
 from itertools import product
 from typing import Any
 
@@ -15,13 +16,16 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
+from supcore.data.dataset import load_pair
 from supcore.data.image_io import read_image
+from supcore.data.manifest import StereoSample
 from supcore.data.synthetic import render_scene
 from supcore.data.synthetic.surfaces import photograph_file
 from supcore.doubts import Doubt, report
 from supcore.errors import SupError
+from supcore.files.package_files import shipped_file
+from supcore.networks.exported._inputs import FREE_SIZE, Probed
 from supcore.networks.exported.conventions import RANGES, Feeding, Reading, is_gray, maps_in, packings, view_size
-from supcore.networks.exported.onnx_file import FREE_SIZE, OnnxFile
 from supcore.networks.options import OnnxNetworkOptions, OnnxPacking, OnnxValues
 
 # The error of a convention is the mean of min(|error|, CAP) in pixels, or in 400ths of the width of wider images.
@@ -71,7 +75,7 @@ class Conventions:
     pair: KnownPair
 
 
-def probe(file: OnnxFile, options: OnnxNetworkOptions) -> Conventions:
+def probe(file: Probed, options: OnnxNetworkOptions) -> Conventions:
     """The conventions that give the known disparities best, among those that the options allow.
 
     Raises:
@@ -118,7 +122,7 @@ def _most_common_of_best(errors: dict[Feeding, float]) -> Feeding:
 class _Prober:
     """Tries conventions on a file. It keeps the outputs, so that no prediction is made twice."""
 
-    def __init__(self, file: OnnxFile, options: OnnxNetworkOptions) -> None:
+    def __init__(self, file: Probed, options: OnnxNetworkOptions) -> None:
         self.file = file
         self.options = options
         self._outputs: dict[tuple[Feeding, int], list[Tensor]] = {}
@@ -223,6 +227,8 @@ class _Prober:
             other = replace(reading, output=number)
             if output.shape == outputs[reading.output].shape and self.error(feeding, other, 0) <= most_error:
                 equal.append(other)
+        if len(set(equal)) == 1:
+            return reading
         return max(equal, key=lambda each: (self.file.output_work[each.output], each.output))
 
     def check_ties(self, best: Feeding, ties: Sequence[Feeding], reading: Reading) -> None:
@@ -248,7 +254,7 @@ class _Prober:
         finding = "does no stereo matching by any known convention" if is_unrelated else "may have other conventions"
         text = (
             f"{self.file.path}: {finding}: at best, disparities of a photograph are {error:.2f} px off, where up to "
-            f"{MOST_ERROR:g} is usual; check the file, or give its conventions as options"
+            f"{MOST_ERROR:g} is usual; {self.file._remedy}"
         )
         report(Doubt(text, is_strong=is_unrelated))
 
@@ -278,7 +284,7 @@ class _Prober:
         if not growth > SHIFT / 4 and not self.options.are_complete:
             text = (
                 f"{self.file.path}: does no stereo matching: if the right view moves by {SHIFT} px, its disparities "
-                f"change by {growth:.1f} px; check the file"
+                f"change by {growth:.1f} px; {self.file._remedy}"
             )
             report(Doubt(text, is_strong=True))
 
@@ -311,8 +317,11 @@ def _near(factor: float, sizes: Sequence[float], ratio: float) -> float | None:
 
 
 @cache
+@torch.inference_mode(False)  # they are kept for later passes with gradients
 def known_pairs(size: tuple[int, int]) -> tuple[KnownPair, KnownPair]:
-    """Middlebury's motorcycle and a rendered street, at this (H, W)."""
+    """Middlebury's motorcycle and a rendered street, at this (H, W); without scikit-image, two bundled streets."""
+    if find_spec("skimage") is None:
+        return _bundled_street(0, size), _bundled_street(1, size)
     views = []
     for view in ("left", "right"):
         photograph = _as_view(read_image(photograph_file(f"motorcycle_{view}.png")))
@@ -325,6 +334,12 @@ def known_pairs(size: tuple[int, int]) -> tuple[KnownPair, KnownPair]:
     scene = render_scene("driving", image_size=size, seed=71, index=0, max_disparity=min(size[1] / 12, 48))
     visible_truth = torch.from_numpy(np.where(scene.visible, scene.disparity, np.nan).astype(np.float32))
     return motorcycle, KnownPair(_as_view(scene.left), _as_view(scene.right), visible_truth[None, None])
+
+
+def _bundled_street(number: int, size: tuple[int, int]) -> KnownPair:
+    files = [shipped_file(f"resources/streets/{part}/street_{number}.png") for part in ("left", "right", "disparity")]
+    pair = load_pair(StereoSample(*map(str, files)), size)
+    return KnownPair(*pair.views(), torch.where(pair.disparity > 0, pair.disparity, torch.nan)[None])
 
 
 def _as_view(image: np.ndarray) -> Tensor:

@@ -130,8 +130,11 @@ class TransposedConvolution2d(CompiledConvolution, nn.ConvTranspose2d):  # type:
 _COMPILED_CLASSES: dict[type, type] = {nn.Conv2d: Convolution2d, nn.ConvTranspose2d: TransposedConvolution2d}
 
 
-def compile_convolution(layer: nn.Module) -> None:
-    """Let a layer use the kernels, if it is a convolution that they know. It keeps its parameters and its hooks."""
+def compile_convolution(layer: nn.Module, *, has_few_channels: bool = False) -> None:
+    """Let a layer use the kernels, if it is a convolution that they know. It keeps its parameters and its hooks.
+
+    In a network that ``has_few_channels`` in most layers, these stay first, except where they fill whole vectors.
+    """
     if not isinstance(layer, nn.modules.conv._ConvNd):
         return
     # As one group, two have twice the products, of which Winograd's method leaves a quarter.
@@ -143,6 +146,7 @@ def compile_convolution(layer: nn.Module) -> None:
     layer.__class__ = _COMPILED_CLASSES.get(type(layer), type(layer))
     if isinstance(layer, CompiledConvolution):
         layer.is_accelerated = True
+        layer._is_planar = has_few_channels and bool(layer.in_channels % 16 and layer.out_channels % 16)
 
 
 def kernels_apply(input: Tensor) -> bool:

@@ -7,9 +7,10 @@ import torch
 
 from supcore.device import driver_problem, fix_arithmetic
 from supcore.errors import SupError
-from supcore.networks.registry import NETWORKS
 from supcore.ops import backend
 from supcore.ops.convolution_kernels import _faster_precision, convolution_backend
+from supcore.ops.deform_conv import VARIABLE
+from supcore.ops.extension import must_compile
 from supcore.workflow.gpu_slots import VISIBLE, claim_gpus
 from supcore.workflow.jobs.job import Job
 from supcore.workflow.jobs.memory import keep_freed_memory
@@ -34,15 +35,16 @@ def prepare_device(snakemake: Any, running: Job) -> torch.device:
     precision = networks[0]["precision"]
     if precision == "auto":
         precision = _faster_precision(device, is_accelerated=not snakemake.rule.endswith("_stereo"))
-    # The kernels are for frozen networks of the library, in float32.
-    has_ours = any(network.get("architecture") in NETWORKS for network in networks)
-    may_use_kernels = has_ours and precision == "float32" and not params.get("training")
+    # Asking for a backend compiles it, so only jobs that may use one do.
+    may_use_kernels = precision == "float32" and not params.get("training")
+    may_deform = "deform" in str([networks, params.get("training")]) or "aanet" in str(networks)
+    has_operator = VARIABLE in os.environ or not must_compile("cuda" if device.type == "cuda" else "cpp")
     running.device = {
         "type": str(device),
         "gpu": torch.cuda.get_device_name() if device.type == "cuda" else None,
         "threads": torch.get_num_threads(),
         "precision": precision,
-        "deform_conv_backend": backend(str(device)),
+        "deform_conv_backend": backend(str(device)) if may_deform or has_operator else None,
         "convolution_backend": convolution_backend(device) if may_use_kernels else "torch",
     }
     return device

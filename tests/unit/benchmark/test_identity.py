@@ -25,7 +25,6 @@ def test_edited_code_does_not_resume_with_the_attacks_on_its_predecessor(
     (tmp_path / f"wrapper{protocol}.py").write_text(code)
     (tmp_path / f"helper{protocol}.py").write_text("")
     monkeypatch.syspath_prepend(tmp_path)
-    network = build_network(f"wrapper{protocol}:Mine")
     pairs = make_pairs(2)
 
     def line_with(word):
@@ -34,6 +33,7 @@ def test_edited_code_does_not_resume_with_the_attacks_on_its_predecessor(
                 raise KeyboardInterrupt(line)
 
         code_of.cache_clear()  # as in a new process
+        network = build_network(f"wrapper{protocol}:Mine")
         options = {"protocol": protocol, "effort": 1 if protocol == 2 else 0.05}
         with pytest.raises(KeyboardInterrupt) as stop, noting_doubts(True):
             benchmark(network, pairs, checkpoint=tmp_path / "work", log=log, **options)

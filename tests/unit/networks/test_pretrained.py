@@ -160,6 +160,6 @@ def test_a_released_file_given_by_its_path_names_the_options_that_it_lacks(tmp_p
 
 
 @pytest.mark.parametrize("path", ["./mine.py", "mine.py", "code/mine.py"])
-def test_the_path_of_a_module_is_answered_with_its_name(path):
-    with pytest.raises(SupError, match="write mine:Network, and"):
+def test_a_missing_file_of_code_is_named(path):
+    with pytest.raises(SupError, match="is no Python file; check the path"):
         load_pretrained(f"{path}:Network")

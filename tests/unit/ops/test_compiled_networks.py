@@ -11,7 +11,7 @@ from torch.utils.flop_counter import FlopCounterMode
 from supcore.errors import SupError
 from supcore.networks.acceleration import accelerate
 from supcore.networks.fast.compiled_convolution import compile_convolution
-from supcore.ops import convolution_kernels
+from supcore.ops import compilation, convolution_kernels
 from supcore.ops.convolution_kernels import VARIABLE, convolution_backend
 from tests.unit.networks.small import RICHEST, random_pair, sides, untrained, with_random_norms
 
@@ -153,3 +153,11 @@ def test_without_a_working_compiler_pytorch_convolves(compiler, monkeypatch, tmp
     monkeypatch.setenv(VARIABLE, "fast")
     with pytest.raises(SupError, match="'fast' is not one of auto, torch, cpp"):
         compiled(input)
+
+
+@needs_kernels
+def test_a_library_that_is_cut_off_counts_as_missing(tmp_path):
+    whole = compilation.compiled_library(convolution_backend()).read_bytes()
+    for size in (0, len(whole) // 2, len(whole)):
+        (tmp_path / "library.so").write_bytes(whole[:size])
+        assert compilation._is_whole(tmp_path / "library.so") == (size == len(whole))

@@ -1,0 +1,70 @@
+"""Read from a user's source which options their network takes, so that a wrong one stops a run before any job."""
+
+import ast
+from dataclasses import dataclass, field, fields
+from typing import Any
+
+from supcore._own_sources import source_of
+from supcore.networks.options import OnnxValues
+
+
+@dataclass(frozen=True)
+class ModuleOptions:
+    """Options of a plain module. The conventions are those of an ONNX file, and are probed if they are None.
+
+    Attributes:
+        output: counts the tensors that the module returns, also in lists and dictionaries; -1 is the last one.
+        padding_unit: the sides of images are padded to a multiple of this.
+        arguments: of the function that builds the module. They can also be given as options by themselves.
+    """
+
+    values: OnnxValues | None = None
+    right_first: bool | None = None
+    bgr: bool | None = None
+    output: int | None = None
+    channel: int | None = None
+    is_depth: bool | None = None
+    factor: float | None = None
+    padding_unit: int | None = None
+    arguments: dict[str, Any] = field(default_factory=dict)
+
+    def __post_init__(self) -> None:
+        if self.factor == 0 or (self.channel or 0) < 0 or (self.padding_unit is not None and self.padding_unit < 1):
+            raise ValueError("factor must not be 0, channel counts from 0, and padding_unit must be at least 1")
+
+
+MODULE_OPTIONS = tuple(option.name for option in fields(ModuleOptions))
+
+
+def declared_options(name: str) -> list[str] | None:
+    """The names of all options of a user's network; None if its file alone does not tell."""
+    source = source_of(name)
+    try:
+        definitions = _by_name(ast.parse(source.read_bytes())) if source else {}
+    except SyntaxError:  # which importing it explains
+        return None
+    attribute = name.rpartition(":")[2]
+    definition = definitions.get(attribute)
+    if not isinstance(definition, ast.ClassDef):
+        return _of_function(definition)
+
+    bases = [ast.unparse(base).rpartition(".")[2] for base in definition.bases]
+    if bases == ["Module"]:
+        return _of_function(_by_name(definition).get("__init__"))
+    options = definitions.get(f"{attribute}Options")
+    if isinstance(options, ast.ClassDef) and not options.bases:
+        return [ast.unparse(line.target) for line in options.body if isinstance(line, ast.AnnAssign)]
+    constructor = _by_name(definition).get("__init__")
+    takes_nothing = constructor is None or _of_function(constructor) == list(MODULE_OPTIONS)
+    return [] if bases == ["StereoNetwork"] and takes_nothing else None
+
+
+def _by_name(block: ast.Module | ast.ClassDef) -> dict[str, ast.stmt]:
+    return {line.name: line for line in block.body if isinstance(line, ast.ClassDef | ast.FunctionDef)}
+
+
+def _of_function(function: ast.stmt | None) -> list[str] | None:
+    if not isinstance(function, ast.FunctionDef) or function.args.kwarg or function.decorator_list:
+        return None
+    names = [argument.arg for argument in (*function.args.args, *function.args.kwonlyargs) if argument.arg != "self"]
+    return [*names, *MODULE_OPTIONS]

@@ -1,0 +1,145 @@
+"""Keep the modules of users' repositories apart, since many have packages of one name, such as ``models`` or ``core``.
+
+Python has one table of modules and one search path. While the code of a network runs, both are those of its repository.
+"""
+
+import importlib
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from importlib.machinery import PathFinder
+from pathlib import Path
+from types import ModuleType
+from typing import Any, ClassVar, TypeVar
+
+from supcore._own_sources import is_installed, located
+from supcore.errors import SupError
+
+Result = TypeVar("Result")
+
+
+class Repository:
+    """The folders that the file of a network has added to the search path, and the modules that it has imported."""
+
+    _known: ClassVar[dict[tuple[Path, Path | None, str], "Repository"]] = {}
+    _present: ClassVar["Repository | None"] = None  # stays after a call, so that its classes can be pickled
+    _running: ClassVar[list["Repository"]] = []
+
+    def __init__(self, folder: Path | None, module: str) -> None:
+        self._folder = folder
+        self._module = module
+        self._paths = [] if folder is None else [str(folder)]
+        self._modules: dict[str, ModuleType] = {}
+        self._hidden: dict[str, ModuleType] = {}  # modules of others, whose names it needs
+
+    @classmethod
+    def of(cls, name: str) -> "Repository":
+        """That of the network with this name."""
+        return cls._at(*located(name))
+
+    @classmethod
+    def _at(cls, folder: Path | None, module: str) -> "Repository":
+        return cls._known.setdefault((Path.cwd(), folder, module), cls(folder, module))
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return Repository._at, (self._folder, self._module)
+
+    def load(self, use: Callable[[ModuleType], Result]) -> Result:
+        """Import its module and use it; a second time if its folders turn out to have a name that was taken."""
+        with self.entered():
+            try:
+                result = self._noting(use)
+            except Exception:
+                if not self._hide_namesakes():
+                    raise
+            else:
+                if not self._hide_namesakes():
+                    return result
+            for name in self._modules:
+                sys.modules.pop(name, None)
+            self._modules.clear()
+            return self._noting(use)
+
+    @contextmanager
+    def entered(self) -> Iterator[None]:
+        """Within the block, imports give its modules. A defense may call the network of another repository."""
+        self._become_present()
+        self._running.append(self)
+        try:
+            yield
+        finally:
+            self._running.pop()
+            if self._running:
+                self._running[-1]._become_present()
+
+    def _noting(self, use: Callable[[ModuleType], Result]) -> Result:
+        paths, names = list(sys.path), set(sys.modules)
+        try:
+            importlib.invalidate_caches()
+            module = importlib.import_module(self._module)
+            if self._folder and not Path(module.__file__ or "").resolve().is_relative_to(self._folder.resolve()):
+                raise SupError(f"{self._module}.py: has the name of a module that Python has loaded; rename the file")
+            return use(module)
+        finally:
+            self._paths = [
+                path for path in sys.path if path not in paths and not is_installed(Path(path))
+            ] + self._paths
+            self._modules |= {name: sys.modules[name] for name in sys.modules.keys() - names if _home(name)}
+
+    def _become_present(self) -> None:
+        previous = Repository._present
+        if previous is self:
+            return
+        Repository._present = self
+        if previous is not None:
+            previous._leave()
+        if self._paths:
+            sys.path[:0] = self._paths
+            self._hide_namesakes()
+            sys.modules.update(self._modules)
+
+    def _leave(self) -> None:
+        """Take its folders and modules away. Without folders of its own, it shares the modules of the program."""
+        if not self._paths:
+            return
+        folders = {Path(path).resolve() for path in self._paths}
+        homes = {name: _home(name) for name in list(sys.modules)}
+        for path in self._paths:
+            if path in sys.path:
+                sys.path.remove(path)
+        folders -= {Path(path).resolve() for path in sys.path}
+        for name, home in homes.items():
+            if name in self._modules or home in folders:  # a forward pass may have imported it
+                self._modules[name] = sys.modules.pop(name)
+        sys.modules.update(self._hidden)
+        self._hidden = {}
+
+    def _hide_namesakes(self) -> bool:
+        """Hide the modules of others that the search path now has in one of its folders; whether there were any."""
+        if not self._paths:
+            return False
+        folders = {Path(path).resolve() for path in self._paths}
+        packages = set()
+        for name in [name for name in list(sys.modules) if "." not in name and name not in self._modules]:
+            home = _home(name)
+            if home and _folder_of(PathFinder.find_spec(name)) in folders - {home}:
+                packages.add(name)
+        for name in [name for name in sys.modules if name.partition(".")[0] in packages]:
+            self._hidden[name] = sys.modules.pop(name)
+        return bool(packages)
+
+
+def _home(name: str) -> Path | None:
+    """The folder from which the package of a loaded module was imported, if it is a user's."""
+    package = name.partition(".")[0]
+    if package in ("supcore", "__main__") or package in sys.stdlib_module_names:
+        return None
+    return _folder_of(getattr(sys.modules.get(package), "__spec__", None))
+
+
+def _folder_of(spec: Any) -> Path | None:
+    """The folder with a module or a package, unless that is installed."""
+    if spec is None or not (spec.has_location or spec.submodule_search_locations):
+        return None
+    place = next(iter(spec.submodule_search_locations or [spec.origin]))
+    return None if "-packages/" in place else Path(place).parent.resolve()

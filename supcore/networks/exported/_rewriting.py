@@ -1,0 +1,129 @@
+"""Rewrite the recorded graph of an ONNX file for our kernels."""
+
+from collections.abc import Sequence
+from statistics import median
+from typing import Any
+
+import torch
+from torch import Tensor, fx, nn
+
+from supcore.networks.exported._fused_distances import fuse_distance, gather_whole_rows
+from supcore.networks.exported._graph_facts import calls, is_constant, note_facts, substitute
+from supcore.networks.fast.compiled_convolution import Convolution2d, TransposedConvolution2d, compile_convolution
+from supcore.networks.fast.convolution_3d import Convolution3d, TransposedConvolution3d, aten_convolution
+from supcore.networks.fast.fusion import ELU, RELU, Activation, fused
+
+aten = torch.ops.aten
+FEW_CHANNELS = 8  # the median of a graph whose layers are fastest with the channels first
+_CONVOLUTIONS = (aten.convolution.default, aten_convolution)
+# By the number of axes of the weight, and whether it is transposed.
+_LAYERS: dict[tuple[int, bool], Any] = {
+    (4, False): Convolution2d,
+    (4, True): TransposedConvolution2d,
+    (5, False): Convolution3d,
+    (5, True): TransposedConvolution3d,
+}
+
+
+def rewrite(module: fx.GraphModule, inputs: Sequence[Tensor]) -> None:
+    """Change a graph in place. Its tensors get another order in memory, so compare its results afterwards."""
+    graph = module.graph
+    for node in graph.nodes:
+        _without_side_effect(node)
+    note_facts(module, inputs)
+    channels = [node.meta["shape"][1] for node in graph.nodes if calls(node, *_CONVOLUTIONS)]
+    has_few_channels = bool(channels) and median(channels) <= FEW_CHANNELS
+
+    steps = [_simplify, gather_whole_rows, fuse_distance, lambda node: _fuse_convolution(node, has_few_channels)]
+    for step in steps:
+        for node in list(graph.nodes):
+            if node.users and not is_constant(node):
+                step(node)
+        graph.eliminate_dead_code()
+    _store_constants(module)
+    module.recompile()
+
+
+def _without_side_effect(node: Any) -> None:
+    """Let an operator such as ``relu_`` make a new tensor. The recorder has given later users its result anyway."""
+    schema = getattr(node.target, "_schema", None)
+    if schema is not None and schema.is_mutable and node.users:
+        operator = getattr(aten, schema.name.removeprefix("aten::").removesuffix("_"))
+        node.target = getattr(operator, schema.overload_name or "default")
+
+
+def _simplify(node: Any) -> None:
+    if calls(node, aten.view.default, aten._unsafe_view.default):
+        node.target = aten.reshape.default  # which takes any order in memory
+    elif calls(node, aten.alias.default):
+        node.replace_all_uses_with(node.args[0])
+    elif calls(node, aten.amin.default, aten.amax.default) and node.args[1:] == ([0],):
+        stacked = node.args[0]  # onnx2pytorch's way to the smaller one of two tensors
+        if calls(stacked, aten.stack.default) and len(stacked.args) == 1 and len(stacked.args[0]) == 2:
+            substitute(node, torch.minimum if node.target is aten.amin.default else torch.maximum, *stacked.args[0])
+
+
+def _fuse_convolution(node: Any, has_few_channels: bool) -> None:
+    """Replace a convolution, and a shortcut and an activation that alone use its result."""
+    layer = _layer(node) if calls(node, *_CONVOLUTIONS) else None
+    if layer is None:
+        return
+    compile_convolution(layer, has_few_channels=has_few_channels)
+
+    last, shortcut = node, None
+    following = _only_user(last)
+    if calls(following, aten.add.Tensor) and len(following.all_input_nodes) == 2:
+        (other,) = set(following.all_input_nodes) - {node}
+        if other.meta["shape"] == node.meta["shape"]:
+            last, shortcut = following, other
+    activation = _activation(_only_user(last))
+    if activation is not None:
+        last = _only_user(last)
+
+    def convolve(input: Tensor, plus: Tensor | None) -> Tensor:
+        return fused(layer, input, plus=plus, then=activation)
+
+    substitute(last, convolve, node.args[0], shortcut)
+
+
+def _layer(node: Any) -> nn.Module | None:
+    """The convolution of a node as a layer; None if its weights depend on the images."""
+    _, weight, bias, stride, padding, dilation, is_transposed, extra, groups = node.args
+    layer_class = _LAYERS.get((len(node.meta["shape"]), is_transposed))
+    if layer_class is None or not is_constant(weight) or not (bias is None or is_constant(bias)):
+        return None
+    settings = {"stride": stride, "padding": padding, "dilation": dilation, "groups": groups, "device": "meta"}
+    if is_transposed:
+        settings["output_padding"] = extra
+    layer = layer_class(node.args[0].meta["shape"][1], node.meta["shape"][1], weight.meta["shape"][2:], **settings)
+    layer.weight = nn.Parameter(weight.meta["value"], requires_grad=False)
+    layer.bias = None if bias is None else nn.Parameter(bias.meta["value"], requires_grad=False)
+    return layer
+
+
+def _only_user(node: fx.Node) -> Any:
+    return next(iter(node.users)) if len(node.users) == 1 else None
+
+
+def _activation(node: Any) -> Activation | None:
+    if calls(node, aten.leaky_relu.default):
+        return Activation("leaky_relu", node.args[1] if len(node.args) > 1 else 0.01)
+    if calls(node, aten.elu.default) and set(node.args[1:]) <= {1}:
+        return ELU
+    return RELU if calls(node, aten.relu.default) else None
+
+
+def _store_constants(module: fx.GraphModule) -> None:
+    """Compute once what does not depend on the images, and forget all other values."""
+    graph = module.graph
+    for node in list(graph.nodes):
+        if node.op == "call_function" and is_constant(node) and not all(map(is_constant, node.users)):
+            module.register_buffer(f"value_of_{node.name}", node.meta["value"])
+            with graph.inserting_before(node):
+                node.replace_all_uses_with(graph.get_attr(f"value_of_{node.name}"))
+    for node in graph.nodes:
+        node.meta.clear()
+    graph.eliminate_dead_code()
+    needed = {node.target for node in graph.nodes if node.op == "get_attr"}
+    for name in module._buffers.keys() - needed:
+        delattr(module, name)
