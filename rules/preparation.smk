@@ -10,7 +10,7 @@ from snakemake.logging import logger
 
 from supcore.earlier.records import ORIGINALS, convert_records
 from supcore.earlier.replaced_sups import keep_replaced_benchmark, keep_replaced_sups
-from supcore.earlier.results import unfinished_work
+from supcore.earlier.results import _corrected_since, unfinished_work
 from supcore.errors import SupError
 from supcore.workflow.changed_pairs import listed_pairs
 from supcore.workflow.checks import missing_files
@@ -61,6 +61,8 @@ def after_planning():
         raise WorkflowError(str(error)) from None
     if replaced:
         logger.warning(replaced)
+    if not CALL.makes_results:
+        tell_of_duration(CALL.jobs())
 
 
 def before_jobs():
@@ -93,10 +95,24 @@ def take_over_earlier_results():
             f"{converted} records of an earlier release: converted, with the originals in {ORIGINALS}"
         )
 
+    own_networks = [name for name in PLAN.networks if is_own_network(name)]
+    for network in _corrected_since(RESULTS, own_networks):
+        logger.warning(
+            f"Network {network} was measured before 0.6.0, which fixed how some ONNX files and classes are run. "
+            "To measure it again, add --forcerun evaluate_clean evaluate_perturbed"
+        )
+
     for unfinished in unfinished_work(SHARED):
         logger.warning(
             f"{unfinished}: belongs to an earlier release; its job begins anew, and you can delete the file"
         )
+
+
+def is_own_network(network):
+    """Whether a network is an ONNX file or code from outside the library."""
+    architecture = PLAN.architecture(network)
+    is_code = ":" in architecture and not architecture.startswith("examples.semi_")
+    return is_code or architecture.lower().endswith(".onnx")
 
 
 # ---- data sets, weights and downloads ----

@@ -42,6 +42,7 @@ with job(snakemake):
     for (study, caption), picture in zip(params.resists, files.resists, strict=True):
         resists.append((study, caption, picture))
 
+    left_out = {"Left out, since files could not be downloaded": ", ".join(params.left_out)} if params.left_out else {}
     page = landing_page(
         leaderboard(read_table(files.transfer), params.attacked),
         read_csv(files.comparison, COLUMNS),
@@ -53,6 +54,6 @@ with job(snakemake):
         tables=params.tables,
         figures=params.figures,
         folder=str(folder),
-        about={"Mode": params.mode, **code_version()},
+        about={"Mode": params.mode, **left_out, **code_version()},
     )
     write_text(snakemake.output.page, page)

@@ -50,7 +50,7 @@ def tiles(folder: str) -> str:
             leads = errors[size] - errors["full"]
             cells["lead on seen frames"] = _mean(leads["kitti2015_seen"])
             cells["lead on ETH3D"] = _mean(leads["eth3d"])
-            cells["its growth"] = _mean(leads["eth3d"] - leads["kitti2015_seen"])
+            cells["the difference"] = _mean(leads["eth3d"] - leads["kitti2015_seen"])
         printed.append(cells)
     return str(pd.DataFrame(printed).fillna("").to_markdown(index=False, disable_numparse=True))
 

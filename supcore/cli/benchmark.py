@@ -2,6 +2,7 @@
 
 import hashlib
 import os
+import shutil
 import sys
 from collections.abc import Sequence
 from contextlib import suppress
@@ -209,12 +210,15 @@ def _checkpoints(output: Path | None, count: int, protocol: int) -> list[Path]:
 
 def _print(verdicts: Sequence[dict[str, Any]], pairs: str) -> None:
     """Print the table, and what is wrong with its numbers; ``pairs`` says in words what they are measured on."""
-    from supcore.benchmark.table import printed, stored_rows
+    from supcore.benchmark.table import _fitted, printed, stored_rows
 
     has_truth = verdicts[0]["reference"] == "ground_truth"
     reference = "ground truth" if has_truth else "the clean prediction"
     click.echo(f"D1 (%) against {reference} on {pairs}; 95 % intervals; * tested now\n")
-    click.echo(printed(verdicts, stored_rows(verdicts[0])).to_string(index=False))
+    table = printed(verdicts, stored_rows(verdicts[0]))
+    if sys.stdout.isatty():  # a script that reads the table gets all columns
+        table = _fitted(table, shutil.get_terminal_size().columns)
+    click.echo(table.to_string(index=False))
     click.echo("\nEvery worst error is a lower bound: a stronger attack may exist.")
     if "found" in verdicts[0]:
         click.echo("It includes the pool of known perturbations; found is what the run reached without the pool.")

@@ -132,6 +132,14 @@ _IMAGENET_C = {
 _LEVELS = (0.5, 1, 2, 5)
 
 
+def _strength(name: str, severity: int | None = None) -> str:
+    """What a severity of a sensor's fault means, or all of them, in parentheses; empty for other corruptions."""
+    if not name.startswith("sensor_") or ":" in name:
+        return ""
+    levels = ", ".join(map(str, _LEVELS)) if severity is None else str(_LEVELS[severity - 1])
+    return f" ({levels} gray level{'' if levels == '1' else 's'})"
+
+
 def _wave(description: str, down: float, across: float) -> Corruption:
     """Interference with these periods in pixels, see :func:`supcore.corruptions.sensor.wave`."""
     severities = [(levels, (down, across)) for levels in _LEVELS]

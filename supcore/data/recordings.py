@@ -83,9 +83,10 @@ def _zipped(left: Path, right: Path, every: int | None) -> Iterator[NamedPair]:
     right_length = sum((Fraction(1, step) for step in right_steps), Fraction(0))
     if abs(left_length - right_length) >= Fraction(1, min(*left_steps, *right_steps)):
         text = f"{right}: has another number of frames than {left}, {len(right_steps)} and {len(left_steps)}"
-        report(
-            Doubt(f"{text}, so they may be of different moments; cut both to the same start and end", is_strong=True)
-        )
+        # Two cameras rarely stop at the same frame. Only a kept frame without a partner is a reason to stop.
+        kept_counts = {sum(frame.is_kept for frame in _frames(source, every)) for source in (left, right)}
+        text += ", so they may be of different moments; cut both to the same start and end"
+        report(Doubt(text, is_strong=len(kept_counts) > 1))
     kept = ((frame for frame in _frames(source, every) if frame.is_kept) for source in (left, right))
     for left_frame, right_frame in zip(*kept, strict=False):
         left_view = left_frame.read()[0]

@@ -77,6 +77,24 @@ OPEN_DATASETS = {
         citation=_MIDDLEBURY_PAPERS,
     ),
 }
+# Glob patterns by which the folder of a data set is recognized, by layout.
+_MARKS = {
+    "kitti2015": ("training/disp_noc_0", "training/disp_occ_0"),
+    "kitti2012": ("training/disp_noc", "training/disp_occ"),
+    "flyingthings3d": ("frames_*pass/TEST",),
+    **{layout: dataset.marks for layout, dataset in OPEN_DATASETS.items()},
+}
+
+
+def _find_dataset(layout: str, top: Path) -> Path | None:
+    """The root of an unpacked data set, given that folder, one up to three levels above it, or one right inside it."""
+    marks = _MARKS.get(layout)
+    if marks is None:
+        return None
+    folder = folder_with(top, marks, depth=0) or folder_with(top / layout, marks) or folder_with(top, marks)
+    if folder is None and top.name.startswith(("training", "frames_")) and top.is_dir():
+        return folder_with(top.absolute().parent, marks, depth=0)
+    return folder
 
 
 def obtain_dataset(layout: str, *, downloads: Path, registry: Registry | None = None, root: Path | None = None) -> Path:
@@ -105,10 +123,7 @@ def obtain_dataset(layout: str, *, downloads: Path, registry: Registry | None = 
     with FileLock(downloads / f".{folder.name}.lock"), ExitStack() as in_use:
         if _is_filled(folder):  # by another process, while this one waited
             return folder
-        if root is None:
-            archives = [_published_archive(file, downloads, in_use) for file in files]
-        else:
-            archives = own_archives(layout, root)
+        archives = own_archives(layout, root) if root else _published_archives(files, downloads, in_use)
         unpack_together(archives, folder, dataset.content)
 
     terms = dataset_terms(layout, registry)
@@ -127,13 +142,13 @@ def dataset_folder(layout: str, *, downloads: Path, root: Path | None = None) ->
         raise SupError(f"data set {layout}: give its folder; only {', '.join(OPEN_DATASETS)} can be downloaded")
     if root is None:
         # The user may have unpacked it there, with the folders of its archives around it.
-        return folder_with(downloads / layout, OPEN_DATASETS[layout].marks) or downloads / layout
+        return _find_dataset(layout, downloads / layout) or downloads / layout
     if layout not in OPEN_DATASETS:
-        return root
+        return _find_dataset(layout, root) or root
 
     archives = own_archives(layout, root)
     if not archives:
-        return folder_with(resolve_path(root), OPEN_DATASETS[layout].marks) or root
+        return _find_dataset(layout, resolve_path(root)) or root
     # Other archives get another folder, so that the latest ones count.
     states = [(archive.name, archive.stat().st_size, archive.stat().st_mtime_ns) for archive in archives]
     return downloads / f"{layout}_{hashlib.sha256(repr(states).encode()).hexdigest()[:8]}"
@@ -174,12 +189,16 @@ def _remote_file(name: str, registry: Registry | None) -> RemoteFile:
     return registry.file(name)
 
 
-def _published_archive(file: RemoteFile, downloads: Path, in_use: ExitStack) -> Path:
-    """The path of a checked archive: a copy with its hash anywhere in ``downloads``, or else the download."""
-    copy = find_by_hash(downloads, file.sha256, file.size)
-    if copy is not None:
-        return copy
-    try:
-        return in_use.enter_context(obtained_file(file, downloads))
-    except SupError as error:
-        raise SupError(f"{error}, or give a copy of your own as the root of the data set") from error
+def _published_archives(files: list[RemoteFile], downloads: Path, in_use: ExitStack) -> list[Path]:
+    """The paths of checked archives: of each, a copy with its hash anywhere in ``downloads``, or else the download."""
+    archives = []
+    problems = []
+    for file in files:
+        try:
+            copy = find_by_hash(downloads, file.sha256, file.size)
+            archives.append(copy or in_use.enter_context(obtained_file(file, downloads)))
+        except SupError as error:
+            problems.append(str(error))
+    if problems:
+        raise SupError(f"{'; '.join(problems)}, or give a copy of your own as the root of the data set")
+    return archives

@@ -13,6 +13,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
+from urllib.parse import urlsplit
 
 from filelock import FileLock
 
@@ -43,23 +44,27 @@ class Expected:
 
 @dataclass(frozen=True)
 class Retry:
-    """Number of attempts, and seconds to wait after the first; this doubles each time."""
+    """Number of attempts; seconds to wait after the first, which double each time; seconds of silence that end one."""
 
     attempts: int = 5
     backoff: float = 1.0
+    timeout: float = 60.0
 
 
 class DownloadError(SupError):
-    """A file cannot be downloaded; ``reason`` says why, and ``summary`` also which file."""
+    """A file cannot be downloaded; ``reason`` says why, and ``summary`` also which file, and from where."""
 
-    def __init__(self, target: Path, reason: str) -> None:
-        super().__init__(f"{target.name}: {reason}; try again later, or save the file as {target} yourself")
+    def __init__(self, target: Path, reason: str, address: str = "") -> None:
+        origin = f", from {address}" if address else ""
+        super().__init__(f"{target.name}: {reason}; try again later, or save the file as {target} yourself{origin}")
         self.reason = reason
-        self.summary = f"{target.name} ({reason})"
+        self.summary = f"{target.name} ({reason}){origin}"
 
 
 UNKNOWN = Expected()
 DEFAULT_RETRY = Retry()
+_ONE_SHORT_ATTEMPT = Retry(attempts=1, timeout=5.0)
+_CONNECT_SECONDS = 10.0  # a firewall often drops a connection without an answer
 
 
 def find_problem(path: Path, expected: Expected) -> str | None:
@@ -101,8 +106,19 @@ def fetch(source: Source | str, target: Path, *, expected: Expected = UNKNOWN, r
         problem = _download(source, unchecked, retry) or find_problem(unchecked, expected)
         if problem:
             reason = sanitized(without_password(problem), 300)
-            raise DownloadError(target, reason)
+            raise DownloadError(target, reason, without_password(_address(source)))
         unchecked.replace(temporary)
+
+
+def _address(source: Source | str) -> str:
+    """Where a browser finds a file."""
+    if isinstance(source, HubSource):
+        return f"https://huggingface.co/{source.hub}/resolve/{source.revision or 'main'}/{source.file}"
+    if isinstance(source, PypiSource):
+        return f"https://pypi.org/project/{source.project}/{source.version}/#files"
+    if isinstance(source, DriveSource):
+        return f"https://drive.google.com/uc?id={source.id}"
+    return source if isinstance(source, str) else source.url
 
 
 def _download(source: Source | str, target: Path, retry: Retry) -> str | None:
@@ -112,12 +128,8 @@ def _download(source: Source | str, target: Path, retry: Retry) -> str | None:
             _from_hub(source, target)
         elif isinstance(source, PypiSource):
             _from_index(source, target)
-        elif isinstance(source, DriveSource):
-            _from_web(f"https://drive.google.com/uc?id={source.id}", target, retry)
-        elif isinstance(source, str):
-            _from_web(source, target, retry)
         else:
-            _from_web(source.url, target, retry)
+            _from_web(_address(source), target, retry)
     except Exception as error:  # the libraries' errors have no class in common
         # The hub's error for a missing file has general advice. Its cause says what happened.
         cause = error.__cause__ if isinstance(error, FileNotFoundError) else None
@@ -132,10 +144,20 @@ def _from_web(url: str, target: Path, retry: Retry) -> None:
     import gdown
     import requests
 
+    # gdown poses as an old browser. Google Drive needs that, and some other servers refuse it.
+    is_drive = (urlsplit(url).hostname or "").endswith(".google.com")
     # gdown tries again after a lost connection, but not after an error of the server, such as 503.
     for attempt in range(retry.attempts):
         try:
-            gdown.download(url, str(target), quiet=not sys.stderr.isatty(), timeout=60, retries=retry.attempts - 1)
+            gdown.download(
+                url,
+                str(target),
+                quiet=not sys.stderr.isatty(),
+                timeout=(min(_CONNECT_SECONDS, retry.timeout), retry.timeout),
+                retries=retry.attempts - 1,
+                user_agent=None if is_drive else "supcore",
+                use_cookies=False,
+            )
             return
         except requests.HTTPError as error:
             is_last = attempt + 1 == retry.attempts
@@ -181,7 +203,7 @@ def _from_hub(source: HubSource, target: Path) -> None:
 
 
 # ---- the folder of downloads -----------------------------------------------------------------------------------------
-def downloaded_file(file: RemoteFile, downloads: Path) -> Path:
+def downloaded_file(file: RemoteFile, downloads: Path, retry: Retry = DEFAULT_RETRY) -> Path:
     """The path of a file in the folder ``downloads``. It is downloaded unless it is there."""
     path = downloads / file.name
     with file_errors(f"{downloads}: cannot be used", "choose another downloads folder"):
@@ -189,18 +211,18 @@ def downloaded_file(file: RemoteFile, downloads: Path) -> Path:
         with FileLock(downloads / f".{file.name}.lock"):  # two processes may want the same archive
             if not path.exists():
                 logger.info("%s: downloading; license: %s", file.name, file.license)
-                fetch(file.source, path, expected=Expected(file.sha256, file.size))
+                fetch(file.source, path, expected=Expected(file.sha256, file.size), retry=retry)
     return path
 
 
 @contextmanager
-def obtained_file(file: RemoteFile, downloads: Path) -> Iterator[Path]:
+def obtained_file(file: RemoteFile, downloads: Path, retry: Retry = DEFAULT_RETRY) -> Iterator[Path]:
     """Yield the path of a file in the folder ``downloads``, after a check. The file is downloaded unless it is there.
 
     If no SHA-256 is known, that of this copy is recorded once the caller's block has ended without an error. Later
     copies must have the same.
     """
-    path = downloaded_file(file, downloads)
+    path = downloaded_file(file, downloads, retry)
     pins = downloads / PINS
     pinned = None if file.sha256 else _read_pins(pins).get(file.name)
     known_hash = file.sha256 or pinned
@@ -227,7 +249,12 @@ def _read_pins(path: Path) -> dict[str, str]:
 
 # ---- checkpoints -----------------------------------------------------------------------------------------------------
 def obtain_checkpoint(
-    entry: Checkpoint, destination: Path, *, downloads: Path, read: Callable[[Path], object] | None = None
+    entry: Checkpoint,
+    destination: Path,
+    *,
+    downloads: Path,
+    read: Callable[[Path], object] | None = None,
+    retry: Retry = DEFAULT_RETRY,
 ) -> Path:
     """Write a checkpoint that the paper's authors released, such as weights or a perturbation, to a file.
 
@@ -240,6 +267,7 @@ def obtain_checkpoint(
         destination: where to write it.
         downloads: folder of downloaded files.
         read: function that reads the checkpoint. If it raises a SupError, the hash of the file is not recorded.
+        retry: how often to try the last source.
 
     Returns:
         The destination.
@@ -250,7 +278,7 @@ def obtain_checkpoint(
             take_checkpoint(entry, file, member, temporary, read)
 
         def download(origin: Origin) -> None:
-            with obtained_file(origin.file, downloads) as file:
+            with obtained_file(origin.file, downloads, _retry_of(origin, entry, retry)) as file:
                 take(file, origin.member)
 
         if entry.path:
@@ -262,6 +290,11 @@ def obtain_checkpoint(
         if problems:
             raise SupError(f"{entry.label}: {'; '.join(map(str, problems))}")
     return destination
+
+
+def _retry_of(origin: Origin, entry: Checkpoint, last: Retry = DEFAULT_RETRY) -> Retry:
+    """How often to try a source of a checkpoint: only the last one is worth waiting for."""
+    return last if origin == entry.origins[-1] else _ONE_SHORT_ATTEMPT
 
 
 def try_sources(

@@ -1,13 +1,12 @@
 """A decorator for functions that take the arguments of an earlier release beside today's.
 
-A call with earlier arguments goes to a function of ``functions.py``, whose documentation says what to write today.
+A call with earlier arguments goes to a function of ``_arguments.py``, whose documentation says what to write today.
 """
 
 import inspect
 import warnings
 from collections.abc import Callable, Mapping
-from functools import wraps
-from importlib import import_module
+from functools import partial, wraps
 from typing import Any, cast
 
 from supcore.earlier.adapters import Function
@@ -31,7 +30,7 @@ def earlier_call(
     """Pass calls with the arguments of an earlier release on to another function, with a warning.
 
     Args:
-        name: of the function in ``functions.py`` that takes them.
+        name: of the function in ``_arguments.py`` that takes them.
         arguments: the names that only that function has. The decorated one lists them as ``earlier_arguments``.
         is_earlier: tells such a call by its arguments. By default, it is one that today's function cannot take.
         in_signature: let ``inspect.signature`` accept both kinds of calls, where a required argument has a new name.
@@ -43,11 +42,13 @@ def earlier_call(
             looks_earlier = is_earlier(*values, **options) if is_earlier else not _takes(function, values, options)
             if not looks_earlier:
                 return function(*values, **options)
-            earlier = getattr(import_module("supcore.earlier.functions"), name)
+            from supcore.earlier import _arguments  # and with it pandas
+
+            earlier = partial(getattr(_arguments, name), inspect.getmodule(function))
             if not _takes(earlier, values, options):
                 return function(*values, **options)  # wrong in every release, which today's function says
             called = function.__qualname__.removesuffix(".__init__")
-            warnings.warn(f"{called}: {earlier.__doc__}", DeprecationWarning, stacklevel=2)
+            warnings.warn(f"{called}: {earlier.func.__doc__}", DeprecationWarning, stacklevel=2)
             return earlier(*values, **options)
 
         call.earlier_arguments = arguments  # type: ignore[attr-defined]

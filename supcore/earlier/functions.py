@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
+from importlib import import_module
 from pathlib import Path
-from types import SimpleNamespace
 from typing import Any
 
 import numpy as np
@@ -25,14 +25,14 @@ from supcore.data.image_io import read_disparity, stored_map
 from supcore.data.layouts import find_layout
 from supcore.data.pairing import Paths, check_pairs, find_files, visible_files
 from supcore.device import fix_arithmetic
-from supcore.download.obtain import DEFAULT_RETRY, UNKNOWN, Expected, Retry, fetch, find_problem
+from supcore.download.obtain import Expected, Retry, fetch
 from supcore.download.registry import DriveSource, PypiSource
+from supcore.earlier import _arguments
 from supcore.errors import SupError
 from supcore.evaluation.metric_table import asked_metrics
-from supcore.files import atomic_path, read_json, sha256
+from supcore.files import read_json, sha256
 from supcore.metrics import mean_over_pixels
 from supcore.networks.fast.matching_convolution import warp_right
-from supcore.networks.layers.residual_features import PyramidFeatures
 from supcore.perturbation import StereoPerturbation
 from supcore.reporting.missing_numbers import missing_reason
 from supcore.resume import network_identity
@@ -111,22 +111,6 @@ def verify_cache(folder: str | Path) -> None:
             raise SupError(f"{file}: is missing or damaged; delete the folder and run again")
 
 
-def fetch_url(
-    url: str, target: Path, *, expected: Expected = UNKNOWN, session: Any = None, retry: Retry = DEFAULT_RETRY
-) -> None:
-    """Now ``supcore.download.fetch(url, target)``, which takes proxies and certificates from the environment."""
-    if session is None:
-        fetch(url, target, expected=expected, retry=retry)
-        return
-    with atomic_path(target) as temporary:
-        response = session.get(url, timeout=60)
-        response.raise_for_status()
-        temporary.write_bytes(response.content)
-        problem = find_problem(temporary, expected)
-        if problem:
-            raise SupError(f"{target.name}: {problem}; try again later")
-
-
 def fetch_drive(file_id: str, target: Path, *, expected: Expected, retry: Retry) -> None:
     """Now ``supcore.download.fetch(DriveSource(file_id), target)``."""
     fetch(DriveSource(file_id), target, expected=expected, retry=retry)
@@ -186,31 +170,6 @@ def matching_volume(left: Tensor, right: Tensor, samples: Tensor, *context: Tens
     """Now ``supcore.networks.deeppruner.convolve_matching_volume(layer, left, right, samples, *context)``."""
     lefts, *contexts = (m.unsqueeze(2).expand(-1, -1, samples.shape[1], -1, -1) for m in (left, *context))
     return torch.cat((lefts, warp_right(right, samples), samples.unsqueeze(1).to(left.dtype), *contexts), dim=1)
-
-
-def make_pyramid_features(
-    features: PyramidFeatures,
-    base: int,
-    block_counts: Sequence[int],
-    pooling_sizes: Sequence[int],
-    deformable_layers: Sequence[int],
-    align_corners: bool,
-    **options: Any,
-) -> None:
-    """Now ``PyramidFeatures(options)``, with the options of a network."""
-    chosen: Any = SimpleNamespace(
-        base_channels=base,
-        block_counts=block_counts,
-        pooling_sizes=pooling_sizes,
-        deformable_layers=deformable_layers,
-        align_corners=align_corners,
-    )
-    PyramidFeatures.__init__(features, chosen, **options)
-
-
-def draw_batch_of_share(pairs: Any, options: Any, step: int, share: Shard) -> tuple[Tensor, Tensor, Tensor]:
-    """Now ``supcore.training.batches.draw_batch(pairs, options, step, shard)``."""
-    return draw_batch(pairs, options, step, share)
 
 
 @dataclass(frozen=True)
@@ -308,62 +267,6 @@ class_bars, corruption_bars, per_image_bars, finetuning_curves, sampling_curves 
 )
 
 
-def line_panels_with_looks(
-    panels: Mapping[str, Mapping[str, pd.DataFrame]],
-    looks: Mapping[str, Mapping[str, Any]],
-    *,
-    x: str,
-    x_label: str,
-    metric: str,
-    title: str,
-) -> Any:
-    """Now ``line_panels(panels, looks, title, x=x, metric=metric)``, which knows the labels of its columns."""
-    figure = reporting.curves.line_panels(panels, looks, title, x=x, metric=metric)
-    for axes in figure.axes:
-        axes.set_xlabel(x_label)
-    return figure
-
-
-def chosen_scenes_of_one_source(
-    clean: pd.DataFrame, attacked: pd.DataFrame, *, size: str, epsilon: float, seed: int
-) -> Any:
-    """Now ``chosen_scenes(clean, attacked, sup)``, with source, size, epsilon and seed of the SUP."""
-    sup = {"source": attacked["source"].iloc[0], "size": size, "epsilon": epsilon, "seed": seed}
-    return reporting.pictures.chosen_scenes(clean, attacked, sup)
-
-
-def qualitative_panel(
-    left: Any,
-    right: Any,
-    sup_left_tiled: Any,
-    clean_disparity: Any,
-    attacked_disparity: Any,
-    ground_truth: Any,
-    max_disparity: float,
-    title: str = "",
-) -> Any:
-    """Now ``qualitative_panel(photograph, perturbed, …, title, limit=max_disparity)``, without the right view."""
-    del right
-    photograph = np.clip(np.asarray(left) - np.asarray(sup_left_tiled), 0, 1)
-    maps = clean_disparity, attacked_disparity, ground_truth
-    return reporting.pictures.qualitative_panel(photograph, left, sup_left_tiled, *maps, title, limit=max_disparity)
-
-
-def leaderboard(
-    table: pd.DataFrame,
-    attacked: Mapping[str, Sequence[str]] | None = None,
-    families: Mapping[str, str | None] | None = None,
-    published: Mapping[str, Mapping[str, Any]] | None = None,
-) -> list[dict[str, Any]]:
-    """Now ``leaderboard(table, attacked, about)``, with the ``family``, ``year`` and ``license`` of each network."""
-    about: dict[str, dict[str, Any]] = {}
-    for network, facts in (published or {}).items():
-        about[network] = dict(facts)
-    for network, family in (families or {}).items():
-        about.setdefault(network, {})["family"] = family
-    return reporting.leaderboard.leaderboard(table, attacked, about)
-
-
 def paper_rows(study: str, table: pd.DataFrame) -> pd.DataFrame:
     """Now ``supcore.studies.make_study(study, {}).paper_rows(table)``."""
     return make_study(study, {}).paper_rows(table)
@@ -410,3 +313,17 @@ def views_of_whole_tiles(pairs: Sequence[Any], device: torch.device) -> tuple[Te
     left, right = stack_pairs(pairs).views(device)
     height, width = (side // 48 * 48 for side in left.shape[2:])
     return left[..., :height, :width], right[..., :height, :width]
+
+
+def _call_in(module: str, function: Callable[..., Any], *values: Any, **options: Any) -> Any:
+    """Now the function of today that the documentation in ``_arguments.py`` names."""
+    return function(import_module(f"supcore.{module}"), *values, **options)
+
+
+fetch_url = partial(_call_in, "download.obtain", _arguments.fetch_url)
+make_pyramid_features = partial(_call_in, "networks.layers.residual_features", _arguments.make_pyramid_features)
+draw_batch_of_share = partial(_call_in, "training.batches", _arguments.draw_batch_of_share)
+line_panels_with_looks = partial(_call_in, "reporting.curves", _arguments.line_panels_with_looks)
+chosen_scenes_of_one_source = partial(_call_in, "reporting.pictures", _arguments.chosen_scenes_of_one_source)
+qualitative_panel = partial(_call_in, "reporting.pictures", _arguments.qualitative_panel)
+leaderboard = partial(_call_in, "reporting.leaderboard", _arguments.leaderboard)

@@ -16,6 +16,7 @@ from supcore.device import at_least_float32
 from supcore.errors import NoGradientError, SupError
 from supcore.inputs import IMAGENET_MEAN as IMAGENET_MEAN
 from supcore.inputs import PairCheck
+from supcore.networks._markers import find_marker
 from supcore.ops.convolution_kernels import _faster_precision
 
 # The defaults of the attributes that `stated` reads as whole numbers. All others are a height and a width.
@@ -226,7 +227,14 @@ class StereoNetwork(nn.Module, ABC):
         right = _resized(right, fixed_size)
         maps = self.__run_padded(left, right, extra_block, **options)
         stretch = width / fixed_size[1]
-        return [stretch * _resized(disparity, (height, width)) for disparity in maps]
+        resized = [stretch * _resized(disparity, (height, width)) for disparity in maps]
+
+        # Interpolation would blend a marker for "no match" into its neighbors, where no check finds it.
+        marker = None if torch.is_grad_enabled() else find_marker(maps[0])
+        if marker is not None:
+            nearest = F.interpolate(maps[0], (height, width), mode="nearest-exact")
+            resized[0] = torch.where(nearest == marker, marker, stretch * nearest)
+        return resized
 
     # Two underscores keep a method apart from those of subclasses, which may have had its name first.
     def __check_size(self, height: int, width: int) -> None:

@@ -9,6 +9,7 @@ from torch import Tensor
 from supcore.correspondence import Image, Map, factor_text, fit_of, number_text
 from supcore.doubts import Doubt, report
 from supcore.errors import SupError
+from supcore.networks._markers import find_marker
 from supcore.networks.registry import NETWORKS, ZOO_NETWORKS, is_onnx_file
 
 if TYPE_CHECKING:
@@ -22,7 +23,6 @@ _AHEAD_OF_PLANE = 0.9
 _WRONG_UNIT = 3.8
 _LARGE_FACTOR = 1.9
 _FORGIVEN = 3  # px
-_SMALLEST_MARKER = 255  # of the positive ones, such as 255 and 65535
 _REMEDY = (
     "return pixels, x in the left view minus x in the right one; a program has the options disparity_scale and sign"
 )
@@ -140,26 +140,6 @@ def _beats_a_plane(left: Image, right: Image, disparity: Map) -> bool:
     of_map = fit_of(left, right, disparity)
     of_plane = fit_of(left, right, np.full_like(disparity, np.nanmedian(disparity[disparity != 0])))
     return of_map is not None and of_plane is not None and of_map.mismatch < _AHEAD_OF_PLANE * of_plane.mismatch
-
-
-def find_marker(disparity: Tensor) -> float | None:
-    """The number that stands for "no match" in some maps: one that many pixels have, far from all others.
-
-    Examples:
-        >>> [find_marker(torch.tensor([3.0, 4.5, value, value])) for value in (-1, 0, 9, 65535)]
-        [-1.0, None, None, 65535.0]
-    """
-    lowest, highest = disparity.aminmax()
-    if lowest == highest:
-        return None
-    # A dense map may dip a little below zero. Markers are -1 or less, or many.
-    is_clear = lowest <= -1 or (disparity == lowest).float().mean() > 0.01
-    if lowest < 0 and is_clear and (disparity == lowest).sum() > 1 and disparity[disparity > lowest].min() >= 0:
-        return float(lowest)
-    is_frequent = highest >= _SMALLEST_MARKER and (disparity == highest).sum() > 1
-    if is_frequent and 1.5 * disparity[disparity < highest].max() < highest:
-        return float(highest)
-    return None
 
 
 def check_any_positive(name: str, any_positive: bool) -> None:

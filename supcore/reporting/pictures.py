@@ -3,6 +3,7 @@
 import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Any
 
 import numpy as np
@@ -50,13 +51,14 @@ class Scene:
     clean: float | None
     attacked: float
 
-    def describe(self) -> str:
-        """Number and errors, for titles."""
+    def describe(self, name: str = "") -> str:
+        """The name of the image, or else its number, and its errors, for titles."""
+        name = name or f"image {self.image}"
         space = "\N{NO-BREAK SPACE}"
         attacked = f"{self.attacked:.1f}{space}%"
         if self.clean is None:
-            return f"image {self.image}, D1 against the clean prediction {attacked}"
-        return f"image {self.image}, D1 {self.clean:.1f}{space}% clean, {attacked} attacked"
+            return f"{name}, D1 against the clean prediction {attacked}"
+        return f"{name}, D1 {self.clean:.1f}{space}% clean, {attacked} attacked"
 
 
 @earlier_call("chosen_scenes_of_one_source", ("size", "epsilon", "seed"))
@@ -92,6 +94,18 @@ def _scene(attacked: "pd.Series[Any]", clean: pd.DataFrame) -> Scene:
     same_image = clean[(clean["image"] == attacked["image"]) & (clean["reference"] == attacked["reference"])]
     clean_error = float(same_image["d1"].iloc[0]) if len(same_image) else None
     return Scene(int(attacked["image"]), str(attacked["reference"]), clean_error, float(attacked["d1"]))
+
+
+def _scene_name(files: Sequence[str | Path], image: int) -> str:
+    """What tells one of some image files from the others: its name, or its folder if all are called alike.
+
+    Examples:
+        >>> _scene_name(["a/7.png", "a/8.png"], 1), _scene_name(["forest/im0.png", "facade/im0.png"], 0)
+        ('8.png', 'forest')
+    """
+    paths = list(map(Path, files))
+    is_repeated = [path.name for path in paths].count(paths[image].name) > 1
+    return paths[image].parent.name if is_repeated else paths[image].name
 
 
 # ---- pictures --------------------------------------------------------------------------------------------------------

@@ -22,7 +22,7 @@ STRIPES = "stripes"  # in the column `source`
 
 
 class StripesStudy(StripesPlan, Study):
-    """Errors under plain stripes against the disparity that they pretend."""
+    """Errors under plain stripes against their apparent disparity."""
 
     labels = ("pretended",)
     measures = ("d1", "epe", "followed")
@@ -70,7 +70,7 @@ class StripesStudy(StripesPlan, Study):
     def matrices(self, shown: pd.DataFrame) -> Iterator[reporting.Matrix]:
         """D1 by pretended disparity and network, one printed table per data set and epsilon."""
         layout = reporting.TableLayout(
-            "pretended", "target", ("pretended disparity (px)", "network"), reporting.HIGHEST_IN_COLUMN
+            "pretended", "target", ("apparent disparity (px)", "network"), reporting.HIGHEST_IN_COLUMN
         )
         for (_, epsilon), rows in reporting.groups(shown, ["dataset", "epsilon"]):
             bound = epsilon_text(epsilon)
@@ -81,7 +81,7 @@ class StripesStudy(StripesPlan, Study):
         """One panel per network, for the largest epsilon: the share of pixels that move, and of those that follow."""
         strongest = shown[shown["epsilon"] == shown["epsilon"].max()]
         moved = "moved"
-        followed = "moved to the disparity that the stripes pretend"
+        followed = "moved to the apparent disparity of the stripes"
         panels = {}
         for network in ordered(strongest["target"]):
             rows = strongest[strongest["target"] == network]

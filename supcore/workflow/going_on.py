@@ -4,7 +4,7 @@ Snakemake cannot change its plan once it knows which files its jobs need. So the
 and ``supcore run`` starts it again, with one more file of configuration that removes these entries.
 """
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from pathlib import Path
@@ -13,6 +13,7 @@ from typing import Any
 import yaml
 
 from supcore.files import write_text
+from supcore.files.yaml_files import read_yaml
 from supcore.workflow.needed_files import MissingFilesError
 
 _CAN_GO_ON = ContextVar("can_go_on", default=False)
@@ -44,6 +45,17 @@ def able_to_go_on() -> Iterator[None]:
         yield
     finally:
         _CAN_GO_ON.reset(token)
+
+
+def _left_out(files: Iterable[str | Path]) -> list[str]:
+    """The networks, SUPs and data sets that a run goes on without, given the files of its configuration."""
+    names = []
+    for file in map(Path, files):
+        if file.name == "left_out.yaml":
+            removals = read_yaml(file)
+            names += [*removals.get("networks", ()), *removals.get("datasets", ())]
+            names += removals.get("sups", {}).get("sources", ())
+    return names
 
 
 def ask_to_go_on(error: MissingFilesError, lost: Collection[str], overlay: Path) -> None:

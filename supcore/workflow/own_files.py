@@ -12,8 +12,8 @@ from typing import Any
 
 import yaml
 
-from supcore.download.copies import folder_with, folders_below
-from supcore.download.datasets import OPEN_DATASETS, own_archives
+from supcore.download.copies import folders_below
+from supcore.download.datasets import _MARKS, OPEN_DATASETS, _find_dataset, own_archives
 from supcore.errors import SupError, file_errors
 from supcore.files import write_text
 from supcore.files.package_files import expanded
@@ -22,13 +22,7 @@ FRAMES = Path("data/real_frames")
 WEIGHTS = Path("downloads/own_weights")
 OVERLAY = Path("data/real_frames.yaml")  # what a configuration must know about the frames that were found
 
-# Glob patterns by which the folder of each data set is recognized.
-MARKS = {
-    "kitti2015": ("training/disp_noc_0", "training/disp_occ_0"),
-    "kitti2012": ("training/disp_noc", "training/disp_occ"),
-    "flyingthings3d": ("frames_*pass/TEST",),
-    **{name: OPEN_DATASETS[name].marks for name in ("eth3d", "middeval3", "middlebury2006")},
-}
+MARKS = {layout: marks for layout, marks in _MARKS.items() if layout != "middlebury2005"}  # which no target reads
 WITH_ACCOUNT = ("kitti2015", "kitti2012", "flyingthings3d")
 # The data sets that each target reads.
 USED = {"released": tuple(MARKS), "real": WITH_ACCOUNT, "paper": ("kitti2015",)}
@@ -107,11 +101,8 @@ def link_frames(top: Path, used: tuple[str, ...]) -> None:
 def find_datasets(top: Path) -> dict[str, Path]:
     """The data sets in a folder or up to three levels below it, or in an archive of an open one, by layout."""
     datasets = {}
-    for name, marks in MARKS.items():
-        # The folder with the name of the data set comes first. The user may also have named a folder inside of it.
-        folder = folder_with(top / name, marks) or folder_with(top, marks)
-        if folder is None and top.name.startswith(("training", "frames_")):
-            folder = folder_with(top.absolute().parent, marks, depth=0)
+    for name in MARKS:
+        folder = _find_dataset(name, top)
         if folder is None and name in OPEN_DATASETS:
             folder = _folder_of_archives(name, top)
         if folder is not None:
@@ -141,6 +132,11 @@ def _released_overlays(present: Mapping[str, Path]) -> list[str]:
     overlays = ["config/overlays/released/open_data.yaml"]
     overlays += [f"config/overlays/released/{name}.yaml" for name in WITH_ACCOUNT if name in present]
     roots = {name: {"root": str(folder)} for name, folder in present.items() if name in OPEN_DATASETS}
+    if "middeval3" in roots:
+        sizes = {folder.name for folder in present["middeval3"].glob("training[FHQ]")}
+        if sizes and "trainingQ" not in sizes:
+            print("This copy of MiddEval3 lacks the quarter size, which is downloaded", file=sys.stderr)
+            del roots["middeval3"]
     return overlays + _overlay_of(roots)
 
 

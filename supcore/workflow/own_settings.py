@@ -13,7 +13,7 @@ from typing import Any
 
 from supcore.earlier.configurations import STEPS_WITH_A_SIZE
 from supcore.errors import SupError
-from supcore.files.package_files import portable_path
+from supcore.files.package_files import portable_path, shipped_file
 from supcore.files.yaml_files import read_yaml
 from supcore.workflow.sources import STEP_SIZE_KEYS
 
@@ -23,6 +23,7 @@ COMMAND_LINE = "--config"
 FEW_STEPS_SHARE = 0.2
 _OTHER_BUNDLED = ("config/benchmark.yaml", "config/paper.yaml", "config/robust_design.yaml")
 _OVERLAYS = "config/overlays/"
+_OPEN_DATA = "config/overlays/released/open_data.yaml"
 
 
 @dataclass
@@ -109,6 +110,8 @@ def prefer_own_settings(config: Mapping[str, Any], files: Iterable[str | Path]) 
     if not isinstance(sups, dict):
         return []
     places = find_places(sups, files)
+    if _OPEN_DATA in places.names:
+        _follow_on_open_data(config, places)
     changes = []
     for prefix, settings in _scopes(sups).items():
         changes += _prefer_size(sups, prefix, settings, places)
@@ -117,6 +120,34 @@ def prefer_own_settings(config: Mapping[str, Any], files: Iterable[str | Path]) 
     changes += _prefer_seeds(sups, places)
     _leave_out_snapshots(sups, places)
     return changes
+
+
+def _follow_on_open_data(config: Mapping[str, Any], places: Places) -> None:
+    """Apply the user's epsilons, seeds, networks and sources to the SUPs that ``make released`` makes on MiddEval3."""
+    sups = config["sups"]
+    for name, source in sources_of(sups).items():
+        for key in ("epsilons", "seeds"):
+            place = f"sources.{name}.{key}"
+            is_bundled = places.bundled.get(place) == _OPEN_DATA and place not in places.own
+            if is_bundled and key in places.own and "released" not in source:
+                source.pop(key, None)
+
+    # Without KITTI, the common training pairs are gone, and with them every source that names none.
+    if "training" in places.own or places.bundled.get("training") != "config/released.yaml":
+        return
+    if config["datasets"].get("synthetic_driving"):
+        return
+    overlay = read_yaml(shipped_file(_OPEN_DATA))
+    bundled_networks = {*overlay["networks"], *read_yaml(shipped_file("config/released.yaml"))["networks"]}
+    own_sources = [name for name in sources_of(sups) if any(key.startswith(f"sources.{name}.") for key in places.own)]
+    for name, network in config["networks"].items():
+        is_added = name not in bundled_networks and isinstance(network, dict) and not network.get("target_only")
+        if is_added and "each_network" in sources_of(sups) and "released" in (network.get("weights") or ()):
+            sups["sources"].setdefault(name, {})
+            own_sources.append(name)
+    for name, source in sources_of(sups).items():
+        if name in own_sources and "released" not in source:
+            source.setdefault("training", dict(overlay["sups"]["sources"]["anynet_middeval3"]["training"]))
 
 
 def _scopes(sups: dict[str, Any]) -> dict[str, dict[str, Any]]:

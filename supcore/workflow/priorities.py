@@ -3,27 +3,13 @@
 Otherwise a core waits for that evaluation at the end. Snakemake's ``--prioritize`` would give all of them one priority.
 """
 
-# The time of a prediction beside PSMNet's, roughly. No result depends on it. Other networks count as slow.
-TIMES = {
-    "psmnet": 1,
-    "psmnet_deform6": 1.1,
-    "psmnet_deform25": 1.6,
-    "psmnet_deform25_patchmatch": 1.4,
-    "deeppruner": 0.8,
-    "deeppruner_fast": 0.4,
-    "aanet": 0.6,
-    "aanet_plus": 0.6,
-    "gwcnet_g": 1.1,
-    "gwcnet_gc": 1.2,
-    "raft_stereo_realtime": 0.4,
-    "mccnn": 0.6,
-    "mccnn_sgm": 0.9,
-    "anynet": 0.03,
-    "rtstereonet": 0.02,
-    "nvtiny": 0.3,
-    "nvresnet2d": 0.15,
-    "raft_small": 0.4,
-}
+from supcore.files.package_files import shipped_file
+from supcore.files.tables import read_rows
+
+_MEASURED = read_rows(shipped_file("resources/cpu_times.csv"), ("network", "prediction", "step")).values()
+_SECONDS = {row["network"]: float(row["prediction"]) for row in _MEASURED}
+# The time of a prediction beside PSMNet's. No result depends on it. Other networks count as slow.
+TIMES = {network: seconds / _SECONDS["psmnet"] for network, seconds in _SECONDS.items()}
 SLOW = 5
 
 

@@ -15,7 +15,7 @@ import griffe
 
 HERE = Path(__file__).parent
 REPOSITORY = HERE.parents[1]
-RELEASES = ("f40571a", "45200deb", "124fd536", "6019e7b7")
+RELEASES = ("f40571a", "45200deb", "124fd536", "6019e7b7", "088b2c62")
 
 
 def earlier_names():

@@ -40,7 +40,7 @@ def finished_jobs(said):
     return Counter(re.findall(r"^Finished jobid: \d+ \(Rule: (\w+)\)", said, re.MULTILINE))
 
 
-@pytest.fixture(params=[*WITH_A_FILE_PER_SOURCE, "45200deb", "124fd536", "6019e7b7"])
+@pytest.fixture(params=[*WITH_A_FILE_PER_SOURCE, "45200deb", "124fd536", "6019e7b7", "088b2c62"])
 def release(request, tmp_path, monkeypatch):
     """The name of a release; the working directory is one that it has left."""
     with tarfile.open(STORED / f"{request.param}.tar.xz") as archive:
@@ -89,7 +89,7 @@ def test_runs_go_on(release, tmp_path):
 
 
 @pytest.mark.workflow
-@pytest.mark.parametrize("release", ["45200deb", "124fd536", "6019e7b7"], indirect=True)
+@pytest.mark.parametrize("release", ["45200deb", "124fd536", "6019e7b7", "088b2c62"], indirect=True)
 def test_a_run_with_one_file_for_all_sources_only_finishes_what_it_has_begun(release, tmp_path):
     finished = [f"{SUP}.safetensors", f"{EVALUATION}/clean.csv"]
     workspace = Workspace(tmp_path)

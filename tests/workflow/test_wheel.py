@@ -5,9 +5,12 @@ import shutil
 import subprocess
 import sys
 import sysconfig
+from importlib import metadata
 from pathlib import Path
 
 import pytest
+from packaging.requirements import Requirement
+from packaging.utils import canonicalize_name
 
 from tests.docs.blocks import blocks
 from tests.rehearsal.trees import write_kitti
@@ -93,6 +96,37 @@ def test_the_readme_s_snippet_runs(environment, tmp_path):
     assert "% of the pixels moved" in found
     assert Path(found.split()[-1]).is_relative_to(environment.parent)
     assert (tmp_path / "sup.safetensors").is_file()
+
+
+def hidden_modules(extras):
+    """The modules of this environment that pip would not install with these extras."""
+    installed = set()
+    waiting = [("supcore", extra) for extra in ["", *extras]]
+    while waiting:
+        name, extra = waiting.pop()
+        if (name, extra) not in installed:
+            installed.add((name, extra))
+            for needed in map(Requirement, metadata.requires(name) or ()):
+                if needed.marker is None or needed.marker.evaluate({"extra": extra}):
+                    waiting += [(canonicalize_name(needed.name), part) for part in ["", *needed.extras]]
+    names = {name for name, _ in installed}
+    modules = metadata.packages_distributions()
+    return [module for module in modules if names.isdisjoint(map(canonicalize_name, modules[module]))]
+
+
+@pytest.mark.parametrize(
+    ("extras", "command", "said"),
+    [
+        ([], "benchmark --network psmnet --weights demo --effort 0.01 -o row.json", "Wrote row.json"),
+        (["onnx"], "leaderboard reference_results/benchmark/open_data.json", "HITNet"),
+        (["workflow"], "run -n --configfile released.yaml overlays/released/open_data.yaml", "train_sup"),
+    ],
+)
+def test_each_set_of_extras_runs_its_commands(environment, tmp_path, extras, command, said):
+    hidden = dict.fromkeys(hidden_modules(extras))
+    assert "pytest" in hidden
+    code = f"import sys; sys.modules.update({hidden}); from supcore.cli.main import main; main()"
+    assert said in run([environment / "python", "-c", code, *command.split()], tmp_path)
 
 
 def test_the_command_has_its_files(environment, tmp_path):

@@ -1,5 +1,7 @@
 # Adds to config/released.yaml: the first two test frames of FlyingThings3D in data/real_frames/flyingthings3d, in the
-# official layout. The fast matchers are measured on them.
+# official layout. The fast matchers are measured on them, under the SUPs of all sources. For those of RTStereoNet
+# alone, a fifth of the work, add
+#   evaluation: {datasets: {flyingthings3d: {sources: [rtstereonet]}}}
 
 datasets:
   flyingthings3d:

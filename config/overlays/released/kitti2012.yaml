@@ -1,5 +1,6 @@
 # Adds to config/released.yaml: two frames of KITTI 2012 in data/real_frames/kitti2012, in the official layout. The fast
-# matchers are measured on them.
+# matchers are measured on them, under the SUPs of all sources. For those of RTStereoNet alone, a fifth of the work, add
+#   evaluation: {datasets: {kitti2012: {sources: [rtstereonet]}}}
 
 datasets:
   kitti2012:

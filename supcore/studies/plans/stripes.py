@@ -10,7 +10,7 @@ STEPS = 16
 
 
 class StripesPlan(StudyPlan):
-    """Errors under plain stripes against the disparity that they pretend."""
+    """Errors under plain stripes against their apparent disparity."""
 
     keys = {
         "datasets": COMMON_KEYS["datasets"],
@@ -32,7 +32,7 @@ class StripesPlan(StudyPlan):
     }
     caption = (
         "Plain stripes, one panel per network: pixels (%) that they move by more than 3 px and 5 %, and those of them "
-        "that get to within 3 px of the disparity that the stripes pretend. Bands are 95 % intervals over images."
+        "that get to within 3 px of the apparent disparity of the stripes. Bands are 95 % intervals over images."
     )
 
     @property

@@ -178,7 +178,9 @@ def test_videos_are_cut_by_folder_or_one_for_each_view(tmp_path):
     cut_frames(left, tmp_path / "each", right=right)
     check_views(tmp_path / "each", 2)
     with pytest.raises(SupError, match="has another number of frames"):
-        cut_frames(left, tmp_path / "none", every=5, right=write_video(tmp_path / "long.avi", RIGHT, 3))
+        cut_frames(left, tmp_path / "none", every=2, right=write_video(tmp_path / "long.avi", RIGHT, 3))
+    assert "another number of frames" in supcore("cut", left, tmp_path / "long.avi", "--every", 5, "-o", tmp_path / "a")
+    check_views(tmp_path / "a", 1)
     cut_frames(left, tmp_path / "two rates", right=write_video(tmp_path / "fast.avi", RIGHT, 4, rate=2))
     check_views(tmp_path / "two rates", 2)
     supcore("cut", left, tmp_path / "long.avi", "--despite-doubts", "-o", tmp_path / "shorter")

@@ -58,6 +58,22 @@ def test_an_archive_with_another_hash_leaves_no_data_set(server, tmp_path, downl
     assert visible(downloads) == ["two_view_training.7z"]
 
 
+def test_a_wrong_archive_that_is_there_and_a_missing_one_are_named_together(server, tmp_path, downloads):
+    registry = published(server, tmp_path)
+    downloads.mkdir(exist_ok=True)
+    (downloads / "two_view_training.7z").write_bytes(seven_zip({"forest_1s/im0.png": b"other"}))
+    address = server.serve("/two_view_training_gt.7z", b"", status=404)
+    with pytest.raises(SupError, match=rf"training\.7z: it.* instead of .* yourself, from {address}"):
+        obtain_dataset("eth3d", downloads=downloads, registry=registry)
+    assert [headers["user-agent"] for _, headers in server.requests] == ["supcore"]
+
+
+@pytest.mark.parametrize("named", ["", "sets/KITTI", "sets/KITTI/training"])
+def test_a_data_set_with_an_account_is_found_from_above_and_from_within(tmp_path, downloads, named):
+    (tmp_path / "sets/KITTI/training/disp_occ_0").mkdir(parents=True)
+    assert obtain_dataset("kitti2015", downloads=downloads, root=tmp_path / named) == tmp_path / "sets/KITTI"
+
+
 @pytest.mark.parametrize("named", ["", "two_view_training_gt.7z"])
 def test_the_user_s_latest_archives_win_whatever_their_hashes(server, tmp_path, downloads, named):
     registry = published(server, tmp_path)

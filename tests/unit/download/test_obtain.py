@@ -66,7 +66,7 @@ def test_the_error_says_what_is_wrong_with_a_download_and_the_next_attempt_succe
     with pytest.raises(SupError) as caught:
         obtained(file, downloads)
     assert str(caught.value).startswith(f"a.zip: {reason}")
-    assert str(caught.value).endswith(f"; try again later, or save the file as {downloads}/a.zip yourself")
+    assert str(caught.value).endswith(f"save the file as {downloads}/a.zip yourself, from {server.address}/a.zip")
     assert visible(downloads) == []
     server.serve("/a.zip", CHECKPOINT)
     assert obtained(remote(server, sha256=digest(CHECKPOINT)), downloads).read_bytes() == CHECKPOINT

@@ -7,13 +7,11 @@ import sys
 
 import pytest
 
-from supcore.networks.registry import NETWORKS
 from supcore.workflow.jobs import memory
-from supcore.workflow.priorities import TIMES, evaluation_priority
+from supcore.workflow.priorities import evaluation_priority
 
 
 def test_long_evaluations_come_after_other_jobs_and_before_short_ones():
-    assert set(TIMES) <= set(NETWORKS)
     assert 0 > evaluation_priority("theirs.onnx") > evaluation_priority("psmnet") > evaluation_priority("anynet")
     assert evaluation_priority("rtstereonet") > evaluation_priority("theirs.onnx", is_further=True)
 

@@ -145,3 +145,13 @@ def test_a_whole_configuration_with_a_momentum_of_zero_names_the_default_rule(tm
     file.write_text("sups: {momentum: 0}")
     (line,) = prefer_own_settings({"sups": {"momentum": 0}}, [file])
     assert "mine.yaml weakens the step rule spectral in the defaults" in line
+
+
+def test_own_epsilons_seeds_networks_and_sources_count_on_the_open_data_sets(configured):
+    own = {"epsilons": [0.005], "seeds": [0, 1], "sources": {"mine": {"network": "anynet"}}}
+    config, files = configured(["released.yaml", "overlays/released/open_data.yaml"], own)
+    config["networks"]["raft_stereo"] = {"weights": {"released": {"registry": "middlebury"}}}
+    plan = read_plan(config, files)
+    for source in ("anynet_middeval3", "raft_stereo", "mine"):
+        assert plan.source(source).training["dataset"] == "middeval3"
+        assert [(float(sup["epsilon"]), int(sup["seed"])) for sup in plan.sups(source)] == [(0.005, 0), (0.005, 1)]
