@@ -10,7 +10,7 @@ import pandas as pd
 
 from docs.extensions.stored_runs import REPOSITORY, RUNS, STORED, plan_of
 from supcore.evaluation.labels import label, ordered
-from supcore.reporting.claims import CLAIMS, claims_table, compared_errors, errors_by_design, paper_errors
+from supcore.reporting.claims import _IN_WORDS, CLAIMS, claims_table, compared_errors, errors_by_design, paper_errors
 from supcore.reporting.published import load_published
 from supcore.reporting.stored_tables import read_csv
 from supcore.studies import make_study
@@ -19,14 +19,14 @@ from supcore.workflow.paper import claimed_names, miniatures
 FILE = STORED / "claims.csv"
 # For each entry of CLAIMS: its number among the seven, and the folder of the run that tests it.
 EVIDENCE = [
-    ("1", "released"),
-    ("2", "released"),
-    ("3", "released_across"),
+    ("1", "claims/transfer"),
+    ("2", "claims/transfer"),
+    ("3", "claims/transfer"),
     ("4", "released_tiles"),
     ("5", "full_depth"),
     ("6", "full_depth"),
-    ("7a", "released_finetuning"),
-    ("7b", "released_finetuning"),
+    ("7a", "claims/finetuning"),
+    ("7b", "claims/finetuning"),
 ]
 STUDIES = ("transfer", "corruptions", "finetuning")
 
@@ -36,7 +36,13 @@ def claims() -> pd.DataFrame:
     """One row per claim, with the columns of a run's ``claims.csv``, its ``number``, ``evidence`` and ``folder``."""
     paper = paper_errors(load_published(REPOSITORY / "resources/published"))
     errors = {folder: _stored_errors(folder) for folder in dict.fromkeys(folder for _, folder in EVIDENCE)}
-    tables = {folder: claims_table(paper, ours, in_common=False) for folder, ours in errors.items()}
+    tables = {}
+    for folder, ours in errors.items():
+        of_run = STORED / folder / "claims.csv"  # from the errors of every image, which only some folders have
+        if of_run.is_file():
+            tables[folder] = pd.read_csv(of_run).fillna({"reason": ""})
+        else:
+            tables[folder] = claims_table(paper, ours, in_common=False)
 
     rows = []
     for place, (claim, (number, folder)) in enumerate(zip(CLAIMS, EVIDENCE, strict=True)):
@@ -87,7 +93,7 @@ def table(description: str) -> str:
     for row in claims().to_dict("records"):
         cells = {"": row["number"], "claim": row["claim"], "the paper": f"{row['published']:.1f} {row['unit']}"}
         cells["ours"] = _ours(row)
-        cells["verdict"] = row["verdict"]
+        cells["verdict"] = _IN_WORDS.get(row["verdict"], row["verdict"])
         cells["evidence (images)"] = "; ".join(filter(None, [row["evidence"], row["reason"]]))
         printed.append(cells)
     return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))

@@ -41,7 +41,7 @@ def finetuning(folder: str) -> str:
     errors = _errors(f"{folder}/transfer.csv").sort_values("d1_mean").groupby(["target", "source"]).last()
     printed = []
     for released, other in (("anynet", "rtstereonet"), ("rtstereonet", "anynet")):
-        for network in (released, f"{released}_on_sups", f"{released}_defended"):
+        for network in (released, f"{released}_on_sups"):
             sources = {"clean": CLEAN, "SUP of the released weights": released, "that of the other network": other}
             if network != released:
                 sources["new SUP"] = network

@@ -1,6 +1,6 @@
-"""Draw docs/images/transfer_heatmap.png and stripes.png from the stored tables of the demo.
+"""Draw docs/images/transfer_heatmap.png, stripes.png and step_rule.png from stored tables.
 
-Run ``python -m docs.extensions.demo_pictures`` after reference_results/demo or reference_results/stripes has changed.
+Run ``python -m docs.extensions.demo_pictures`` after one of these tables has changed.
 """
 
 from docs.extensions.stored_runs import REPOSITORY, RUNS, STORED, plan_of, print_networks_of
@@ -28,3 +28,11 @@ if __name__ == "__main__":
     study = make_study("stripes", plan_of(*RUNS["stripes"]).config["studies"]["stripes"])
     rows = average_seeds(read_csv(STORED / "stripes/stripes.csv", study.columns()), study.labels)
     save_figure(study.draw(rows, {}, dataset="synthetic_driving"), [REPOSITORY / "docs/images/stripes.png"])
+
+    plan = plan_of(*RUNS["claims/step_rule"])
+    print_networks_of("claims/step_rule")
+    study = make_study("sampling_efficiency", plan.config["studies"]["sampling_efficiency"])
+    rows = average_seeds(read_csv(STORED / "claims/step_rule/sampling_efficiency.csv", study.columns()), study.labels)
+    ours = {"anynet": "AnyNet, our rule", "rtstereonet": "RTStereoNet, our rule"}
+    rows["source"] = rows["source"].replace(ours | plan.config["names"])
+    save_figure(study.draw(rows, {}, dataset="kitti2015"), [REPOSITORY / "docs/images/step_rule.png"])

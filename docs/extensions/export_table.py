@@ -15,7 +15,7 @@ def table(file: str) -> str:
         is_flagged = running["remark"].fillna("").str.contains("doubt:|refused:")
         leads = (running["d1_own_sup"] - running["d1_torch_sup"]).dropna()
         row = {"precision": kind, "files": len(running), "equal": is_equal.sum()}
-        row["other, with a doubt"] = (~is_equal & is_flagged).sum()
+        row["other, with a warning"] = (~is_equal & is_flagged).sum()
         row["other, without"] = (~is_equal & ~is_flagged).sum()
         row["with gradients"] = len(leads)
         row["own SUP minus PyTorch's"] = (

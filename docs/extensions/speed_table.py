@@ -5,10 +5,10 @@ from pathlib import Path
 import pandas as pd
 
 REPOSITORY = Path(__file__).parents[2]
-# The variant and the task of tests/benchmarks/peers.py in each column. The commit is version 0.5.0.
+# The variant and the task of tests/benchmarks/peers.py in each column.
 COLUMNS = {
-    ("6019e7b7", "prediction"): "0.5.0, prediction",
-    ("6019e7b7", "step"): "0.5.0, SUP step",
+    ("pytorch", "prediction"): "PyTorch, prediction",
+    ("pytorch", "step"): "PyTorch, SUP step",
     ("onnxruntime", "prediction"): "ONNX Runtime",
     ("openvino", "prediction"): "OpenVINO",
     ("compile", "prediction"): "`torch.compile`",

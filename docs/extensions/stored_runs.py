@@ -21,6 +21,9 @@ RUNS = {
     "demo": ("config.yaml", "overlays/demo/studies.yaml"),
     "stripes": ("config.yaml", "overlays/demo/stripes.yaml"),
     "full_depth": ("robust_design.yaml", "overlays/robust_design/full_depth.yaml"),
+    "claims/transfer": ("claims.yaml",),
+    "claims/finetuning": ("claims.yaml", "overlays/claims/finetuning.yaml"),
+    "claims/step_rule": ("claims.yaml", "overlays/claims/step_rule.yaml"),
     "released": _KITTI,
     "released_eth3d": ("released.yaml", "overlays/released/open_data.yaml"),
     "released_across": (

@@ -48,9 +48,8 @@ def tiles(folder: str) -> str:
             cells[title] = f"{errors[size, dataset].mean():.1f}"
         if size != "full":
             leads = errors[size] - errors["full"]
-            cells["lead on seen frames"] = _mean(leads["kitti2015_seen"])
-            cells["lead on ETH3D"] = _mean(leads["eth3d"])
-            cells["the difference"] = _mean(leads["eth3d"] - leads["kitti2015_seen"])
+            for dataset, title in DATASETS.items():
+                cells[f"lead on {title}"] = _mean(leads[dataset].groupby("target").mean())
         printed.append(cells)
     return str(pd.DataFrame(printed).fillna("").to_markdown(index=False, disable_numparse=True))
 

@@ -106,7 +106,7 @@ _METHOD_OF_OPTION = {"fgsm": "stripes", "original_share": "stripes", "clean_shar
 def defend(
     output: Path, method: str | None, crop_size: tuple[int, int] | None, held_out: int | None, seed: int, **given: Any
 ) -> None:
-    """Make a network robust against SUPs, with ground truth or without.
+    """Make a network robust against SUPs.
 
     The method universal fine-tunes the network on its own clean predictions, and on ground truth where there is some.
     It chooses steps, batch, crops, learning rate and epsilons by the size of the network, and prints them. The defaults

@@ -48,7 +48,7 @@ def tile_contrasts(records: pd.DataFrame, sources: Mapping[str, Sequence[Any]], 
         overall, each = estimate(comparisons, "difference")
         for network, effect in {"all": overall, **each}.items():
             own = [one for one in comparisons if network in ("all", one.network)]
-            row = {"contrast": f"{size} against full", "condition": condition, "network": network, "unit": "points"}
+            row = {"contrast": f"{size!s} against full", "condition": condition, "network": network, "unit": "points"}
             yield row | _numbers(effect, [one.more for one in own], [one.less for one in own])
 
 

@@ -7,10 +7,11 @@ from matplotlib.axes import Axes
 from matplotlib.backends.backend_agg import FigureCanvasAgg
 from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
+from matplotlib.patches import FancyArrowPatch
 from matplotlib.transforms import Bbox
 
 from supcore.evaluation.labels import label
-from supcore.reporting._row import distinct_name, has_seen_the_data
+from supcore.reporting._row import distinct_name, has_seen_the_data, matcher_name
 from supcore.reporting.leaderboard import Row, standing
 from supcore.reporting.style import PAGE_WIDTH, legend_below, styled
 
@@ -41,6 +42,7 @@ def clean_against_worst(rows: Sequence[Row]) -> Figure:
         if row["worst_ci"]:
             axes.vlines(row["clean"], *row["worst_ci"], color=_COLOR, linewidth=0.7, alpha=0.35)
         axes.plot(row["clean"], row["worst"], **_looks(bool(standing(row)), has_seen_the_data(row)))
+    _join_to_originals(axes, rows)
     widest = max(row["clean"] for row in rows)
     axes.set(
         xlim=(0, 1.3 * widest + 1), ylim=(0, 100), xlabel="clean D1 (%)", ylabel="D1 (%) under the worst SUP found"
@@ -60,6 +62,22 @@ def clean_against_worst(rows: Sequence[Row]) -> Figure:
     legend_below(figure, handles, at_most=4)
     _write_names(figure, axes, rows)
     return figure
+
+
+def _join_to_originals(axes: Axes, rows: Sequence[Row]) -> None:
+    """Draw an arrow from each released network to the same one with weights from a file, such as defended ones."""
+    points = {matcher_name(row): (row["clean"], row["worst"]) for row in rows}
+    for name, point in points.items():
+        original = name.rpartition(", ")[0]
+        if original in points:
+            arrow: dict[str, Any] = {
+                "arrowstyle": "->",
+                "color": "#029e73",
+                "linewidth": 0.8,
+                "shrinkA": 4,
+                "shrinkB": 4,
+            }
+            axes.add_patch(FancyArrowPatch(points[original], point, mutation_scale=8, **arrow))
 
 
 def _looks(is_loose: bool, has_seen: bool) -> dict[str, Any]:

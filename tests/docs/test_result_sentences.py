@@ -13,14 +13,14 @@ def test_the_stored_verdicts_on_the_claims_are_those_of_the_stored_results():
 
 def test_every_claim_is_tested_and_has_the_verdict_that_the_readme_gives():
     verdicts = claim_table.claims().set_index("number")["verdict"]
-    assert set(verdicts) == {"seen", "not seen"}
-    assert list(verdicts.index[verdicts == "seen"]) == ["1", "2", "3", "7a", "7b"]
+    assert set(verdicts) == {"seen", "inconclusive"}
+    assert list(verdicts.index[verdicts == "seen"]) == ["1", "3", "7a", "7b"]
 
 
-def test_the_claim_on_sizes_compares_the_papers_tile_with_the_larger_ones():
+def test_the_claim_on_sizes_compares_the_papers_tile_with_the_whole_image():
     means = study_tables.white_box_by_size("released_tiles").xs("eth3d", axis=1, level="dataset").mean()
     ours = claim_table.claims().set_index("number").loc["4", "ours"]
-    assert ours == pytest.approx(means["tile64"] - means[["tile128", "full"]].mean())
+    assert ours == pytest.approx(means["tile64"] - means["full"])
 
 
 @pytest.mark.parametrize("folder", ["full_depth", "released_tiles"])

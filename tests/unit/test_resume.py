@@ -14,7 +14,14 @@ from supcore.data.dataset import StereoDataset
 from supcore.perturbation import StereoPerturbation
 from supcore.progress import StepProgress, pair_progress
 from supcore.resume import load_checkpoint, save_checkpoint
-from supcore.training import AdversarialFinetuning, Piecewise, StripeFinetuning, TrainingOptions, train_stereo
+from supcore.training import (
+    AdversarialFinetuning,
+    Piecewise,
+    StripeFinetuning,
+    TrainingOptions,
+    UniversalFinetuning,
+    train_stereo,
+)
 from tests.toy_network import build_toy
 
 TILES = torch.rand(2, 3, 4, 4)
@@ -114,6 +121,7 @@ def jobs(make_samples):
         ("train", 3, {"options": PUBLISHED}),
         ("train", 4, {"options": replace(TRAINING, steps=6), "validated": True}),
         ("train", 3, {"options": PUBLISHED, "extension": StripeFinetuning(fgsm=0.5)}),
+        ("train", 4, {"options": replace(TRAINING, steps=6), "extension": UniversalFinetuning(probability=1)}),
     ],
 )
 def test_a_resumed_job_gives_the_same_bytes(jobs, tmp_path, kill_after, job, killed_after, change):

@@ -59,6 +59,7 @@ RECIPES = {
     "crop_size": ([64, 128], [32, 64], True),
     "image_size": ([64, 128], [96, 192], True),
     "augmentation": ({"color": 0.1}, {"color": 0.2}, True),
+    "deformable": ({"layers": ["*firstconv*"]}, {"layers": ["*firstconv*"], "offsets": "fixed"}, True),
     "max_target": (20, 30, True),
     "zero_is_truth": (False, True, True),
     "gradient_clip": (5.0, None, True),
@@ -78,6 +79,7 @@ FINETUNINGS = {
     "start": ({"network": "psmnet", "weights": "demo"}, {"network": "psmnet", "weights": "other"}, True),
     "stripes": ({"fgsm": 0.5}, {"fgsm": 0.25}, True),
     "sups": (ONE_SUP | {"sources": ["seeds"]}, ONE_SUP | {"sources": ["sizes"]}, True),
+    "universal": ({"gray_share": 0.5}, {"gray_share": 0.25}, True),
     "probability": (0.5, 0.6, True),
     "selection": ("last", "best", True),
 }
@@ -87,6 +89,7 @@ NEEDED = {
     "steps": {"epochs": None},
     "learning_rate": {"schedule": "one_cycle", "learning_rates": None, "change_at": None},
     "sups": {"stripes": None},
+    "universal": {"stripes": None},
 }
 
 SUP = "results/sups/{}/demo/tile32_eps0.02/seed0/sup.safetensors"

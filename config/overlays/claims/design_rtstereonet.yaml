@@ -1,4 +1,5 @@
 # Completes design.yaml for RTStereoNet, with the second convolution of six blocks.
+#   snakemake --cores all results/claims/design_rtstereonet/tables/contrasts.csv --configfile config/claims.yaml config/overlays/claims/design.yaml config/overlays/claims/design_rtstereonet.yaml
 
 pathvars:
   results: results/claims/design_rtstereonet

@@ -1,5 +1,6 @@
 # Changes config/config.yaml with own_network.yaml on top to photographs: SUPs are optimized on MiddEval3 and measured on
 # ETH3D. Both are downloaded, without an account.
+#   supcore run --configfile config/config.yaml examples/own_network.yaml config/overlays/demo/own_photographs.yaml
 
 pathvars:
   results: results/own_photographs

@@ -68,8 +68,10 @@ class ForeignKernels:
         """Whether to use the kernels. The first reason against them is logged."""
         try:
             plain = trial.run(nullcontext())
-        except Exception:  # the real call has the right message for it
-            return False
+        except Exception:
+            if trial.needs_gradient:  # the network may have none, which its caller explains
+                return False
+            raise
         try:
             problem = self._problem(trial, plain)
         except Exception as error:  # of any class, since it is the user's code

@@ -100,7 +100,7 @@ class PerImagePlan(StudyPlan):
         if without_gradients:
             settings["without_gradients"] = without_gradients
         if "steps" in settings and settings["steps"] <= 40:
-            # Up to version 0.3.0, few steps had the published length. These results are too low, and are made again.
+            # Stored results without this entry took steps that were too short, so it makes their jobs run again.
             settings["step_length"] = "by number"
         return settings
 

@@ -43,7 +43,7 @@ def test_network_and_images_do_not_change(toy_network, sup, images, kind, traini
 
 def test_a_module_from_elsewhere_needs_a_wrapper(sup):
     for module in (torch.nn.Flatten(), [torch.nn.Flatten()]):
-        with pytest.raises(SupError, match=r"^Flatten is no StereoNetwork; call it from a sub-class"):
+        with pytest.raises(SupError, match=r"^Flatten is no StereoNetwork; get it by load_pretrained"):
             UniversalAttack(module, sup)
 
 

@@ -285,9 +285,14 @@ def test_each_network_gets_its_own_attacks_and_a_finished_one_is_not_attacked_ag
             tmp_path / file,
         )
 
+    def predicted_pairs(network):
+        """Without the larger ones of the probe."""
+        return sum(len(call.views) for call in CALLS if call.network == network and call.views.shape[-1] <= 64)
+
     CALLS.clear()
     supcore(*command("alone.json", "Other"))
     alone = len(CALLS)
+    pairs_alone = predicted_pairs("Other")
     CALLS.clear()
     monkeypatch.setattr(Other, "stops_after", 3 * alone // 2, raising=False)
     assert run(*command("both.json", "Recorder", "Other")).exit_code == 1
@@ -296,7 +301,7 @@ def test_each_network_gets_its_own_attacks_and_a_finished_one_is_not_attacked_ag
     CALLS.clear()
     monkeypatch.setattr(Other, "stops_after", None)
     supcore(*command("both.json", "Recorder", "Other"))
-    assert sum(call.network == "Recorder" for call in CALLS) < alone / 4
+    assert predicted_pairs("Recorder") < pairs_alone / 4
     first, second = json.loads((tmp_path / "both.json").read_text())
     assert second == json.loads((tmp_path / "alone.json").read_text())
     assert (second["seed"], first["worst"] == second["worst"]) == (3, False)

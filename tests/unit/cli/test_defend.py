@@ -71,7 +71,7 @@ def test_an_interrupted_run_gives_the_same_bytes(weights, tmp_path, monkeypatch)
 
 def test_wrong_input_is_one_line(tmp_path):
     output = tmp_path / "made.safetensors"
-    assert "Missing option '--disparity'" in run("defend", *DEMO, *PAIRS, "-o", output).stderr
+    assert "give --disparity" in run("defend", *DEMO, *PAIRS, "--method", "stripes", "-o", output).stderr
     line = refused(*DEFEND, "-o", output, "--crop-size", "512x512")
     assert "training crop 512x512 is larger than the images, 64x128; choose a smaller crop" in line
     matcher = ("--network", "supcore.networks.external:ExternalNetwork", "--option", 'command=["true"]')
@@ -172,3 +172,22 @@ def test_a_network_as_people_write_it_is_trained_the_same_way_twice(tmp_path):
 def test_a_training_that_changes_no_weight_says_so(tmp_path):
     done = run("defend", "--network", f"{__name__}:Indifferent", *SHORT, *TRUTH, "-o", tmp_path / "a.safetensors")
     assert "WARNING no weight has changed" in done.stderr
+
+
+def test_without_ground_truth_it_checks_its_work_and_says_when_it_has_done_harm(tmp_path):
+    said = supcore(
+        "defend",
+        *DEMO,
+        *PAIRS,
+        "--image-size",
+        "32x64",
+        "--steps",
+        3,
+        "--learning-rate",
+        0.3,
+        "-o",
+        tmp_path / "a.safetensors",
+    )
+    before, after = map(float, re.search(r"D1 on clean images +([\d.]+) % +([\d.]+) %", said).groups())
+    assert before == 0 < after
+    assert "much worse on clean images" in said

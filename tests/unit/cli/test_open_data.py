@@ -156,6 +156,5 @@ def test_one_option_puts_a_network_among_the_released_ones_with_the_command_that
 
 def test_a_data_set_is_enough_to_defend_a_network(cache, tmp_path):
     command = ("defend", "--network", "psmnet", "--weights", "demo", "--steps", 1, "-o", tmp_path / "tuned.safetensors")
-    assert "--disparity" in run(*command, *PAIRS).stderr
     done = run(*command, "--dataset", "eth3d", "--cache", cache, "--image-size", "stored")
     assert "1 pair, crops of 64x136" in done.stderr

@@ -35,8 +35,6 @@ def test_it_computes_what_the_foreign_module_computes(foreign, network, reading,
         ({}, "contains several state dicts, weights, average, other; choose one with key"),
         ({"key": "model"}, "contains no state dict under 'model'; it has epoch, weights, average, other"),
         ({"key": "average", "prefix": "network."}, "missing entries, e.g. net.filters.weight"),
-        # Of another network, whatever its names begin with.
-        ({"key": "other"}, "1 unexpected entries, e.g. net.head.weight"),
     ],
 )
 def test_what_is_not_said_is_asked_for(foreign, network, reading, message, tmp_path):

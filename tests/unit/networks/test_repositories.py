@@ -60,8 +60,9 @@ def test_conventions_are_probed_once_and_weights_keep_the_authors_names(caplog):
     name = repository("theirs")
     stored = {"module.model._orig_mod.gain": torch.tensor(1.0), "module.model.head.weight": torch.ones(1)}
     torch.save({"state_dict": stored}, "wrapped.pth")
-    network = load_pretrained(name, "wrapped.pth")
-    assert "head.weight" in caplog.text
+    with noting_doubts() as doubts:
+        network = load_pretrained(name, "wrapped.pth")
+    assert "head.weight" in doubts[0]
     disparity = network.predict(*PAIR)
     assert "output=1 channel=0 is_depth=false factor=-1 padding_unit=4\n  guessed: values=0..255" in caplog.text
     assert torch.equal(network.train()(*PAIR).disparity, disparity)

@@ -1,0 +1,30 @@
+"""Convolutions of a trained network become deformable, and such weights save and load."""
+
+import pytest
+import torch
+
+from supcore.errors import SupError
+from supcore.networks import build_network, load_pretrained, save_weights
+from supcore.networks._deformed import deform
+
+
+@pytest.mark.parametrize("offsets", ["learned", "fixed"])
+def test_only_fixed_offsets_change_the_predictions_at_first_and_both_kinds_are_loaded(tmp_path, offsets):
+    network = load_pretrained("psmnet", "demo")
+    views = torch.rand(2, 1, 3, 32, 64, generator=torch.Generator().manual_seed(0))
+    before = network.predict(*views)
+    deform(network, ["*firstconv*"], offsets)
+    assert torch.allclose(network.predict(*views), before, atol=1e-2) == (offsets == "learned")
+
+    for name, parameter in network.named_parameters():
+        if name.endswith("offset_conv.bias"):
+            parameter.data += 0.02
+    save_weights(network, tmp_path / "weights.safetensors")
+    loaded = load_pretrained("psmnet", tmp_path / "weights.safetensors").predict(*views)
+    assert torch.allclose(loaded, network.predict(*views), atol=1e-2)
+    assert not torch.allclose(loaded, before, atol=1e-2)
+
+
+def test_a_pattern_without_a_layer_is_refused():
+    with pytest.raises(SupError, match="'typo' matches no 3×3 convolution; the first ones are: "):
+        deform(build_network("rtstereonet"), ["typo"], "fixed")
