@@ -69,7 +69,7 @@ test-all: $(VENV)/ready
 	$(PYTEST) $(PART)
 
 # Time and memory of the published networks, and how they grow. Run nothing else meanwhile.
-# OWN=file.py:build adds your network to those that are compared with plain PyTorch.
+# OWN="file.py:build --weights FILE" adds your network to those that are compared with plain PyTorch.
 PEERS = $(BIN)/python tests/benchmarks/peers.py --threads $$threads
 bench: $(VENV)/ready
 	$(BIN)/python tests/benchmarks/networks.py --threads $$(getconf _NPROCESSORS_ONLN) --precision auto \

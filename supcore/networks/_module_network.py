@@ -10,6 +10,7 @@ from torch import Tensor, nn
 from supcore.errors import SupError
 from supcore.networks._declared_options import MODULE_OPTIONS, ModuleOptions
 from supcore.networks._module_probe import INPUTS, UNITS, ProbedCode, tensors_in
+from supcore.networks._surroundings import AsOnGpu
 from supcore.networks.base import StereoNetwork, StereoOutput
 from supcore.networks.exported._findings import findings
 from supcore.networks.exported.conventions import Feeding, Reading, maps_in
@@ -45,6 +46,7 @@ class ModuleNetwork(StereoNetwork):
         self.net = module.module if isinstance(module, nn.DataParallel) else module
         self.options = options
         self._is_complete = False
+        self._has_gpu_branch_only = False
 
     def train(self, mode: bool = True) -> "ModuleNetwork":
         """Only norms and dropout are switched, since many modules return other outputs in training."""
@@ -58,7 +60,7 @@ class ModuleNetwork(StereoNetwork):
     def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
         """The finest map of the module, as the only element of the list."""
         feeding, reading = self._conventions()
-        output = list(tensors_in(self.net(*feeding.tensors(INPUTS, left, right))))[reading.output]
+        output = list(tensors_in(self._outputs(*feeding.tensors(INPUTS, left, right))))[reading.output]
         if not reading.is_depth and abs(reading.factor) in [width for _, width in UNITS]:  # a share of the width
             output = output * left.shape[3] / abs(reading.factor)
         reading = replace(reading, output=0)
@@ -86,7 +88,16 @@ class ModuleNetwork(StereoNetwork):
 
     def _call(self, left: Tensor, right: Tensor) -> Any:
         with self._surrounded():
-            return self.net(left, right)
+            return self._outputs(left, right)
+
+    def _outputs(self, *views: Tensor) -> Any:
+        if not self._has_gpu_branch_only:
+            try:
+                return self.net(*views)
+            except UnboundLocalError:  # as after `if x.is_cuda:` without an `else`
+                self._has_gpu_branch_only = True
+        with AsOnGpu():
+            return self.net(*views)
 
     def _fill(self, conventions: dict[str, Any]) -> None:
         """Set the conventions that are still open."""

@@ -105,6 +105,15 @@ class _OnDevice(TorchFunctionMode):
         return func(*args, **kwargs)
 
 
+class AsOnGpu(TorchFunctionMode):
+    """Context in which ``is_cuda`` is true of every tensor, for code that has no other branch."""
+
+    def __torch_function__(
+        self, func: Callable[..., Any], types: Any, args: tuple[Any, ...] = (), kwargs: dict[str, Any] | None = None
+    ) -> Any:
+        return getattr(func, "__self__", None) is Tensor.is_cuda or func(*args, **(kwargs or {}))
+
+
 def _is_gpu(device: object) -> bool:
     """A number names a GPU, too. That of ``get_device()`` is -1 on a CPU."""
     return type(device) is int or (isinstance(device, str | torch.device) and str(device).startswith("cuda"))

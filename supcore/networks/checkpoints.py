@@ -104,6 +104,8 @@ def load_weights(network: nn.Module, path: str | Path, *, key: str | None = None
     further = []
     if expected and _is_own(getattr(network, "architecture", None) or ""):
         further = [name for name in weights if name not in expected and name not in ignored]
+        taken = set(map(id, weights.values()))
+        further += [name for name, value in stored.items() if id(value) not in taken]  # of a wrapper's other parts
     _check_names_and_shapes(path, weights, expected, ignored + further)
     _check_types(path, weights, expected)
     if further:

@@ -77,7 +77,9 @@ def _join_to_originals(axes: Axes, rows: Sequence[Row]) -> None:
                 "shrinkA": 4,
                 "shrinkB": 4,
             }
-            axes.add_patch(FancyArrowPatch(points[original], point, mutation_scale=8, **arrow))
+            axes.add_patch(
+                FancyArrowPatch(points[original], point, mutation_scale=8, connectionstyle="arc3,rad=-0.12", **arrow)
+            )
 
 
 def _looks(is_loose: bool, has_seen: bool) -> dict[str, Any]:

@@ -18,7 +18,7 @@ from timing import CLOCKS, peak_memory
 
 from examples.defense import Rounded
 from supcore import StereoPerturbation, UniversalAttack
-from supcore.networks import build_network, load_pretrained
+from supcore.networks import build_network, load_pretrained, load_weights
 from supcore.networks.acceleration import accelerate
 from supcore.workflow.jobs.memory import keep_freed_memory
 
@@ -57,6 +57,8 @@ def main() -> None:
     folder = tempfile.TemporaryDirectory()
     try:
         network = named_network(options.network, left, right, folder.name).eval().requires_grad_(False)
+        if options.weights and ":" in options.network:
+            load_weights(network, options.weights)
         tasks = PREPARATIONS[options.engine](network, left, right, options.threads)
     except Exception as error:
         sys.exit(f"{type(error).__name__}: {' '.join(str(error).split())[:200]}")

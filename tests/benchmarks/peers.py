@@ -79,6 +79,7 @@ def arguments() -> argparse.Namespace:
     made.add_argument("--batch", type=int, default=1)
     made.add_argument("--height", type=int, default=256)
     made.add_argument("--width", type=int, default=640)
+    made.add_argument("--weights", help="of a user's network; random ones may have no stable gradient")
     made.add_argument("--against", help="a commit")
     return made.parse_args()
 

@@ -175,19 +175,8 @@ def test_a_training_that_changes_no_weight_says_so(tmp_path):
 
 
 def test_without_ground_truth_it_checks_its_work_and_says_when_it_has_done_harm(tmp_path):
-    said = supcore(
-        "defend",
-        *DEMO,
-        *PAIRS,
-        "--image-size",
-        "32x64",
-        "--steps",
-        3,
-        "--learning-rate",
-        0.3,
-        "-o",
-        tmp_path / "a.safetensors",
-    )
+    harmful = ("--image-size", "64x64", "--steps", 3, "--learning-rate", 0.03)
+    said = run("defend", *DEMO, *PAIRS, *harmful, "-o", tmp_path / "a.safetensors").output
     before, after = map(float, re.search(r"D1 on clean images +([\d.]+) % +([\d.]+) %", said).groups())
     assert before == 0 < after
     assert "much worse on clean images" in said

@@ -8,6 +8,7 @@ from PIL import Image
 from supcore.data import find_pairs, read_disparity, read_image
 from supcore.data.conversion import cut_frames
 from supcore.data.synthetic.surfaces import photograph_file
+from supcore.doubts import noting_doubts
 from supcore.errors import SupError
 from tests.unit.cli.command import DEMO, refused, supcore
 
@@ -179,7 +180,9 @@ def test_videos_are_cut_by_folder_or_one_for_each_view(tmp_path):
     check_views(tmp_path / "each", 2)
     with pytest.raises(SupError, match="has another number of frames"):
         cut_frames(left, tmp_path / "none", every=2, right=write_video(tmp_path / "long.avi", RIGHT, 3))
-    assert "another number of frames" in supcore("cut", left, tmp_path / "long.avi", "--every", 5, "-o", tmp_path / "a")
+    with noting_doubts() as doubts:
+        cut_frames(left, tmp_path / "a", every=5, right=tmp_path / "long.avi")
+    assert "another number of frames" in doubts[0]
     check_views(tmp_path / "a", 1)
     cut_frames(left, tmp_path / "two rates", right=write_video(tmp_path / "fast.avi", RIGHT, 4, rate=2))
     check_views(tmp_path / "two rates", 2)

@@ -11,7 +11,7 @@ from supcore.networks._deformed import deform
 @pytest.mark.parametrize("offsets", ["learned", "fixed"])
 def test_only_fixed_offsets_change_the_predictions_at_first_and_both_kinds_are_loaded(tmp_path, offsets):
     network = load_pretrained("psmnet", "demo")
-    views = torch.rand(2, 1, 3, 32, 64, generator=torch.Generator().manual_seed(0))
+    views = torch.rand(2, 1, 3, 64, 64, generator=torch.Generator().manual_seed(0))
     before = network.predict(*views)
     deform(network, ["*firstconv*"], offsets)
     assert torch.allclose(network.predict(*views), before, atol=1e-2) == (offsets == "learned")

@@ -16,7 +16,7 @@ from supcore.networks._own_networks import check_conventions
 from supcore.networks.registry import check_network_options
 from supcore.resume import load_checkpoint, network_identity, save_checkpoint
 
-# It takes 0 to 255 and sides of 4, names CUDA in four ways, and returns flows, the finest last; in training, one more.
+# It takes 0 to 255 and sides of 4, names CUDA in five ways, and returns flows, the finest last; in training, one more.
 MODEL = """
 import torch
 import torch.nn.functional as F
@@ -33,7 +33,9 @@ class Net(torch.nn.Module):
         shifted = F.pad(right, (15, 0)).unfold(3, left.shape[3], 1).flip(3)
         costs = (left[:, :, :, None] - shifted).abs().mean(1).transpose(1, 2)
         weights = F.softmax(-self.gain * F.avg_pool2d(F.avg_pool2d(costs, 2), 3, 1, 1), 1)
-        fine = -2 * (weights * self.steps).sum(1, keepdim=True).to("cuda:0") - torch.tensor(BIAS, device="cuda")
+        if left.is_cuda:
+            steps = self.steps
+        fine = -2 * (weights * steps).sum(1, keepdim=True).to("cuda:0") - torch.tensor(BIAS, device="cuda")
         flows = [F.interpolate(flow, scale_factor=4.0) for flow in (fine + 0.01, fine.clone().clone())]
         return {"flows": [costs] * self.training + flows}
 """
