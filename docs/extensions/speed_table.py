@@ -21,9 +21,11 @@ def table(file: str) -> str:
     printed = []
     for (network, threads), rows in runs.groupby(["network", "threads"], sort=False):
         cells = {"network": f"`{network}`" if threads == 1 else f"`{network}`, {threads} threads"}
+        cells["pair"] = " × ".join(rows["input"].iloc[0].split("x")[1:])
         ratios = rows.set_index(["variant", "task"])["times_slower"]
         for key, title in COLUMNS.items():
             cells[title] = f"{ratios[key]:.2f}" if key in ratios else None
-        printed.append(cells)
+        if any(key in ratios for key in COLUMNS):
+            printed.append(cells)
     measured = pd.DataFrame(printed).dropna(axis="columns", how="all").fillna("–")
     return str(measured.to_markdown(index=False, disable_numparse=True))
