@@ -28,6 +28,8 @@ jobs:
       # The folder is another user's, which git refuses.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run
+      - run: apt-get update && apt-get install -y clang libomp-dev g++-aarch64-linux-gnu qemu-user
+        if: always()
       - run: make test-all PART='-m "slow or slurm" --durations 30'
         if: always()
       # The numbers of other processors.

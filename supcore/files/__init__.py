@@ -207,11 +207,11 @@ def read_json(path: str | Path) -> Any:
 
     Raises:
         OSError: it cannot be read.
-        ValueError: it is not valid UTF-8 or JSON, or nests too deep.
+        ValueError: it is not valid Unicode or JSON, or nests too deep.
     """
     require_regular(path)
     try:
-        return json.loads(Path(path).read_text(encoding="utf-8"))
+        return json.loads(Path(path).read_bytes())  # also with a byte-order mark, or in UTF-16
     except RecursionError as error:
         raise ValueError("nests too deep") from error
 
