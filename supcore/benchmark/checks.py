@@ -279,7 +279,7 @@ def _certain_faults(numbers: Mapping[str, float]) -> list[str]:
     if share_of_slope < LEAST_EVENNESS:
         sentences.append(
             f"decoy gradient: at some frequencies, the disparities follow the images only {100 * share_of_slope:.0f} % "
-            "as much as it says, so it is obfuscated. Let the gradient pass through every filter."
+            "as much as it says. Let the gradient pass through every filter."
         )
     return sentences
 

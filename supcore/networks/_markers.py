@@ -9,6 +9,7 @@ def find_marker(disparity: Tensor) -> float | None:
     """The number that stands for "no match" in some maps: one that many pixels have, far from all others.
 
     Examples:
+        >>> import torch
         >>> [find_marker(torch.tensor([3.0, 4.5, value, value])) for value in (-1, 0, 9, 65535)]
         [-1.0, None, None, 65535.0]
     """

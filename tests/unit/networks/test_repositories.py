@@ -16,7 +16,7 @@ from supcore.networks._own_networks import check_conventions
 from supcore.networks.registry import check_network_options
 from supcore.resume import load_checkpoint, network_identity, save_checkpoint
 
-# It takes 0 to 255 and sides of 4, names CUDA in five ways, and returns flows, the finest last; in training, one more.
+# It takes 0 to 255 and sides of 4, names CUDA in four ways, and returns flows, the finest last; in training, one more.
 MODEL = """
 import torch
 import torch.nn.functional as F
@@ -33,9 +33,7 @@ class Net(torch.nn.Module):
         shifted = F.pad(right, (15, 0)).unfold(3, left.shape[3], 1).flip(3)
         costs = (left[:, :, :, None] - shifted).abs().mean(1).transpose(1, 2)
         weights = F.softmax(-self.gain * F.avg_pool2d(F.avg_pool2d(costs, 2), 3, 1, 1), 1)
-        if left.is_cuda:
-            steps = self.steps
-        fine = -2 * (weights * steps).sum(1, keepdim=True).to("cuda:0") - torch.tensor(BIAS, device="cuda")
+        fine = -2 * (weights * self.steps).sum(1, keepdim=True).to("cuda:0") - torch.tensor(BIAS, device="cuda")
         flows = [F.interpolate(flow, scale_factor=4.0) for flow in (fine + 0.01, fine.clone().clone())]
         return {"flows": [costs] * self.training + flows}
 """
@@ -60,6 +58,7 @@ def _folder(tmp_path, monkeypatch):
 
 def test_conventions_are_probed_once_and_weights_keep_the_authors_names(caplog):
     name = repository("theirs")
+    Path("theirs/models/net.py").write_text(MODEL.replace("fine = ", "if left.is_cuda: fine = "))  # without an else
     stored = {"module.model._orig_mod.gain": torch.tensor(1.0), "module.model.head.weight": torch.ones(1)}
     torch.save({"state_dict": stored}, "wrapped.pth")
     with noting_doubts() as doubts:

@@ -89,8 +89,8 @@ def test_the_page_has_five_parts_with_the_numbers_of_the_tables(page, published)
         "of PSMNet on 48 images of street, under perturbations of at most ε = 0.02",
         "clean images 2.0 % random noise 2.4 % the strongest SUP made for the network 48.0 %",
         "SUPs made for others, on average 12.0 %",
-        "image 3, D1 2.5 % clean, 41.5 % attacked",
-        "image 7, D1 3.5 % clean, 77.5 % attacked",
+        "the median scene, D1 2.5 % clean, 41.5 % attacked",
+        "the scene with the largest error, D1 3.5 % clean, 77.5 % attacked",
         "clean images: 1.0 % to 2.0 % random noise: 1.1 % to 2.4 % "
         "the strongest SUP made for the network: 30.0 % to 48.0 %",
         "rank network D1 (%) street, ε = 0.02 1 AANet 30.0 [26.0, 33.0] 2 PSMNet 48.0 [47.0, 49.0]",
