@@ -117,9 +117,9 @@ def hidden_modules(extras):
 @pytest.mark.parametrize(
     ("extras", "command", "said"),
     [
-        ([], "benchmark --network psmnet --weights demo --effort 0.01 -o row.json", "Wrote row.json"),
-        (["onnx"], "leaderboard reference_results/benchmark/open_data.json", "HITNet"),
-        (["workflow"], "run -n --configfile released.yaml overlays/released/open_data.yaml", "train_sup"),
+        ([], "leaderboard reference_results/benchmark/open_data.json", "hitnet"),
+        (["onnx"], "benchmark --network psmnet --weights demo --effort 0.01 -o row.json", "Wrote row.json"),
+        (["workflow", "cluster"], "run -n --configfile released.yaml overlays/released/open_data.yaml", "train_sup"),
     ],
 )
 def test_each_set_of_extras_runs_its_commands(environment, tmp_path, extras, command, said):
