@@ -1,5 +1,6 @@
 """Rewrite the recorded graph of an ONNX file for our kernels."""
 
+import math
 from collections.abc import Sequence
 from statistics import median
 from typing import Any
@@ -15,6 +16,7 @@ from supcore.networks.fast.fusion import ELU, RELU, Activation, fused
 
 aten = torch.ops.aten
 FEW_CHANNELS = 8  # the median of a graph whose layers are fastest with the channels first
+MOST_COPIES = 4  # of a repetition whose gradient is faster by slices
 _CONVOLUTIONS = (aten.convolution.default, aten_convolution)
 # By the number of axes of the weight, and whether it is transposed.
 _LAYERS: dict[tuple[int, bool], Any] = {
@@ -34,7 +36,9 @@ def rewrite(module: fx.GraphModule, inputs: Sequence[Tensor]) -> None:
     channels = [node.meta["shape"][1] for node in graph.nodes if calls(node, *_CONVOLUTIONS)]
     has_few_channels = bool(channels) and median(channels) <= FEW_CHANNELS
 
-    steps = [_simplify, gather_whole_rows, fuse_distance, lambda node: _fuse_convolution(node, has_few_channels)]
+    # The distances are found first, among the operators that exporters write.
+    steps = [_simplify, gather_whole_rows, fuse_distance, _replace_slow_operator]
+    steps.append(lambda node: _fuse_convolution(node, has_few_channels))
     for step in steps:
         for node in list(graph.nodes):
             if node.users and not is_constant(node):
@@ -61,6 +65,30 @@ def _simplify(node: Any) -> None:
         stacked = node.args[0]  # onnx2pytorch's way to the smaller one of two tensors
         if calls(stacked, aten.stack.default) and len(stacked.args) == 1 and len(stacked.args[0]) == 2:
             substitute(node, torch.minimum if node.target is aten.amin.default else torch.maximum, *stacked.args[0])
+
+
+def _replace_slow_operator(node: Any) -> None:
+    """Replace what exporters make of an enlargement by nearest neighbors, and of indices that may be negative."""
+    if calls(node, aten.repeat.default):
+        values, factors = node.args
+        if len(factors) == len(values.meta["shape"]) and 1 < math.prod(factors) <= MOST_COPIES:
+            substitute(node, _repeated, values, factors)
+    elif calls(node, aten.remainder.Scalar) and node.meta["dtype"] == torch.int64 and math.prod(node.meta["shape"]):
+        substitute(node, _wrapped, *node.args)
+
+
+def _repeated(values: Tensor, factors: Sequence[int]) -> Tensor:
+    """``values.repeat(factors)``. Its gradient adds whole slices, where PyTorch's sums single values."""
+    for axis, factor in enumerate(factors):
+        if factor > 1:
+            values = torch.cat([values] * factor, dim=axis)
+    return values
+
+
+def _wrapped(indices: Tensor, length: int) -> Tensor:
+    """``indices % length``, without the divisions if they would change nothing."""
+    lowest, highest = indices.aminmax()
+    return indices if lowest >= 0 and highest < length else indices % length
 
 
 def _fuse_convolution(node: Any, has_few_channels: bool) -> None:

@@ -198,7 +198,7 @@ class OnnxNetwork(StereoNetwork):
                 return
         text = (
             f"{self.options.path}: its disparities change {ratio:.2g} times as much as its gradient says, so attacks "
-            "that follow it may be weak; compare them with stripes, and with a SUP made on the PyTorch network"
+            "that follow it may be weak; compare them with stripes, and with a SUP optimized on the PyTorch network"
         )
         report(Doubt(text))
 

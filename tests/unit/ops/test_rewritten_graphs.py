@@ -49,3 +49,16 @@ def test_results_and_gradients_stay(name):
     torch.testing.assert_close(fast, plain, rtol=1e-4, atol=1e-4)
     gradients = [torch.autograd.grad(result.sum(), views) for result in (fast, plain)]
     torch.testing.assert_close(*gradients, rtol=1e-4, atol=1e-3)
+
+
+@pytest.mark.parametrize("shift", [0, -4, 1])
+def test_repetitions_and_indices_beyond_either_end_give_the_same(shift):
+    def gathered(values, indices):
+        return [values.repeat(2, 1, 2)[:, indices % 3]]
+
+    inputs = [torch.rand(1, 3, 4), torch.arange(3)]
+    module = recorded(gathered, inputs)
+    rewrite(module, inputs)
+    assert {"_repeated", "_wrapped"} <= {getattr(node.target, "__name__", "") for node in module.graph.nodes}
+    inputs[1] = torch.arange(3) + shift
+    assert torch.equal(module(*inputs)[0], gathered(*inputs)[0])
