@@ -222,21 +222,27 @@ def obtained_file(file: RemoteFile, downloads: Path, retry: Retry = DEFAULT_RETR
     If no SHA-256 is known, that of this copy is recorded once the caller's block has ended without an error. Later
     copies must have the same.
     """
-    path = downloaded_file(file, downloads, retry)
-    pins = downloads / PINS
-    pinned = None if file.sha256 else _read_pins(pins).get(file.name)
-    known_hash = file.sha256 or pinned
-    problem = find_problem(path, Expected(known_hash, file.size))
-    if problem:
-        trust = f", or {pins} to trust what there is now" if pinned else ""
-        raise SupError(f"{path}: {problem}; delete it to download it again{trust}")
+    path = _checked_file(file, downloads, retry)
     yield path
 
-    if not known_hash:
+    pins = downloads / PINS
+    if not file.sha256 and file.name not in _read_pins(pins):
         with FileLock(downloads / f".{PINS}.lock"):
             # If another process has recorded a hash meanwhile, that one stays.
             write_json(pins, {file.name: sha256(path), **_read_pins(pins)})
         logger.warning("%s: no published hash; this copy is trusted from now on, by %s", file.name, pins)
+
+
+def _checked_file(file: RemoteFile, downloads: Path, retry: Retry) -> Path:
+    """:func:`downloaded_file`, compared with its published hash or else with the recorded one. It records none."""
+    path = downloaded_file(file, downloads, retry)
+    pins = downloads / PINS
+    pinned = None if file.sha256 else _read_pins(pins).get(file.name)
+    problem = find_problem(path, Expected(file.sha256 or pinned, file.size))
+    if problem:
+        trust = f", or {pins} to trust what there is now" if pinned else ""
+        raise SupError(f"{path}: {problem}; delete it to download it again{trust}")
+    return path
 
 
 def _read_pins(path: Path) -> dict[str, str]:

@@ -19,6 +19,7 @@ from supcore.download import Origin, RemoteFile, Retry, extract_member, fetch, u
 from supcore.download.registry import DriveSource, HubSource, PypiSource
 from supcore.errors import SupError
 from supcore.networks.checkpoints import read_state_dict
+from supcore.workflow.needed_files import MissingFilesError, Need, fetch_all
 from tests.refusal import check_refusal
 from tests.unit.download.conftest import CHECKPOINT, digest, entry, obtained, remote, served, visible, zipped
 
@@ -230,6 +231,8 @@ def test_without_a_published_hash_the_first_readable_copy_counts_and_may_not_cha
     file.write_bytes(b"other")
     with pytest.raises(SupError, match=f"its sha256 is .* delete it to download it again, or {pins} to trust"):
         obtain(checkpoint)
+    with pytest.raises(MissingFilesError, match=f"or {pins} to trust"):  # before the first job of a run
+        fetch_all([Need(checkpoint, ["transfer.csv"])], downloads)
     pins.unlink()
     assert obtain(checkpoint).read_bytes() == b"other"
 
