@@ -4,22 +4,19 @@ Only a user's own ``torch.load(path, weights_only=False)`` opens such files, sin
 """
 
 from dataclasses import fields
-from typing import TYPE_CHECKING, Any, ClassVar
+from typing import Any, ClassVar
 
 import torch
 from torch import nn
 
 from supcore.imports import import_from
 
-if TYPE_CHECKING:
-    from supcore.networks import StereoNetwork
-
 _CONTAINERS = (nn.Module, nn.Sequential, nn.ModuleList, nn.ModuleDict)
 _OF_EVERY_MODULE = frozenset(vars(nn.Module()))
 
 
-def renew_layers(network: "StereoNetwork") -> None:
-    """Give the layers of a network today's classes and attributes, in place.
+def renew_layers(network: Any) -> None:
+    """Give the layers of a ``StereoNetwork`` today's classes and attributes, in place.
 
     Every parameter stays the same object, so that an optimizer from the same file goes on training it. Layers,
     attributes and hooks that a user has put into the network stay, too.

@@ -7,6 +7,7 @@ from matplotlib.figure import Figure
 from scipy.stats import t as student
 
 from supcore import reporting
+from supcore.earlier.adapters import renamed_arguments
 from supcore.evaluation.columns import CLEAN, GRID, NOISE
 from supcore.studies.base import DerivedStudy
 from supcore.studies.plans.robust_design import RobustDesignPlan
@@ -78,6 +79,7 @@ class RobustDesign(RobustDesignPlan, DerivedStudy):
         return reporting.bars.grouped_bars(panels, ("attack", attacks), ("design", designs), rings=rings)
 
 
+@renamed_arguments(table="transfer")
 def by_network(
     transfer: pd.DataFrame, designs: Mapping[str, Sequence[str]], control: str | None = None
 ) -> pd.DataFrame:

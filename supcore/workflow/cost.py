@@ -11,6 +11,7 @@ from typing import Any
 from supcore.attack.options import SEARCHED_PAIRS
 from supcore.data.indexing import index_pairs
 from supcore.data.layouts import find_layout
+from supcore.earlier.adapters import renamed_arguments
 from supcore.files import atomic_path
 from supcore.files.tables import read_rows
 from supcore.studies import StudyPlan
@@ -59,6 +60,7 @@ class Cost:
     gigabytes: float | None = None
 
 
+@renamed_arguments(settings="plan")
 class CostEstimate:
     """The cost of a configuration, as if all of its data sets were there and complete.
 

@@ -4,6 +4,7 @@ from collections.abc import Collection, Mapping
 from pathlib import Path
 from typing import Any
 
+from supcore.earlier.adapters import renamed_arguments
 from supcore.errors import SupError
 from supcore.evaluation.columns import PaperCell
 from supcore.evaluation.labels import published_label
@@ -118,6 +119,7 @@ def finetuned_against_stripes(studies: PlannedStudies) -> list[str]:
     return sorted(originals)
 
 
+@renamed_arguments(settings="plan")
 def claimed_names(plan: Plan) -> dict[str, Any]:
     """Arguments of :func:`supcore.reporting.claims.errors_by_design` for a configuration."""
     return {"networks": _original_networks(plan), "sources": _untargeted_sources(plan), "seen": _seen_datasets(plan)}

@@ -70,13 +70,17 @@ def earlier_members(package):
     return paths
 
 
-def breaks(release):
-    """A line for each break since a release that is neither taken care of nor decided."""
+def is_false_alarm(breakage):
+    """Whether today's code has the same by means that griffe cannot follow."""
+    if breakage.kind is griffe.BreakageKind.OBJECT_CHANGED_KIND:
+        return str(getattr(breakage.obj, "value", "")).startswith("partial(")
+    return breakage.obj.path.endswith(".__getattr__")  # the names that it gave are found
+
+
+def breaks(release, today):
+    """The path and the explanation of each break since a release that ``supcore/earlier`` does not take care of."""
     before = griffe.load_git("supcore", ref=release, repo=REPOSITORY)
-    today = griffe.load("supcore", search_paths=[REPOSITORY])
     found = earlier_names() | earlier_members(today)
-    patterns = decided()
-    lines = []
     for breakage in griffe.find_breaking_changes(before, today):
         path = breakage.obj.path.removesuffix(".__init__")
         is_removed = breakage.kind is griffe.BreakageKind.OBJECT_REMOVED
@@ -85,12 +89,27 @@ def breaks(release):
         is_command = "click.command(" in decorators(breakage)
         if is_call or is_command or is_renamed_argument(breakage) or (is_removed and path in found):
             continue
-        if not any(fnmatchcase(path, pattern) for pattern in patterns):
-            lines.append(f"{release}: {path}: {explained(breakage)}")
-    return lines
+        if not is_false_alarm(breakage):
+            yield path, f"{release}: {path}: {explained(breakage)}"
+
+
+def problems():
+    """A line for each break that nobody has decided on, and for each decision without a break."""
+    today = griffe.load("supcore", search_paths=[REPOSITORY])
+    patterns = decided()
+    used = set()
+    lines = []
+    for release in RELEASES:
+        for path, line in breaks(release, today):
+            matching = {pattern for pattern in patterns if fnmatchcase(path, pattern)}
+            used |= matching
+            if not matching:
+                lines.append(line)
+    unused = [pattern for pattern in patterns if pattern not in used]
+    return lines + [f"decided_breaks.txt: {pattern} is no break; delete it" for pattern in unused]
 
 
 if __name__ == "__main__":
-    undecided = [line for release in RELEASES for line in breaks(release)]
-    print(*undecided, f"{len(undecided)} breaks that nobody has decided on", sep="\n")
-    sys.exit(bool(undecided))
+    lines = problems()
+    print(*lines, f"{len(lines)} breaks that nobody has decided on, or decisions without a break", sep="\n")
+    sys.exit(bool(lines))
