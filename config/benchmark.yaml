@@ -19,7 +19,7 @@ sups:
     each_network: {transfer: false}
     each_network_stripes: {stripes: 400, seeds: [0], transfer: false}
     # `benchmark` in config/weights.yaml: resources/benchmark_sups/<network>_<size>_<norm>.safetensors. These are what
-    # the settings here made on the demo's networks with seed 0.
+    # the settings here optimized on the demo's networks with seed 0.
     psmnet_fixed: {network: psmnet, released: benchmark}
     psmnet_deform25_fixed: {network: psmnet_deform25, released: benchmark}
     deeppruner_fixed: {network: deeppruner, released: benchmark}

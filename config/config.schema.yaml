@@ -175,7 +175,7 @@ properties:
             transfer:
               description: >-
                 whether to measure its SUPs on all networks, as by default, or with `false` only on those that they are
-                made on
+                optimized on
               type: boolean
             # A source's own value of a common key; the defaults stay behind, or they would hide the common values.
             training: {$ref: "#/properties/sups/properties/training"}
@@ -217,7 +217,7 @@ properties:
         additionalProperties: {$ref: "#/$defs/seeds"}
       crop_size:
         description: >-
-          `[height, width]` of the random crops that SUPs are made on, by gradients or as stripes; they cost a part of
+          `[height, width]` of the random crops that SUPs are optimized on, by gradients or as stripes; they cost a part of
           the time of whole pairs. A crop is never smaller than the tile or larger than the pair. `null` for whole pairs
         type: [array, "null"]
         minItems: 2
@@ -315,7 +315,7 @@ properties:
         default: []
       held_out:
         description: >-
-          measure no SUP on the split that it was made on. Then several data sets can each serve to make SUPs and to
+          measure no SUP on the split that it was optimized on. Then several data sets can each serve to make SUPs and to
           measure those of the others
         type: boolean
       datasets:

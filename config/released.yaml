@@ -2,7 +2,7 @@
 # semi-global matching, each under the SUPs of all others.
 #
 # `make released` runs it with config/overlays/released/open_data.yaml on top, on photographs that are downloaded. Alone, it
-# needs no data set: SUPs are made on rendered streets, and measured on other streets and on five photographs.
+# needs no data set: SUPs are optimized on rendered streets, and measured on other streets and on five photographs.
 # Weights are downloaded from their authors, or else from the third parties in config/weights.yaml, unless a copy is
 # below downloads/. PSMNet's authors publish no hash, so a copy of their checkpoint needs its original name.
 

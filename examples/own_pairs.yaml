@@ -1,4 +1,4 @@
-# SUPs made on some of your stereo pairs and measured on others:
+# SUPs optimized on some of your stereo pairs and measured on others:
 #   supcore run --configfile examples/own_pairs.yaml
 # Unchanged, it uses a few street scenes that come with supcore and takes some minutes.
 
@@ -17,7 +17,7 @@ datasets:
     root: resources/streets  # contains the folders left and right; images are paired by name
     # Ground truth, if you have some; without it, remove this line. {left: cam0, right: cam1} names other folders.
     layout_options: {disparity: disparity}
-    # SUPs are made on the first pairs, watched on the next, and measured on the others, which they have never seen.
+    # SUPs are optimized on the first pairs, watched on the next, and measured on the others, which they have never seen.
     # For 300 pairs: {train: ":200", validation: "200:210", test: "210:"}
     splits: {train: ":2", validation: "2:3", test: "3:"}
 

@@ -61,7 +61,7 @@ def warn_of_seen_pairs(sup: str | Path, samples: Sequence[StereoSample]) -> None
         return
     seen = [sample for sample in samples if _hash(sample) in hashes]
     if seen:
-        logger.warning("%s: was made on %d of these %d pairs; test it on others", sup, len(seen), len(samples))
+        logger.warning("%s: was optimized on %d of these %d pairs; test it on others", sup, len(seen), len(samples))
 
 
 def _hash(sample: StereoSample) -> str:

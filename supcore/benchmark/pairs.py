@@ -98,7 +98,7 @@ def divided(pairs: StereoDataset | Sequence[StereoPair], dataset: str = "own pai
     if count < 2:
         raise SupError(
             f"the benchmark got {count} stereo {'pair' if count == 1 else 'pairs'}; give at least two, because "
-            "perturbations are measured on other pairs than they are made on"
+            "perturbations are measured on other pairs than they are optimized on"
         )
     middle = count // 2
     return selected(dataset, _part(pairs, range(middle)), _part(pairs, range(middle, count)))

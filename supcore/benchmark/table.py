@@ -23,6 +23,7 @@ STORED_ON_KITTI = "reference_results/benchmark/kitti2015.json"
 STORED_ON_OPEN_DATA = "reference_results/benchmark/open_data.json"
 # The columns with errors: their headings in print, and their keys in a verdict.
 ERRORS = {HEADINGS[key]: key for key in ("clean", "noise", "white_box", "transfer", "waves", "per_image")}
+# What a narrow terminal leaves out, in this order.
 _DISPENSABLE = (
     "variant",
     "seeds",
@@ -66,15 +67,6 @@ def printed(verdicts: Sequence[Row], others: Sequence[Row] = ()) -> pd.DataFrame
         constant = f"{verdicts[0]['constant']:.1f}"
         lines.append({"network": "constant map", "worst": constant, "clean": constant})
     return pd.DataFrame(lines).fillna("–")
-
-
-def _fitted(table: pd.DataFrame, width: int) -> pd.DataFrame:
-    """The :func:`printed` table for a terminal of so many columns, without the least important ones."""
-    table = table.rename(columns={HEADINGS["per_image"]: "per-image"})
-    for column in _DISPENSABLE:
-        if len(table.to_string(index=False).partition("\n")[0]) > width:
-            table = table.drop(columns=column, errors="ignore")
-    return table
 
 
 def _place(named_row: tuple[str, Row]) -> tuple[bool, float]:

@@ -118,7 +118,7 @@ def attack(
 
     Of the paper's data sets, the split train is attacked by default, so that `supcore evaluate` takes other frames.
 
-    With several --network, one SUP is made on all of them, an ensemble.
+    With several --network, one SUP is optimized on all of them, an ensemble.
 
     A matcher without gradients, such as a program, is attacked by stripes, which need nothing but its predictions. So
     is an ensemble with such a matcher.

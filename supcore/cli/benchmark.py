@@ -2,7 +2,6 @@
 
 import hashlib
 import os
-import shutil
 import sys
 from collections.abc import Sequence
 from contextlib import suppress
@@ -32,6 +31,7 @@ from supcore.cli.options import (
     unfinished_work,
 )
 from supcore.cli.streams import counted, is_streaming, log_line, say_written
+from supcore.cli.terminal import _terminal_width
 from supcore.errors import SupError
 
 _PROOFS = "proofs"  # the folder beside a result
@@ -183,7 +183,7 @@ def benchmark(
         attacked = f"{len(pairs.attacked)} of MiddEval3" if protocol == 2 else "the other fold"
     if given is not None:
         measured = f"{len(pairs.tested)} of {len(given)} pairs"
-    _print(verdicts, f"{measured} of {height}x{width}, with perturbations made on {attacked}")
+    _print(verdicts, f"{measured} of {height}x{width}, with perturbations optimized on {attacked}")
     if output:
         say_written(f"Wrote {output}")
 
@@ -210,14 +210,16 @@ def _checkpoints(output: Path | None, count: int, protocol: int) -> list[Path]:
 
 def _print(verdicts: Sequence[dict[str, Any]], pairs: str) -> None:
     """Print the table, and what is wrong with its numbers; ``pairs`` says in words what they are measured on."""
-    from supcore.benchmark.table import _fitted, printed, stored_rows
+    from supcore.benchmark.table import _DISPENSABLE, printed, stored_rows
+    from supcore.reporting._row import fitted, in_words
 
     has_truth = verdicts[0]["reference"] == "ground_truth"
     reference = "ground truth" if has_truth else "the clean prediction"
     click.echo(f"D1 (%) against {reference} on {pairs}; 95 % intervals; * tested now\n")
     table = printed(verdicts, stored_rows(verdicts[0]))
-    if sys.stdout.isatty():  # a script that reads the table gets all columns
-        table = _fitted(table, shutil.get_terminal_size().columns)
+    width = _terminal_width()
+    if width is not None:
+        table = fitted(table, width, _DISPENSABLE)
     click.echo(table.to_string(index=False))
     click.echo("\nEvery worst error is a lower bound: a stronger attack may exist.")
     if "found" in verdicts[0]:
@@ -233,7 +235,7 @@ def _print(verdicts: Sequence[dict[str, Any]], pairs: str) -> None:
         for doubt in verdict.get("doubts", []):
             click.echo(f"DOUBT {doubt}")
         for warning in verdict["warnings"]:
-            click.echo(f"WARNING {warning}")
+            click.echo(f"WARNING {warning if width is None else in_words(warning)}")
         if verdict["warnings"]:
             click.echo("Until then, its worst case may be far above the printed error: see docs/how-to/defense.md.")
 

@@ -10,6 +10,7 @@ from supcore import __version__
 from supcore.cli.doubts import doubts_option
 from supcore.cli.options import PATH, FileToRead, examples, image_size_option, output_option, pair_options
 from supcore.cli.streams import counted, log_line, say_written
+from supcore.cli.terminal import _terminal_width
 from supcore.errors import SupError
 from supcore.files import write_text
 from supcore.files.package_files import shipped_file
@@ -143,11 +144,11 @@ def leaderboard(files: tuple[Path, ...], output: Path | None) -> None:
 
     FILES are leaderboard.json of runs with config/benchmark.yaml, yours or other people's, results that supcore
     benchmark wrote, or transfer tables. Networks that were evaluated under other SUPs, on other images or with other
-    settings are refused.
+    settings are refused. A terminal shows as many columns as fit; a pipe and the CSV file get all.
     """
     from supcore.earlier.leaderboards import first_columns
     from supcore.reporting.merged_leaderboards import merged_leaderboard
-    from supcore.reporting.printed_leaderboard import WEAKER_TEST, is_benchmark, to_table, to_text
+    from supcore.reporting.printed_leaderboard import WEAKER_TEST, _for_terminal, is_benchmark, to_table, to_text
     from supcore.reporting.summary import write_csv
 
     if output and output.suffix == ".html":
@@ -155,7 +156,8 @@ def leaderboard(files: tuple[Path, ...], output: Path | None) -> None:
 
     rows = merged_leaderboard(files)
     text_columns, csv_columns = first_columns(files)
-    click.echo(to_text(rows, text_columns))
+    width = _terminal_width()
+    click.echo(to_text(rows, text_columns) if width is None else _for_terminal(rows, width))
     if not is_benchmark(rows):
         log_line(WEAKER_TEST)
     if output is None:

@@ -2,6 +2,7 @@
 
 import io
 import os
+import shutil
 import sys
 
 RUN_LOGGER = "supcore"  # as --logger takes it
@@ -15,6 +16,11 @@ def print_any_letter() -> None:
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):
             stream.reconfigure(errors="backslashreplace")
+
+
+def _terminal_width() -> int | None:
+    """The columns of the terminal; None for a pipe or a file, since a script that reads a table needs all of it."""
+    return shutil.get_terminal_size().columns if sys.stdout.isatty() else None
 
 
 def keep_lines_whole() -> None:

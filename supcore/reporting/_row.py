@@ -4,6 +4,8 @@ from collections.abc import Mapping, Sequence
 from pathlib import PurePath
 from typing import Any
 
+import pandas as pd
+
 from supcore.evaluation.labels import network_label
 from supcore.evaluation.miniatures import stored_miniature
 from supcore.reporting.intervals import FEWEST_IMAGES
@@ -28,6 +30,8 @@ _LARGEST = ("white_box", "waves", "per_image", "found")
 _TEXTS = ("dataset", "reference", "target", "epsilon", "worst_source", "worst_size")
 # The matchers of stored results that are no networks of the library.
 _NAMES = {"hitnet.onnx": "HITNet", "hitnet_int8.onnx": "HITNet int8", "SemiGlobalMatching": "SGM"}
+# Files and pipes keep the words that scripts know. People read the terms of the field.
+_TERMS = {"single pairs": "per-image", "decoy gradient": "obfuscated gradient"}
 
 
 # ---- values ----------------------------------------------------------------------------------------------------------
@@ -203,7 +207,7 @@ def reservations(row: Mapping[str, Any]) -> list[str]:
     if row["warnings"]:
         return list(row["warnings"])
     if row["white_box"] is None:
-        return ["It has no gradients, so no SUP was made on it by them."]
+        return ["It has no gradients, so it has faced no white-box SUP."]
     if row.get("effort", 1) < 1:
         return [f"It was attacked with an effort of {row['effort']:g}, and a rank needs 1."]
     return []
@@ -237,6 +241,22 @@ def worst_cell(row: Mapping[str, Any]) -> str:
         low, high = row["worst_ci"]
         cell += f" [{low:.1f}, {high:.1f}]"
     return f"at least {cell}" if standing(row) == "at least" else cell
+
+
+def in_words(text: str) -> str:
+    """A heading or a stored warning as a terminal or a page shows it."""
+    for stored, term in _TERMS.items():
+        text = text.replace(stored, term)
+    return text
+
+
+def fitted(table: pd.DataFrame, width: int, dispensable: Sequence[str]) -> pd.DataFrame:
+    """A printed table for a terminal of so many columns, without as many ``dispensable`` ones as it takes."""
+    table = table.rename(columns=in_words)
+    for column in dispensable:
+        if len(table.to_string(index=False).partition("\n")[0]) > width:
+            table = table.drop(columns=column, errors="ignore")
+    return table
 
 
 def error_cells(row: Mapping[str, Any], keys: Sequence[str]) -> dict[str, str]:

@@ -41,7 +41,7 @@ def clean_against_worst(rows: Sequence[Row]) -> Figure:
     for row in rows:
         if row["worst_ci"]:
             axes.vlines(row["clean"], *row["worst_ci"], color=_COLOR, linewidth=0.7, alpha=0.35)
-        axes.plot(row["clean"], row["worst"], **_looks(bool(standing(row)), has_seen_the_data(row)))
+        axes.plot(row["clean"], row["worst"], clip_on=False, **_looks(bool(standing(row)), has_seen_the_data(row)))
     _join_to_originals(axes, rows)
     widest = max(row["clean"] for row in rows)
     axes.set(

@@ -28,8 +28,8 @@ if TYPE_CHECKING:  # the last lines of a run need no matplotlib, whose import ta
 _UNDER = {
     "clean": "clean images",
     "noise": "random noise",
-    "white_box": "the strongest SUP made for the network",
-    "transfer": "SUPs made for others, on average",
+    "white_box": "the strongest SUP optimized on the network",
+    "transfer": "SUPs optimized on others, on average",
 }
 
 # The largest difference between red, green and blue in a color that looks gray.

@@ -1,13 +1,14 @@
 """Print the leaderboard: as text in a terminal, as tables of a page, and as a CSV file."""
 
 from collections.abc import Callable, Sequence
+from textwrap import fill
 
 import pandas as pd
 
 from supcore.evaluation.labels import label, miniature_note, miniature_of, network_label
 from supcore.evaluation.miniatures import Miniature, stored_miniature
 from supcore.files.tables import spreadsheet_text
-from supcore.reporting._row import distinct_name, error_cells, reservations, worst_cell
+from supcore.reporting._row import distinct_name, error_cells, fitted, in_words, matcher_name, reservations, worst_cell
 from supcore.reporting.leaderboard import ERRORS, Row, boards, standing
 
 # The order of columns in print and in CSV files. Scripts take columns by their places, so add new ones at the end.
@@ -20,6 +21,10 @@ _FURTHER_CSV_COLUMNS = ["per_image", "tested_by"]  # of `supcore benchmark`, bef
 _LAST_CSV_COLUMNS = ["seed", "n_seeds", "worst_lowest"]  # behind all others, if a row has them
 _LAST_CSV_COLUMNS += ["precision", "code_hash", "effort", "found", "found_blind", "worst_as_newcomer"]
 _LAST_CSV_COLUMNS += ["clean_bad1", "worst_bad1", "constant"]
+# What a narrow terminal leaves out, in this order.
+_DISPENSABLE = ["bound", "license", "year", "images", "SUPs", "family", "constant", "from", "seeds", "transfer"]
+_DISPENSABLE += ["noise", "bad-1", "trained on", "spread", "stripes", "white-box"]
+_OF_SEEDS = "Of several seeds the largest worst error counts; spread is from the smallest to the largest."
 
 WEAKER_TEST = (
     "This ranks networks by the SUPs that a run happens to have. It is a weaker test than that of `supcore benchmark`, "
@@ -44,15 +49,16 @@ def printed(rows: Sequence[Row]) -> dict[str, pd.DataFrame]:
     tables = {}
     for board in _sorted_boards(rows):
         table = pd.DataFrame([_cells(row) for row in board])
-        if any("trained_on" in row for row in board):
+        if is_benchmark(board):
             table["network"] = [distinct_name(row, rows) for row in board]
+        if any("trained_on" in row for row in board):
             table = table.drop(columns=["SUPs", "images", "year", "license", "bound"])  # so that its own ones fit
         tables[_title(board[0])] = _with_seeds_and_data(table, board, rows)
     return tables
 
 
 def to_text(rows: Sequence[Row], first_columns: Sequence[str] = ()) -> str:
-    """The :func:`boards` and :func:`notes` for a terminal, with the names that commands and files have.
+    """The :func:`boards` and :func:`notes` as plain text, with the names that commands and files have.
 
     It has no character beyond ASCII but those in names, because some terminals lack them.
 
@@ -73,10 +79,22 @@ def to_text(rows: Sequence[Row], first_columns: Sequence[str] = ()) -> str:
         blocks.append(f"{title}\n{_with_seeds_and_data(table, board, rows).to_string(index=False)}")
     explained = [*miniature_notes(rows, name=str), *notes(rows, name=str)]
     if any("n_seeds" in row for row in rows):
-        explained.append("Of several seeds the largest worst error counts; spread is from the smallest to the largest.")
+        explained.append(_OF_SEEDS)
     if explained:
         blocks.append("\n".join(explained))
     return "\n\n".join(blocks)
+
+
+def _for_terminal(rows: Sequence[Row], width: int) -> str:
+    """The :func:`printed` tables and their notes, with the columns that fit into ``width`` characters."""
+    blocks = []
+    for title, table in printed(rows).items():
+        blocks.append(f"D1 (%) on {title}\n{fitted(table, width, _DISPENSABLE).to_string(index=False)}")
+    explained = [*miniature_notes(rows), *notes(rows)]
+    if any("n_seeds" in row for row in rows):
+        explained.append(_OF_SEEDS)
+    explained.append("Every worst error is a lower bound: a stronger attack may exist.")
+    return "\n\n".join([*blocks, "\n".join(fill(line, width) for line in explained)])
 
 
 def _with_seeds_and_data(table: pd.DataFrame, board: Sequence[Row], rows: Sequence[Row]) -> pd.DataFrame:
@@ -112,11 +130,13 @@ def notes(rows: Sequence[Row], name: Callable[[str], str] = label) -> list[str]:
     lines = []
     for row in rows:
         if standing(row) == "at least":
-            lines += [f"{_network(row, name)}: {reason}" for reason in reservations(row)]
+            reasons = map(in_words, reservations(row)) if name is label else reservations(row)
+            lines += [f"{_network(row, name)}: {reason}" for reason in reasons]
     if lines:
         lines.append("Their worst case may be far above the printed error: see docs/how-to/defense.md.")
+    failure = " failed a plausibility check" if name is label else ", in doubt"
     for row in rows:
-        lines += [f"{_network(row, name)}, in doubt: {doubt}." for doubt in row.get("doubts", [])]
+        lines += [f"{_network(row, name)}{failure}: {doubt}." for doubt in row.get("doubts", [])]
     return list(dict.fromkeys(lines))  # each of them once, for all data sets
 
 
@@ -138,9 +158,9 @@ def _miniature(row: Row) -> Miniature | None:
 
 def _network(row: Row, name: Callable[[str], str]) -> str:
     """The printed name of the network in a row. In rows of several runs, one name may stand for several networks."""
-    if name is label:
-        return network_label(row["target"], _miniature(row))
-    return name(row["target"])
+    if name is not label:
+        return name(row["target"])
+    return matcher_name(row) if is_benchmark([row]) else network_label(row["target"], _miniature(row))
 
 
 def _title(row: Row) -> str:

@@ -134,7 +134,7 @@ class PerImage(PerImagePlan, Study):
         norm = " (L2)" if self._is_l2 else ""
         panels = {}
         for (source, epsilon), rows in reporting.groups(shown, ["source", "epsilon"]):
-            panels[f"made for {label(source)}\nε = {epsilon_text(epsilon)}{norm}"] = rows
+            panels[f"optimized on {label(source)}\nε = {epsilon_text(epsilon)}{norm}"] = rows
         attacks = reporting.distinct(shown, "attack")
         if "steps" in shown:
             return self._curves(panels, attacks, label(shown["dataset"].iloc[0]))

@@ -81,7 +81,7 @@ def test_a_sup_knows_the_pairs_that_it_was_made_on(smoke, monkeypatch, caplog):
         warn_of_seen_pairs(
             f"results/{SUP}.safetensors", read_manifest(f"results/manifests/synthetic_driving/{split}.csv")
         )
-    assert ["was made on 4 of these 4 pairs" in line for line in caplog.messages] == [True]
+    assert ["was optimized on 4 of these 4 pairs" in line for line in caplog.messages] == [True]
 
 
 def test_a_second_run_does_nothing_and_no_unfinished_work_is_left(smoke):

@@ -32,7 +32,7 @@ sups:
   sources:
     each_network: null
     without_iterations: null
-    # Made on the fine-tuned network: three seeds, larger changes, other tiles, more steps, other step rules, stripes.
+    # Optimized on the fine-tuned network: three seeds, larger changes, other tiles, more steps, other step rules, stripes.
     psmnet_robust: {epsilons: [0.02, 0.01, 0.03, 0.05], epsilon_seeds: {0.02: [0, 1, 2]}}
     other_tiles: {network: psmnet_robust, sizes: [tile16, tile32, tile96, full]}
     long: {network: psmnet_robust, training: {dataset: synthetic_driving, split: train}, steps: 200, checkpoint_every: 50}
@@ -41,7 +41,7 @@ sups:
     clipped_sign: {network: psmnet_robust, step_rule: clipped_sign}
     normalized: {network: psmnet_robust, step_rule: normalized}
     stripes: {network: psmnet_robust, stripes: 400}
-    # Made on other networks: the fixed collection of config/benchmark.yaml.
+    # Optimized on other networks: the fixed collection of config/benchmark.yaml.
     psmnet: {released: benchmark}
     deeppruner: {released: benchmark}
     aanet: {released: benchmark}

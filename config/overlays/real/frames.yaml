@@ -1,5 +1,5 @@
 # Adds to config/real.yaml: real frames in data/real_frames, in the official layouts. A second SUP of each network is
-# optimized on seven of them, and all SUPs are evaluated on frames that none was made on. PSMNet is also evaluated with
+# optimized on seven of them, and all SUPs are evaluated on frames that none was optimized on. PSMNet is also evaluated with
 # the up-sampling of its training (align_corners); config/overlays/real/align_corners.yaml attacks it that way, too.
 
 datasets:

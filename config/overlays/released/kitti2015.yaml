@@ -1,4 +1,4 @@
-# Adds to config/released.yaml: KITTI 2015 in data/real_frames/kitti2015, in the official layout. SUPs are made on the
+# Adds to config/released.yaml: KITTI 2015 in data/real_frames/kitti2015, in the official layout. SUPs are optimized on the
 # frames 000001 to 000029 in place of rendered streets, and measured on 21 others. Ground truth covers the pixels that both
 # cameras see. On all other data sets, only the fast matchers are measured, under the SUPs of RTStereoNet.
 

@@ -1,10 +1,10 @@
-# Changes config/released.yaml to photographs that need no account; `make released` adds it. SUPs are made on MiddEval3 and
+# Changes config/released.yaml to photographs that need no account; `make released` adds it. SUPs are optimized on MiddEval3 and
 # measured on ETH3D, and both are downloaded from their publishers. Two bundled SUPs from KITTI 2015 are measured, too, and
 # Google's HITNet joins the matchers. The splits name the scenes of the stored tables; all_scenes.yaml takes all of ETH3D.
 # kitti2015.yaml on top brings back the sources of config/released.yaml, and measures each data set's SUPs on the other.
 
 datasets:
-  synthetic_driving: null  # and so the sources that are made on it
+  synthetic_driving: null  # and so the sources that are optimized on it
   motorcycle: null  # a scene of MiddEval3
   oak_d: null
   eth3d:

@@ -8,7 +8,7 @@ from supcore.workflow.plan import Plan
 
 
 class AcrossDatasetsPlan(StudyPlan):
-    """Errors of each network on each data set under its own SUPs, by the data set that these were made on.
+    """Errors of each network on each data set under its own SUPs, by the data set that these were optimized on.
 
     The study is made from the transfer table.
     """
@@ -17,8 +17,8 @@ class AcrossDatasetsPlan(StudyPlan):
     evaluates = False
     reads = ("transfer",)
     caption = (
-        "D1 (%) of each network (column) under its own SUPs, by the data set that they were made on (row). There is "
-        "one panel for each data set that they are measured on."
+        "D1 (%) of each network (column) under its own SUPs, by the data set that they were optimized on (row). "
+        "There is one panel for each data set that they are measured on."
     )
 
     @classmethod

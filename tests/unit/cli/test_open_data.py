@@ -133,7 +133,7 @@ def test_one_option_puts_a_network_among_the_released_ones_with_the_command_that
 
     mine = ("--network", MATCHER, "--option", "max_disparity=32", "--root", str(tmp_path), "--effort", "0.002")
     done = run("benchmark", "--open-data", *mine, "--seed", 2, "--cache", cache, "-o", tmp_path / "mine.json")
-    assert "on 15 scenes of ETH3D of 48x128, with perturbations made on the other fold" in done.stdout
+    assert "on 15 scenes of ETH3D of 48x128, with perturbations optimized on the other fold" in done.stdout
     lines = [line.strip() for line in done.stdout.splitlines()]
     (hitnet,) = (line for line in lines if line.startswith("HITNet ") and "int8" not in line)
     assert "ETH3D" in hitnet.split()

@@ -82,10 +82,10 @@ def test_evaluate_warns_of_pairs_that_the_sup_was_made_on(sup, tmp_path, caplog)
         for file in (STREETS / side).iterdir():
             write_image(tmp_path / side / f"copy_{file.stem}.bmp", read_image(file))
     supcore("evaluate", *TOY, "--sup", sup, "--left", tmp_path / "left", "--right", tmp_path / "right")
-    assert f"{sup}: was made on 2 of these 4 pairs" in caplog.text
+    assert f"{sup}: was optimized on 2 of these 4 pairs" in caplog.text
     caplog.clear()
     supcore("evaluate", *TOY, "--sup", sup, *HELD_OUT)
-    assert "was made on" not in caplog.text
+    assert "was optimized on" not in caplog.text
 
 
 def test_a_targeted_sup_shifts_disparities(tmp_path):

@@ -170,4 +170,4 @@ def test_pages_and_last_lines_say_that_errors_are_against_the_clean_prediction(t
     write_json(tmp_path / "leaderboard.json", rows)
     header, *lines = closing_lines(tmp_path)
     assert header.endswith("against the clean prediction where there is no ground truth:")
-    assert any("the strongest SUP made for the network" in line for line in lines)
+    assert any("the strongest SUP optimized on the network" in line for line in lines)

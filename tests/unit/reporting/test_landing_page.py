@@ -83,16 +83,16 @@ def text_of(page):
 
 
 def test_the_page_has_five_parts_with_the_numbers_of_the_tables(page, published):
-    """A SUP made for both networks is white-box on either, so it is no transfer."""
+    """A SUP optimized on both networks is white-box on either, so it is no transfer."""
     text = text_of(page)
     for sentence in (
         "of PSMNet on 48 images of street, under perturbations of at most ε = 0.02",
-        "clean images 2.0 % random noise 2.4 % the strongest SUP made for the network 48.0 %",
-        "SUPs made for others, on average 12.0 %",
+        "clean images 2.0 % random noise 2.4 % the strongest SUP optimized on the network 48.0 %",
+        "SUPs optimized on others, on average 12.0 %",
         "the median scene, D1 2.5 % clean, 41.5 % attacked",
         "the scene with the largest error, D1 3.5 % clean, 77.5 % attacked",
         "clean images: 1.0 % to 2.0 % random noise: 1.1 % to 2.4 % "
-        "the strongest SUP made for the network: 30.0 % to 48.0 %",
+        "the strongest SUP optimized on the network: 30.0 % to 48.0 %",
         "rank network D1 (%) street, ε = 0.02 1 AANet 30.0 [26.0, 33.0] 2 PSMNet 48.0 [47.0, 49.0]",
         "over images, not over repeated trainings of a network",
         "SUPs fool. 53.3 points 28.1 points [23.3, 32.8] reproduced",
@@ -150,7 +150,7 @@ def test_the_last_lines_have_the_ranges_of_the_page(page, tmp_path):
     heading, *lines = [" ".join(line.split()) for line in closing_lines(tmp_path)]
     assert heading == "D1 at the largest epsilon, lowest to highest over 1 data set and all networks:"
     assert lines[-2:] == [
-        "the strongest SUP made for the network 30.0 % to 48.0 %",
-        "SUPs made for others, on average 12.0 % to 19.0 %",
+        "the strongest SUP optimized on the network 30.0 % to 48.0 %",
+        "SUPs optimized on others, on average 12.0 % to 19.0 %",
     ]
     assert heading in text_of(page)

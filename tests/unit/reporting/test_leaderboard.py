@@ -9,7 +9,7 @@ import pytest
 from supcore.reporting.leaderboard import leaderboard
 from supcore.reporting.merged_leaderboards import merged_leaderboard, read_leaderboard
 from supcore.reporting.pages import to_html
-from supcore.reporting.printed_leaderboard import rank_text, to_table
+from supcore.reporting.printed_leaderboard import _for_terminal, rank_text, to_table
 from supcore.reporting.summary import write_csv
 from tests.configurations import REPOSITORY
 from tests.unit.cli.command import refused, run, supcore
@@ -327,6 +327,16 @@ def test_the_seeds_of_one_network_become_one_row_with_the_largest_errors(tmp_pat
     assert re.search(r" 3 +5\.0-90\.0 ", shown, re.MULTILINE)
     assert ",seed,n_seeds,worst_lowest,precision," in (tmp_path / "board.csv").read_text()
     assert [row["worst"] for row in merged_leaderboard([files[3], files[0]])] == [90.0]
+
+
+@pytest.mark.parametrize(
+    ("name", "words"), [("open_data", "SGM: It has no gradients"), ("defenses", "Decoy: obfuscated gradient")]
+)
+def test_a_terminal_gets_the_main_columns_and_the_names_and_terms_of_the_page(name, words):
+    text = _for_terminal(merged_leaderboard([REPOSITORY / f"reference_results/benchmark/{name}.json"]), 80)
+    assert max(map(len, text.splitlines())) <= 80
+    assert re.search(r"^ *rank +network +worst SUP +clean .*white-box", text, re.MULTILINE)
+    assert words in text
 
 
 def test_only_results_of_the_benchmark_are_called_a_leaderboard():
