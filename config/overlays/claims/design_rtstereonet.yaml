@@ -1,4 +1,5 @@
-# Completes design.yaml for RTStereoNet, with the second convolution of six blocks.
+# Completes design.yaml for RTStereoNet, with the second convolution of its three residual blocks. Its other
+# layers have no shortcut beside them, and a blur there costs more than a point on clean images.
 #   snakemake --cores all results/claims/design_rtstereonet/tables/contrasts.csv --configfile config/claims.yaml config/overlays/claims/design.yaml config/overlays/claims/design_rtstereonet.yaml
 
 pathvars:
@@ -7,10 +8,8 @@ pathvars:
   benchmarks: benchmarks/claims/design_rtstereonet
 
 training:
-  plain: {learning_rate: 0.0005}
   learned: &deformed
-    learning_rate: 0.0005
-    deformable: {layers: ["*.firstconv.8.0", "*.stage?.5.0", "*_fusion.3"]}
+    deformable: {layers: ["*_fusion.3"]}
   fixed: *deformed
 
 networks:
