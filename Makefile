@@ -76,6 +76,7 @@ bench: $(VENV)/ready
 		--networks psmnet psmnet_deform25 deeppruner aanet anynet rtstereonet nvtiny nvresnet2d raft_small $(BENCH)
 	for threads in 1 2; do \
 		$(PEERS) && \
+		$(PEERS) --batch 4 --repeats 15 --engines openvino --tasks prediction --networks rtstereonet anynet && \
 		$(PEERS) --width 320 --engines pytorch --networks hitnet.onnx exported-nvresnet2d exported-nvtiny exported-rtstereonet $(OWN) && \
 		$(PEERS) --width 320 --engines alone --networks defended-psmnet || exit; \
 	done

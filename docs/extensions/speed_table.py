@@ -16,12 +16,12 @@ COLUMNS = {
 
 
 def table(file: str) -> str:
-    """A row for each network and number of threads in a file of ``reference_results/``."""
+    """A row for each network, number of threads and input in a file of ``reference_results/``."""
     runs = pd.read_csv(REPOSITORY / "reference_results" / file)
     printed = []
-    for (network, threads), rows in runs.groupby(["network", "threads"], sort=False):
-        cells = {"network": f"`{network}`" if threads == 1 else f"`{network}`, {threads} threads"}
-        cells["pair"] = " × ".join(rows["input"].iloc[0].split("x")[1:])
+    for (threads, network, shape), rows in runs.groupby(["threads", "network", "input"]):
+        batch, height, width = shape.split("x")
+        cells = {"network": f"`{network}`", "threads": threads, "batch": batch, "pair": f"{height} × {width}"}
         ratios = rows.set_index(["variant", "task"])["times_slower"]
         for key, title in COLUMNS.items():
             cells[title] = f"{ratios[key]:.2f}" if key in ratios else None
