@@ -66,7 +66,7 @@ class RAFTSmall(StereoNetwork):
         # The pyramid of correlations, at an eighth of the resolution.
         left_features = at_least_float32(self.feature_encoder(left))
         right_features = at_least_float32(self.feature_encoder(right))
-        correlations = CorrBlock(num_levels=4, radius=3)
+        correlations = _Correlations(num_levels=4, radius=3)
         with full_precision(left):
             correlations.build_pyramid(left_features, right_features)
 
@@ -103,6 +103,18 @@ class RAFTSmall(StereoNetwork):
             error = torch.where(target > 0, disparity - target, 0)
             losses.append(LOSS_DECAY**age * error.abs().mean())
         return torch.stack(losses).sum()
+
+
+class _Correlations(CorrBlock):  # type: ignore[misc]
+    """torchvision's pyramid, up to rounding. Correlations are linear, so the small features are scaled and pooled."""
+
+    def build_pyramid(self, fmap1: Tensor, fmap2: Tensor) -> None:
+        """Correlate each cell of the N×C×h×w left features with all cells of the right ones, at each level."""
+        left = fmap1.flatten(2).transpose(1, 2) / fmap1.shape[1] ** 0.5
+        self.corr_pyramid = []
+        for level in range(self.num_levels):
+            fmap2 = F.avg_pool2d(fmap2, 2) if level else fmap2
+            self.corr_pyramid.append((left @ fmap2.flatten(2)).view(-1, 1, *fmap2.shape[2:]))
 
 
 def _positions(features: Tensor) -> Tensor:
