@@ -4,6 +4,7 @@ import logging
 import os
 import re
 import shutil
+import socket
 import subprocess
 import sys
 import tempfile
@@ -131,10 +132,21 @@ def _download(source: Source | str, target: Path, retry: Retry) -> str | None:
         else:
             _from_web(_address(source), target, retry)
     except Exception as error:  # the libraries' errors have no class in common
-        # The hub's error for a missing file has general advice. Its cause says what happened.
-        cause = error.__cause__ if isinstance(error, FileNotFoundError) else None
-        return " ".join(str(cause or error).split()) or type(error).__name__
+        return _reason(error)
     return None
+
+
+def _reason(error: BaseException) -> str:
+    """Why a download has failed, in one line."""
+    # The libraries wrap what the system says of a connection in several layers of their own text.
+    cause: BaseException | None = error
+    while cause is not None:
+        if isinstance(cause, socket.gaierror | ConnectionRefusedError):
+            return f"no connection to the server or the proxy: {cause.strerror}"
+        cause = cause.__cause__ or cause.__context__
+    # The hub's error for a missing file has general advice. Its cause says what happened.
+    cause = error.__cause__ if isinstance(error, FileNotFoundError) else None
+    return " ".join(str(cause or error).split()) or type(error).__name__
 
 
 # These functions import the libraries that they need. Planning a workflow imports this file, and would otherwise take

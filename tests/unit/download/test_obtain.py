@@ -3,6 +3,7 @@
 import io
 import json
 import re
+import socket
 import tarfile
 import zipfile
 from concurrent.futures import ThreadPoolExecutor
@@ -31,6 +32,13 @@ def with_mirror(server):
 
 
 # ---- from the web ----------------------------------------------------------------------------------------------------
+
+
+def test_a_server_that_takes_no_connection_is_explained_in_a_few_words(tmp_path):
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        with pytest.raises(SupError, match=r"^file: no connection to the server or the proxy: Connection refused; try"):
+            fetch(f"http://127.0.0.1:{closed.getsockname()[1]}/file", tmp_path / "file", retry=Retry(1))
 
 
 def test_a_busy_server_and_a_broken_connection_are_tried_again(server, tmp_path):
