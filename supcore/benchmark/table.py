@@ -14,7 +14,16 @@ from supcore.evaluation.miniatures import stored_miniature
 from supcore.files import read_json
 from supcore.files.package_files import shipped_file
 from supcore.networks.registry import is_onnx_file
-from supcore.reporting._row import HEADINGS, caveats, error_cells, matcher_name, merge_seeds, standing, worst_cell
+from supcore.reporting._row import (
+    HEADINGS,
+    caveats,
+    error_cells,
+    matcher_name,
+    merge_seeds,
+    name_of_code,
+    standing,
+    worst_cell,
+)
 
 # Stored rows: the demo's networks on street scenes, and released ones on KITTI and on the open data sets.
 # A new version of the benchmark needs new ones; reference_results/README.md has the commands.
@@ -84,9 +93,8 @@ def _name(row: Row) -> str:
     """The printed name of a network; for one from outside the library, the name of its class, or its path."""
     if is_onnx_file(row["target"]):
         return str(row["target"])
-    _, _, class_name = row["target"].partition(":")
-    if class_name:
-        return class_name
+    if ":" in row["target"]:
+        return name_of_code(row["target"])
     # Scripts take the words of a row by their places. So a later column says what is a miniature, not the name.
     miniature = stored_miniature(row["target"], row.get("options"))
     name = network_label(row["target"], miniature)

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
+from textwrap import fill
 from typing import Any
 
 import click
@@ -215,27 +216,29 @@ def _print(verdicts: Sequence[dict[str, Any]], pairs: str) -> None:
 
     has_truth = verdicts[0]["reference"] == "ground_truth"
     reference = "ground truth" if has_truth else "the clean prediction"
-    click.echo(f"D1 (%) against {reference} on {pairs}; 95 % intervals; * tested now\n")
+    title = f"D1 (%) against {reference} on {pairs}; 95 % intervals; * tested now"
     table = printed(verdicts, stored_rows(verdicts[0]))
     width = _terminal_width()
+    worded, failure = (str, "DOUBT") if width is None else (in_words, "FAILED CHECK")
     if width is not None:
+        title = fill(title, width)
         table = fitted(table, width, _DISPENSABLE)
-    click.echo(table.to_string(index=False))
+    click.echo(f"{title}\n\n{table.to_string(index=False)}")
     click.echo("\nEvery worst error is a lower bound: a stronger attack may exist.")
     if "found" in verdicts[0]:
         click.echo("It includes the pool of known perturbations; found is what the run reached without the pool.")
     if not has_truth:
         click.echo("\nWithout ground truth (--disparity), a network that is always wrong may look robust.")
     for verdict in verdicts:
-        click.echo(f"\n{verdict['target']}: tested by {verdict['tested_by']}.")
+        click.echo(f"\n{verdict['target']}: tested by {worded(verdict['tested_by'])}.")
         for proof in verdict.get("proofs", []):
             errors = f"D1 {proof['d1']:.2f} and bad-1 {proof['bad1']:.2f} on {counted(proof['n_images'], 'pair')}"
             click.echo(f"Fold {proof['fold']}, {proof['attack']}: {errors}. To confirm it:")
             click.echo(f"  {proof.get('command', 'give -o with a file, so that the perturbation is kept')}")
         for doubt in verdict.get("doubts", []):
-            click.echo(f"DOUBT {doubt}")
+            click.echo(f"{failure} {doubt}")
         for warning in verdict["warnings"]:
-            click.echo(f"WARNING {warning if width is None else in_words(warning)}")
+            click.echo(f"WARNING {worded(warning)}")
         if verdict["warnings"]:
             click.echo("Until then, its worst case may be far above the printed error: see docs/how-to/defense.md.")
 

@@ -31,7 +31,7 @@ _TEXTS = ("dataset", "reference", "target", "epsilon", "worst_source", "worst_si
 # The matchers of stored results that are no networks of the library.
 _NAMES = {"hitnet.onnx": "HITNet", "hitnet_int8.onnx": "HITNet int8", "SemiGlobalMatching": "SGM"}
 # Files and pipes keep the words that scripts know. People read the terms of the field.
-_TERMS = {"single pairs": "per-image", "decoy gradient": "obfuscated gradient"}
+_TERMS = {"single pairs": "per-image", "decoy gradient": "obfuscated gradient", "SUPs made on": "SUPs optimized on"}
 
 
 # ---- values ----------------------------------------------------------------------------------------------------------
@@ -152,15 +152,27 @@ def matcher_name(row: Mapping[str, Any]) -> str:
         'AnyNet, fine-tuned'
         >>> matcher_name({"target": "my_module:MyNetwork", "weights": None})
         'MyNetwork'
+        >>> matcher_name({"target": "repositories/GwcNet/mine.py:build", "weights": None})
+        'GwcNet/mine.py:build'
     """
     target, _ = _split_target(row)
     _, is_class, name = target.rpartition(":")
     if name in _NAMES:
         name = _NAMES[name]
-    elif not is_class and not name.endswith(".onnx"):
+    elif is_class:
+        name = name_of_code(target)
+    elif not name.endswith(".onnx"):
         name = network_label(name, stored_miniature(name, row.get("options")))
     weights = PurePath(str(row.get("weights") or ""))
     return f"{name}, {weights.stem}" if weights.suffix else name
+
+
+def name_of_code(target: str) -> str:
+    """The name of a user's class. That of a function, such as ``build``, says nothing without its file and folder."""
+    place, _, name = target.rpartition(":")
+    if not (name.islower() and place.endswith(".py")):
+        return name
+    return f"{PurePath(*PurePath(place).parts[-2:]).as_posix()}:{name}"
 
 
 def distinct_name(row: Mapping[str, Any], rows: Sequence[Mapping[str, Any]]) -> str:
@@ -252,7 +264,7 @@ def in_words(text: str) -> str:
 
 def fitted(table: pd.DataFrame, width: int, dispensable: Sequence[str]) -> pd.DataFrame:
     """A printed table for a terminal of so many columns, without as many ``dispensable`` ones as it takes."""
-    table = table.rename(columns=in_words)
+    table = table.rename(columns=in_words).replace({"caveat": {"doubt": "failed check"}})
     for column in dispensable:
         if len(table.to_string(index=False).partition("\n")[0]) > width:
             table = table.drop(columns=column, errors="ignore")
