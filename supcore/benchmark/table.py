@@ -18,6 +18,7 @@ from supcore.reporting._row import (
     HEADINGS,
     caveats,
     error_cells,
+    fitted,
     matcher_name,
     merge_seeds,
     name_of_code,
@@ -70,8 +71,19 @@ def printed(verdicts: Sequence[Row], others: Sequence[Row] = ()) -> pd.DataFrame
     """
     rows = [(f"* {_name(verdict)}", verdict) for verdict in verdicts]
     rows += [(matcher_name(other) if "trained_on" in other else _name(other), other) for other in others]
-    rows.sort(key=_place)
-    lines = [_cells(name, row) for name, row in rows]
+    return _table(rows, verdicts)
+
+
+def _for_terminal(verdicts: Sequence[Row], others: Sequence[Row], width: int) -> pd.DataFrame:
+    """The :func:`printed` table with the columns that fit into ``width`` characters, and with the names of weights."""
+    rows = [(f"* {matcher_name(verdict)}", verdict) for verdict in verdicts]
+    rows += [(matcher_name(other), other) for other in others]
+    return fitted(_table(rows, verdicts), width, _DISPENSABLE)
+
+
+def _table(named_rows: Sequence[tuple[str, Row]], verdicts: Sequence[Row]) -> pd.DataFrame:
+    """The rows in their order, and one for the constant map of the tested pairs."""
+    lines = [_cells(name, row) for name, row in sorted(named_rows, key=_place)]
     if verdicts and verdicts[0].get("constant") is not None:
         constant = f"{verdicts[0]['constant']:.1f}"
         lines.append({"network": "constant map", "worst": constant, "clean": constant})

@@ -3,7 +3,7 @@
 import hashlib
 import os
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -211,18 +211,20 @@ def _checkpoints(output: Path | None, count: int, protocol: int) -> list[Path]:
 
 def _print(verdicts: Sequence[dict[str, Any]], pairs: str) -> None:
     """Print the table, and what is wrong with its numbers; ``pairs`` says in words what they are measured on."""
-    from supcore.benchmark.table import _DISPENSABLE, printed, stored_rows
-    from supcore.reporting._row import fitted, in_words
+    from supcore.benchmark.table import _for_terminal, printed, stored_rows
+    from supcore.reporting._row import in_words
 
     has_truth = verdicts[0]["reference"] == "ground_truth"
     reference = "ground truth" if has_truth else "the clean prediction"
     title = f"D1 (%) against {reference} on {pairs}; 95 % intervals; * tested now"
-    table = printed(verdicts, stored_rows(verdicts[0]))
+    others = stored_rows(verdicts[0])
     width = _terminal_width()
-    worded, failure = (str, "DOUBT") if width is None else (in_words, "FAILED CHECK")
-    if width is not None:
+    worded: Callable[[str], str]
+    if width is None:
+        table, worded, failure = printed(verdicts, others), str, "DOUBT"
+    else:
+        table, worded, failure = _for_terminal(verdicts, others, width), in_words, "FAILED CHECK"
         title = fill(title, width)
-        table = fitted(table, width, _DISPENSABLE)
     click.echo(f"{title}\n\n{table.to_string(index=False)}")
     click.echo("\nEvery worst error is a lower bound: a stronger attack may exist.")
     if "found" in verdicts[0]:

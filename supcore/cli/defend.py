@@ -208,6 +208,7 @@ def defend(
     click.echo(f"On {counted(len(checked), 'pair' if is_universal else 'clean pair')}, {kind}: {errors}")
     for warning in warnings:
         log_line(f"WARNING {warning}")
+    log_line("A benchmark takes rendered streets, unless it gets --open-data, or other pairs as --left and --right.")
     say_written(f"Wrote {output}. To test it: supcore benchmark --network {name} --weights {output}")
 
 

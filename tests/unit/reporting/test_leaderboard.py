@@ -6,6 +6,7 @@ import re
 import pandas as pd
 import pytest
 
+from supcore.benchmark.table import _for_terminal as table_for_terminal
 from supcore.reporting.leaderboard import leaderboard
 from supcore.reporting.merged_leaderboards import merged_leaderboard, read_leaderboard
 from supcore.reporting.pages import to_html
@@ -337,6 +338,14 @@ def test_a_terminal_gets_the_main_columns_and_the_names_and_terms_of_the_page(na
     assert max(map(len, text.splitlines())) <= 80
     assert re.search(r"^ *rank +network +worst SUP +clean .*white-box", text, re.MULTILINE)
     assert words in text
+
+
+def test_a_terminal_tells_the_weights_and_the_function_of_a_tested_network():
+    stored = json.loads((REPOSITORY / "reference_results/benchmark/kitti2015.json").read_text())
+    mine = stored[0] | {"target": "code/GwcNet/mine.py:build", "weights": "robust.pth", "doubts": ["a wrong unit"]}
+    text = table_for_terminal([mine], stored, 100).to_string(index=False)
+    assert max(map(len, text.splitlines())) <= 100
+    assert re.search(r"\* GwcNet/mine\.py:build, robust .* failed check", text)
 
 
 def test_only_results_of_the_benchmark_are_called_a_leaderboard():
