@@ -1,6 +1,6 @@
 """Seconds of one core for a prediction and a step of each released matcher, from which a run tells how long it takes.
 
-python tests/benchmarks/cpu_times.py --clock cpu hitnet_eth3d_240x320.onnx > resources/cpu_times.csv
+PYTHONPATH=. python tests/benchmarks/cpu_times.py --clock cpu hitnet_eth3d_240x320.onnx > resources/cpu_times.csv
 """
 
 import torch
@@ -36,4 +36,4 @@ if __name__ == "__main__":
     print("network,prediction,step")
     for name, settings in (NETWORKS | {"hitnet.onnx": {"path": options.hitnet}}).items():
         prediction, *step = seconds(accelerate(build_network(name, **settings)), options)
-        print(f"{name},{prediction:.2f},{f'{step[0]:.2f}' if step else ''}", flush=True)
+        print(f"{name},{prediction:.3f},{f'{step[0]:.3f}' if step else ''}", flush=True)
