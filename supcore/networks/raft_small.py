@@ -105,7 +105,7 @@ class RAFTSmall(StereoNetwork):
         return torch.stack(losses).sum()
 
 
-class _Correlations(CorrBlock):  # type: ignore[misc]
+class _Correlations(CorrBlock):
     """torchvision's pyramid, up to rounding. Correlations are linear, so the small features are scaled and pooled."""
 
     def build_pyramid(self, fmap1: Tensor, fmap2: Tensor) -> None:

@@ -28,7 +28,7 @@ _OF_SEEDS = "Of several seeds the largest worst error counts; spread is from the
 
 WEAKER_TEST = (
     "This ranks networks by the SUPs that a run happens to have. It is a weaker test than that of `supcore benchmark`, "
-    "whose results make the leaderboard, and its order may be another."
+    "whose results make the leaderboard, and it may rank them differently."
 )
 
 
