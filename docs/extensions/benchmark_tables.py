@@ -46,3 +46,18 @@ def trials(name: str) -> str:
     runs["run"] = [f"effort {row.effort:g}, seed {row.seed}" for row in runs.itertuples()]
     table = runs.pivot(index="network", columns="run", values="found").dropna(thresh=2)
     return str(table.map("{:.1f}".format, na_action="ignore").fillna("").to_markdown(disable_numparse=True))
+
+
+def defended(name: str) -> str:
+    """The results in ``defended/``, each network below its released row, for the mark ``<!-- defended: NAME -->``."""
+    runs = [read_json(file) for file in FOLDER.glob(f"defended/{name}-*.json")]
+    targets = {row["target"] for row in runs}
+    runs += [row for row in rows_of(name) if row["target"] in targets]
+    printed = []
+    for row in sorted(runs, key=lambda row: (matcher_name(row), row["weights"], row["effort"])):
+        cells = {"network": matcher_name(row), "effort": f"{row['effort']:g}", "worst": worst_cell(row)}
+        cells["per-image"] = f"{row['per_image']:.1f}"
+        cells["clean"] = f"{row['clean']:.1f}"
+        cells["clean bad-1"] = f"{row['clean_bad1']:.1f}"
+        printed.append(cells)
+    return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))

@@ -123,6 +123,7 @@ MAKERS = {
     "sensor": defense_tables.sensor,
     "benchmark": benchmark_tables.ranking,
     "trials": benchmark_tables.trials,
+    "defended": benchmark_tables.defended,
     "speed": speed_table.table,
     "exports": export_table.table,
 }
