@@ -40,7 +40,7 @@ def own_code_hash(network: nn.Module) -> str | None:
 def files_of_layers(network: nn.Module) -> set[Path]:
     """The sources of the classes of all layers, installed ones too, without those of PyTorch and of the library."""
     names = {type(layer).__module__ for layer in network.modules()}
-    files = [_own_source(name, name.partition(".")[0]) for name in names if not name.startswith("torch.")]
+    files = [_own_source(name, name.partition(".")[0]) for name in names]
     return {file for file in files if file is not None}
 
 
@@ -48,7 +48,7 @@ def _own_source(module: str, own_package: str) -> Path | None:
     """The source of an imported module, if it is the user's."""
     package = module.partition(".")[0]
     file = Path(getattr(sys.modules.get(module), "__file__", None) or "")
-    if package == "supcore" or file.suffix != ".py" or not file.is_file():
+    if package in ("supcore", "torch") or file.suffix != ".py" or not file.is_file():
         return None
     if package != own_package and is_installed(file):
         return None
