@@ -22,7 +22,7 @@ EVIDENCE = [
     ("1", "claims/transfer"),
     ("2", "claims/transfer"),
     ("3", "claims/transfer"),
-    ("4", "released_tiles"),
+    ("4", "claims/tiles"),
     ("5", "full_depth"),
     ("6", "full_depth"),
     ("7a", "claims/finetuning"),

@@ -22,6 +22,7 @@ RUNS = {
     "stripes": ("config.yaml", "overlays/demo/stripes.yaml"),
     "full_depth": ("robust_design.yaml", "overlays/robust_design/full_depth.yaml"),
     "claims/transfer": ("claims.yaml",),
+    "claims/tiles": ("claims.yaml", "overlays/claims/tiles.yaml"),
     "claims/finetuning": ("claims.yaml", "overlays/claims/finetuning.yaml"),
     "claims/step_rule": ("claims.yaml", "overlays/claims/step_rule.yaml"),
     "released": _KITTI,

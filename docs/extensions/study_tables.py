@@ -1,6 +1,6 @@
 """The evidence for the claims on tile sizes and on the design, for the marks of ``result_tables.py``.
 
-- ``<!-- tiles: FOLDER -->`` has the errors under SUPs of each size, and their lead over those of the whole image.
+- ``<!-- tiles: FOLDER -->`` has the errors under tiles and under SUPs for the whole image, and their difference.
 - ``<!-- design: FOLDER -->`` has the errors of every training of each design.
 """
 
@@ -9,9 +9,13 @@ from scipy import stats
 
 from docs.extensions.stored_runs import STORED
 from supcore.evaluation.columns import NO_CORRUPTION
-from supcore.evaluation.labels import size_key
 
-DATASETS = {"kitti2015_seen": "seen frames", "kitti2015": "other frames", "eth3d": "ETH3D"}
+PLACES = {
+    "the same data set": "other frames of KITTI",
+    "other data sets": "ETH3D and MiddEval3",
+    "other networks": "other networks, on ETH3D",
+}
+STEPS = (20, 100)
 DESIGNS = {
     "psmnet": "narrow PSMNet",
     "psmnet_deform25": "+25 DC",
@@ -25,33 +29,19 @@ def _errors(folder: str, study: str) -> pd.DataFrame:
     return table[table["reference"] == "ground_truth"]
 
 
-def _mean(values: "pd.Series[float]") -> str:
-    """The mean of some repetitions, with Student's 95 % interval."""
-    low, high = stats.ttest_1samp(values, 0).confidence_interval()
-    return f"{values.mean():.1f} ({low:.1f} to {high:.1f})"
-
-
-def white_box_by_size(folder: str) -> pd.DataFrame:
-    """D1 in percent under each network's own SUPs: a row for each network and seed, columns by size and data set."""
-    errors = _errors(folder, "transfer")
-    own = errors[errors["source"] == errors["target"]]
-    return own.pivot(index=["target", "seed"], columns=["size", "dataset"], values="d1_mean")
-
-
 def tiles(folder: str) -> str:
-    """The table for the mark ``tiles``."""
-    errors = white_box_by_size(folder)
+    """The table for the mark ``tiles``: the contrasts over all networks, by place and number of steps."""
+    contrasts = pd.read_csv(STORED / folder / "contrasts.csv").query("network == 'all'").set_index("condition")
     printed = []
-    for size in sorted(errors.columns.unique("size"), key=size_key):
-        cells = {"tile": "whole image" if size == "full" else f"{size.removeprefix('tile')} px"}
-        for dataset, title in DATASETS.items():
-            cells[title] = f"{errors[size, dataset].mean():.1f}"
-        if size != "full":
-            leads = errors[size] - errors["full"]
-            for dataset, title in DATASETS.items():
-                cells[f"lead on {title}"] = _mean(leads[dataset].groupby("target").mean())
-        printed.append(cells)
-    return str(pd.DataFrame(printed).fillna("").to_markdown(index=False, disable_numparse=True))
+    for place, title in PLACES.items():
+        for steps in STEPS:
+            row = contrasts.loc[f"{place}, {steps} steps, epsilon 0.01"]
+            cells = {"measured on": title, "steps": steps}
+            cells["tiles of 64 px"] = f"{row['d1']:.1f}"
+            cells["whole image"] = f"{row['d1_baseline']:.1f}"
+            cells["difference"] = f"{row['effect']:.1f} ({row['effect_ci_low']:.1f} to {row['effect_ci_high']:.1f})"
+            printed.append(cells)
+    return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))
 
 
 def errors_of_trainings(folder: str) -> pd.DataFrame:

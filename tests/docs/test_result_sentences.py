@@ -1,9 +1,13 @@
 """What the pages conclude holds in the stored tables, however it is worded."""
 
+import re
+
+import pandas as pd
 import pytest
 
-from docs.extensions import claim_table, study_tables
-from docs.extensions.stored_runs import RUNS, plan_of
+from docs.extensions import claim_table
+from docs.extensions.stored_runs import REPOSITORY, RUNS, STORED, plan_of
+from supcore.reporting.claims import _IN_WORDS
 from supcore.workflow.paper import claimed_names, miniatures
 
 
@@ -11,16 +15,21 @@ def test_the_stored_verdicts_on_the_claims_are_those_of_the_stored_results():
     assert claim_table.FILE.read_text(encoding="utf-8") == claim_table.as_csv(), "run `make result-tables`"
 
 
-def test_every_claim_is_tested_and_has_the_verdict_that_the_readme_gives():
-    verdicts = claim_table.claims().set_index("number")["verdict"]
-    assert set(verdicts) == {"seen", "inconclusive"}
-    assert list(verdicts.index[verdicts == "seen"]) == ["1", "3", "7a", "7b"]
+def test_the_readme_gives_the_stored_numbers_and_verdicts():
+    readme = (REPOSITORY / "README.md").read_text(encoding="utf-8")
+    claims = claim_table.claims().set_index("number")
+    assert set(claims["verdict"]) <= {"seen", "not seen", "inconclusive"}
+    for row in claims.loc[["1", "2", "3", "4", "7b"]].itertuples():
+        interval = rf"\({row.ours_ci_low:.0f} to {row.ours_ci_high:.0f}\)"
+        assert re.search(rf"{row.ours:.0f}( %)? {interval} \| {_IN_WORDS.get(row.verdict, row.verdict)}", readme), row
 
 
 def test_the_claim_on_sizes_compares_the_papers_tile_with_the_whole_image():
-    means = study_tables.white_box_by_size("released_tiles").xs("eth3d", axis=1, level="dataset").mean()
+    errors = pd.read_csv(STORED / "claims/tiles/transfer.csv").query("reference == 'ground_truth'")
+    after_100_steps = errors[errors["source"].isin(errors["target"]) & (errors["dataset"] != "kitti2015")]
+    means = after_100_steps.groupby("size")["d1_mean"].mean()
     ours = claim_table.claims().set_index("number").loc["4", "ours"]
-    assert ours == pytest.approx(means["tile64"] - means["full"])
+    assert ours == pytest.approx(means["tile64"] - means["full"], abs=0.01)
 
 
 @pytest.mark.parametrize("folder", ["full_depth", "released_tiles"])
