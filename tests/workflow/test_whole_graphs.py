@@ -9,7 +9,7 @@ import yaml
 from supcore.reporting.merged_leaderboards import merged_leaderboard
 from supcore.studies import STUDIES
 from tests.unit.cli.command import supcore
-from tests.workflow.conftest import REPOSITORY, SMOKE, SMOKE_STUDIES
+from tests.workflow.conftest import REPOSITORY, SMOKE, SMOKE_STUDIES, TRAINING
 
 pytestmark = [pytest.mark.workflow, pytest.mark.slow]
 
@@ -99,6 +99,34 @@ def test_the_workflow_and_the_command_give_the_same_row_of_the_benchmark(workspa
 def rows(path):
     with path.open(newline="") as file:
         return list(csv.DictReader(file))
+
+
+def test_paired_designs_are_trained_and_compared_by_their_own_errors(workspace):
+    recipe = TRAINING | {"start": {"network": "psmnet", "weights": "demo"}}
+    arms = {"plain": recipe, "fixed": recipe | {"deformable": {"layers": ["*firstconv*"], "offsets": "fixed"}}}
+    paired = {
+        "training": arms,
+        "networks": {arm: {"architecture": "psmnet", "weights": {"tuned": {"train": arm, "seed": 0}}} for arm in arms},
+        "sups": {"weights": ["tuned", "demo"], "sources": {arm: {"transfer": False} for arm in arms}},
+        "evaluation": {
+            "datasets": {"synthetic_things": None, "synthetic_driving": {"weights": ["tuned"], "networks": [*arms]}}
+        },
+        "studies": {
+            "robust_design": {"paired": True, "designs": {arm: [arm] for arm in arms}},
+            "corruptions": {"corruptions": ["shot_noise"], "draws": 2},
+        },
+    }
+    (workspace.folder / "paired.yaml").write_text(yaml.safe_dump(paired, sort_keys=False))
+    tables = [f"results/tables/{name}.csv" for name in ("contrasts", "transfer")]
+    workspace.make(*tables, config=[SMOKE, "paired.yaml"])
+
+    contrasts, transfer = (rows(workspace.folder / table) for table in tables)
+    by_condition = {row["condition"].split(", ")[1]: row for row in contrasts}
+    assert list(by_condition) == ["clean", "own SUP", "corruptions"]
+    against_truth = [row for row in transfer if row["reference"] == "ground_truth"]
+    own = {row["target"]: float(row["d1_mean"]) for row in against_truth if row["source"] == row["target"]}
+    assert float(by_condition["own SUP"]["effect"]) == pytest.approx(100 * (1 - own["fixed"] / own["plain"]), abs=0.01)
+    assert by_condition["own SUP"]["verdict"] == "not tested"  # three images
 
 
 # Points of D1. Without AVX, the stored run differs by 0.14 at most; with another seed by 7 or more at epsilon 0.02.

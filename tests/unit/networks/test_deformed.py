@@ -5,7 +5,8 @@ import torch
 
 from supcore.errors import SupError
 from supcore.networks import build_network, load_pretrained, save_weights
-from supcore.networks._deformed import deform
+from supcore.networks._deformed import Deformed, deform
+from tests.configurations import merged
 
 
 @pytest.mark.parametrize("offsets", ["learned", "fixed"])
@@ -28,3 +29,15 @@ def test_only_fixed_offsets_change_the_predictions_at_first_and_both_kinds_are_l
 def test_a_pattern_without_a_layer_is_refused():
     with pytest.raises(SupError, match="'typo' matches no 3×3 convolution; the first ones are: "):
         deform(build_network("rtstereonet"), ["typo"], "fixed")
+
+
+@pytest.mark.parametrize(
+    ("overlay", "count"), [("design_rtstereonet.yaml", 3), ("design_nvresnet2d.yaml", 8), ("design_psmnet.yaml", 25)]
+)
+def test_the_paired_designs_change_as_many_layers_as_they_say(overlay, count):
+    config = merged([f"config/overlays/claims/{name}" for name in ("design.yaml", overlay)])
+    for arm in ("learned", "fixed"):
+        network = build_network(config["networks"]["original"]["architecture"])
+        deform(network, **config["training"][arm]["deformable"])
+        learns = [layer.offset_conv is not None for layer in network.modules() if isinstance(layer, Deformed)]
+        assert learns == count * [arm == "learned"]
