@@ -129,6 +129,7 @@ def defend(
     from supcore.networks.registry import is_onnx_file
     from supcore.progress import StepProgress
     from supcore.training import TrainingOptions, train_stereo
+    from supcore.training._labels import MOST_PAIRS
     from supcore.training.result_check import ResultCheck
     from supcore.training.stereo import lack_of_truth
 
@@ -178,7 +179,8 @@ def defend(
         judge_matcher(model, checked)
 
     # Train.
-    log_line(f"{counted(len(pairs), 'pair')}, crops of {crop_size[0]}x{crop_size[1]}")
+    used_count = min(len(pairs), MOST_PAIRS) if is_universal else len(pairs)
+    log_line(f"{counted(used_count, 'pair')}, crops of {crop_size[0]}x{crop_size[1]}")
     if is_universal:
         words = [f"--{key.replace('_', '-')} {settings[key]:g}" for key in ("steps", "batch", "learning_rate")]
         words += [f"--epsilon {epsilon:g}" for epsilon in settings["epsilons"]]
@@ -197,13 +199,17 @@ def defend(
         else:
             check = ResultCheck(model, checked, options.max_target)
         train_stereo(model, pairs, options, checkpoint=checkpoint, progress=report, extension=extension)
-        errors, warnings = check.after_training()
 
-    # Write the result.
-    header = searched_pairs_header([samples[index] for index in spread(range(trained_count), MOST)])
-    header[HEADER] = list(dict.fromkeys([*header[HEADER], *_tuned_on(model)]))
-    save_weights(model, output, header | recorded_doubts())
-    checkpoint.unlink(missing_ok=True)
+        # Write the result before its check, which takes gradients on whole pairs and may run out of memory.
+        recorded = spread(range(trained_count), min(used_count, MOST))
+        header = searched_pairs_header([samples[index] for index in recorded])
+        header[HEADER] = list(dict.fromkeys([*header[HEADER], *_tuned_on(model)]))
+        save_weights(model, output, header | recorded_doubts())
+        checkpoint.unlink(missing_ok=True)
+
+    # Check it.
+    log_line(f"Checking {output}")
+    errors, warnings = check.after_training()
     kind = "held out" if trained_count < len(samples) else "trained on"
     click.echo(f"On {counted(len(checked), 'pair' if is_universal else 'clean pair')}, {kind}: {errors}")
     for warning in warnings:

@@ -30,7 +30,9 @@ def moved_crop(
     top = int(np.clip(generator.uniform(-BORDER_SHARE * height, spare + BORDER_SHARE * height), 0, spare))
     rows = slice(top, top + height)
 
+    # Ground truth also covers pixels whose match is left of the image. A move would lead them into its padding.
     disparity = pair.disparity[:, rows]
+    disparity = torch.where((torch.arange(image_width) - disparity).round() >= 0, disparity, 0)
     move = round(width * generator.uniform(*MOVES))
     if generator.random() < FAR_SHARE and disparity.any():
         move = -round(float(np.quantile(disparity[disparity > 0].numpy(), generator.uniform(0, MOST_LOST))))

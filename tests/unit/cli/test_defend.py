@@ -174,6 +174,21 @@ def test_a_training_that_changes_no_weight_says_so(tmp_path):
     assert "WARNING no weight has changed" in done.stderr
 
 
+class OnlyForCrops(Toy):
+    def estimate(self, left, right, **options):
+        if left.requires_grad and left.shape[-1] > 96:
+            raise MemoryError
+        return super().estimate(left, right, **options)
+
+
+def test_the_weights_outlive_a_check_that_fails(tmp_path):
+    made = tmp_path / "made.safetensors"
+    done = run("defend", "--network", f"{__name__}:OnlyForCrops", *SHORT, *TRUTH, "--method", "universal", "-o", made)
+    assert done.exit_code != 0
+    assert f"Checking {made}" in done.stderr
+    assert list(tmp_path.iterdir()) == [made]
+
+
 def test_without_ground_truth_it_checks_its_work_and_says_when_it_has_done_harm(tmp_path):
     harmful = ("--image-size", "64x64", "--steps", 3, "--learning-rate", 0.03)
     said = run("defend", *DEMO, *PAIRS, *harmful, "-o", tmp_path / "a.safetensors").output
