@@ -16,7 +16,7 @@ with job(snakemake):
 
     # Tiles against whole images.
     transfer = usable(read_records(files.transfer))
-    rows = list(tile_contrasts(transfer, params.contrasts["sources"], params.contrasts["seen"]))
+    rows = list(tile_contrasts(transfer, params.contrasts["sources"]))
     errors = transfer[["dataset", "target", "source", "size", "epsilon", "seed", "image", "d1"]]
 
     # Paired designs.

@@ -1,7 +1,7 @@
 """The paired contrasts of a run beyond its claims: tiles against whole images, and designs against each other."""
 
 from collections import defaultdict
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import combinations
 from typing import Any
 
@@ -23,13 +23,12 @@ WORST = "worst error of the benchmark"
 Row = dict[str, Any]
 
 
-def tile_contrasts(records: pd.DataFrame, sources: Mapping[str, Sequence[Any]], seen: Collection[str]) -> Iterator[Row]:
+def tile_contrasts(records: pd.DataFrame, sources: Mapping[str, Sequence[Any]]) -> Iterator[Row]:
     """D1 under each size of tiles minus that under the whole image, by steps and by where it is measured.
 
     Args:
         records: of the transfer study.
-        sources: the attacked network and the number of steps of each source.
-        seen: the data sets that the SUPs were optimized on.
+        sources: of each one the attacked network, the number of steps, and the data sets that it was optimized on.
     """
     groups = defaultdict(list)
     attacked = records[records["source"].isin(list(sources))]
@@ -38,7 +37,7 @@ def tile_contrasts(records: pd.DataFrame, sources: Mapping[str, Sequence[Any]], 
         whole = by_size.pop("full", None)
         if whole is None:
             continue
-        network, steps = sources[str(source)]
+        network, steps, seen = sources[str(source)]
         place = "the same data set" if dataset in seen else "other data sets"
         condition = f"{place if target == network else 'other networks'}, {steps} steps, epsilon {epsilon}"
         for size, tiled in by_size.items():

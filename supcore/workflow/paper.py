@@ -122,7 +122,8 @@ def finetuned_against_stripes(studies: PlannedStudies) -> list[str]:
 @renamed_arguments(settings="plan")
 def claimed_names(plan: Plan) -> dict[str, Any]:
     """Arguments of :func:`supcore.reporting.claims.errors_by_design` for a configuration."""
-    return {"networks": _original_networks(plan), "sources": _untargeted_sources(plan), "seen": _seen_datasets(plan)}
+    sources = _untargeted_sources(plan)
+    return {"networks": _original_networks(plan), "sources": sources, "seen": _seen_datasets(plan, sources)}
 
 
 def _contrasted_names(plan: Plan) -> dict[str, Any]:
@@ -131,11 +132,10 @@ def _contrasted_names(plan: Plan) -> dict[str, Any]:
     for name in plan.sources_made_by("gradients"):
         source = plan.source(name)
         if len(source.networks) == 1 and source.goal is None:
-            sources[name] = [source.networks[0], source.settings["steps"] or "all"]
+            sources[name] = [source.networks[0], source.settings["steps"] or "all", _seen_datasets(plan, [name])]
     study = plan.config.get("studies", {}).get("robust_design", {})
     return {
         "sources": sources,
-        "seen": _seen_datasets(plan),
         "designs": dict(study["designs"]) if study.get("paired") else {},
         "architectures": {network: plan.architecture(network) for network in plan.networks},
     }
@@ -166,13 +166,13 @@ def _untargeted_sources(plan: Plan) -> dict[str, str]:
     return {source: network for network, source in source_of.items()}
 
 
-def _seen_datasets(plan: Plan) -> list[str]:
-    """Data sets with frames that the SUPs of the claims are made or chosen on. All names of a folder count."""
+def _seen_datasets(plan: Plan, sources: Collection[str]) -> list[str]:
+    """Data sets with frames that the SUPs of these sources are made or chosen on. All names of a folder count."""
     places = {}
     for name, entry in plan.config["datasets"].items():
         places[name] = (entry.get("root", name), entry["layout"])
     splits = []
-    for name in _untargeted_sources(plan):
+    for name in sources:
         splits += [plan.source(name).training, plan.source(name).validation]
     seen_places = {places[split["dataset"]] for split in splits}
     return sorted(name for name, place in places.items() if place in seen_places)

@@ -81,6 +81,6 @@ def test_tiles_are_compared_by_where_they_are_measured():
     for place, size, image in product(leads, ("full", "tile64"), range(10)):
         rows.append((*place, "a_short", size, 0.01, 0, image, image + leads[place] * (size != "full")))
     records = pd.DataFrame(rows, columns=["dataset", "target", "source", "size", "epsilon", "seed", "image", "d1"])
-    contrasts = tile_contrasts(records, {"a_short": ["a", 20]}, ["seen"])
+    contrasts = tile_contrasts(records, {"a_short": ["a", 20, ["seen"]]})
     effects = {row["condition"].partition(",")[0]: row["effect"] for row in contrasts}
     assert effects == {"the same data set": 1, "other data sets": 2, "other networks": 3}
