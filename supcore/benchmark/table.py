@@ -17,6 +17,7 @@ from supcore.networks.registry import is_onnx_file
 from supcore.reporting._row import (
     HEADINGS,
     caveats,
+    distinct_name,
     error_cells,
     fitted,
     matcher_name,
@@ -76,7 +77,7 @@ def printed(verdicts: Sequence[Row], others: Sequence[Row] = ()) -> pd.DataFrame
 
 def _for_terminal(verdicts: Sequence[Row], others: Sequence[Row], width: int) -> pd.DataFrame:
     """The :func:`printed` table with the columns that fit into ``width`` characters, and with the names of weights."""
-    rows = [(f"* {matcher_name(verdict)}", verdict) for verdict in verdicts]
+    rows = [(f"* {distinct_name(verdict, verdicts)}", verdict) for verdict in verdicts]
     rows += [(matcher_name(other), other) for other in others]
     return fitted(_table(rows, verdicts), width, _DISPENSABLE)
 

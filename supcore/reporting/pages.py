@@ -149,7 +149,7 @@ def closing_lines(results: str | Path) -> list[str]:
     if leaderboard.exists():
         heading, ranges = _summary(strongest(read_json(leaderboard)))
         lines.append(f"{heading}:")
-        width = max(map(len, ranges))
+        width = max(map(len, ranges), default=0)
         lines += [f"  {text:{width}} {error_range}" for text, error_range in ranges.items()]
     for name in ("index.html", "leaderboard.html", "report.html"):
         page = Path(results, name)

@@ -8,7 +8,7 @@ import pandas as pd
 from supcore.evaluation.labels import label, miniature_note, miniature_of, network_label
 from supcore.evaluation.miniatures import Miniature, stored_miniature
 from supcore.files.tables import spreadsheet_text
-from supcore.reporting._row import distinct_name, error_cells, fitted, in_words, matcher_name, reservations, worst_cell
+from supcore.reporting._row import distinct_name, error_cells, fitted, in_words, reservations, worst_cell
 from supcore.reporting.leaderboard import ERRORS, Row, boards, standing
 
 # The order of columns in print and in CSV files. Scripts take columns by their places, so add new ones at the end.
@@ -131,12 +131,12 @@ def notes(rows: Sequence[Row], name: Callable[[str], str] = label) -> list[str]:
     for row in rows:
         if standing(row) == "at least":
             reasons = map(in_words, reservations(row)) if name is label else reservations(row)
-            lines += [f"{_network(row, name)}: {reason}" for reason in reasons]
+            lines += [f"{_network(row, name, rows)}: {reason}" for reason in reasons]
     if lines:
         lines.append("Their worst case may be far above the printed error: see docs/how-to/defense.md.")
     failure = " failed a plausibility check" if name is label else ", in doubt"
     for row in rows:
-        lines += [f"{_network(row, name)}{failure}: {doubt}." for doubt in row.get("doubts", [])]
+        lines += [f"{_network(row, name, rows)}{failure}: {doubt}." for doubt in row.get("doubts", [])]
     return list(dict.fromkeys(lines))  # each of them once, for all data sets
 
 
@@ -146,7 +146,7 @@ def miniature_notes(rows: Sequence[Row], name: Callable[[str], str] = label) -> 
     for row in rows:
         miniature = _miniature(row)
         if miniature is not None:
-            lines.append(miniature_note(_network(row, name), miniature))
+            lines.append(miniature_note(_network(row, name, rows), miniature))
     return list(dict.fromkeys(lines))
 
 
@@ -156,11 +156,11 @@ def _miniature(row: Row) -> Miniature | None:
     return miniature_of(row["target"]) or stored_miniature(architecture, row.get("options"))
 
 
-def _network(row: Row, name: Callable[[str], str]) -> str:
-    """The printed name of the network in a row. In rows of several runs, one name may stand for several networks."""
+def _network(row: Row, name: Callable[[str], str], rows: Sequence[Row] = ()) -> str:
+    """The printed name of the network in a row, which tells it from the others in ``rows``."""
     if name is not label:
         return name(row["target"])
-    return matcher_name(row) if is_benchmark([row]) else network_label(row["target"], _miniature(row))
+    return distinct_name(row, rows) if is_benchmark([row]) else network_label(row["target"], _miniature(row))
 
 
 def _title(row: Row) -> str:

@@ -10,7 +10,7 @@ from supcore.benchmark.table import _for_terminal as table_for_terminal
 from supcore.reporting.leaderboard import leaderboard
 from supcore.reporting.merged_leaderboards import merged_leaderboard, read_leaderboard
 from supcore.reporting.pages import to_html
-from supcore.reporting.printed_leaderboard import _for_terminal, rank_text, to_table
+from supcore.reporting.printed_leaderboard import _for_terminal, notes, rank_text, to_table
 from supcore.reporting.summary import write_csv
 from tests.configurations import REPOSITORY
 from tests.unit.cli.command import refused, run, supcore
@@ -346,6 +346,14 @@ def test_a_terminal_tells_the_weights_and_the_function_of_a_tested_network():
     text = table_for_terminal([mine], stored, 100).to_string(index=False)
     assert max(map(len, text.splitlines())) <= 100
     assert re.search(r"\* GwcNet/mine\.py:build, robust .* failed check", text)
+
+
+def test_a_terminal_and_the_notes_tell_two_sets_of_weights_of_one_network_apart():
+    (row, *_) = merged_leaderboard([REPOSITORY / "reference_results/benchmark/kitti2015.json"])
+    both = [row | {"target": f"psmnet ({name})", "weights": name, "doubts": ["odd"]} for name in ("kitti12", "kitti15")]
+    names = ["PSMNet (kitti12)", "PSMNet (kitti15)"]
+    assert list(table_for_terminal(both, [], 100)["network"][:2]) == [f"* {name}" for name in names]
+    assert [line.partition(" failed")[0] for line in notes(both)] == names
 
 
 def test_only_results_of_the_benchmark_are_called_a_leaderboard():
