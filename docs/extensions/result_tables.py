@@ -118,6 +118,7 @@ MAKERS = {
     "published": paper_tables.table,
     "claims": claim_table.table,
     "tiles": study_tables.tiles,
+    "paired": study_tables.paired,
     "design": study_tables.design,
     "finetuning": defense_tables.finetuning,
     "sensor": defense_tables.sensor,

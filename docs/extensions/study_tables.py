@@ -1,6 +1,7 @@
 """The evidence for the claims on tile sizes and on the design, for the marks of ``result_tables.py``.
 
 - ``<!-- tiles: FOLDER -->`` has the errors under tiles and under SUPs for the whole image, and their difference.
+- ``<!-- paired: FOLDER -->`` has learned and fixed offsets against plain convolutions, and against each other.
 - ``<!-- design: FOLDER -->`` has the errors of every training of each design.
 """
 
@@ -9,6 +10,7 @@ from scipy import stats
 
 from docs.extensions.stored_runs import STORED
 from supcore.evaluation.columns import NO_CORRUPTION
+from supcore.reporting.claims import _IN_WORDS
 
 PLACES = {
     "the same data set": "other frames of KITTI",
@@ -41,6 +43,23 @@ def tiles(folder: str) -> str:
             cells["whole image"] = f"{row['d1_baseline']:.1f}"
             cells["difference"] = f"{row['effect']:.1f} ({row['effect_ci_low']:.1f} to {row['effect_ci_high']:.1f})"
             printed.append(cells)
+    return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))
+
+
+def paired(folder: str) -> str:
+    """The table for the mark ``paired``: the D1 of each arm by condition, and the contrasts with their verdicts."""
+    contrasts = pd.read_csv(STORED / folder / "contrasts.csv").fillna({"verdict": ""})
+    printed = []
+    for condition, rows in contrasts.groupby("condition", sort=False):
+        cells = {"condition": str(condition).partition(", ")[2].replace("epsilon", "ε =")}
+        for row in rows.to_dict("records"):
+            arm, _, baseline = row["contrast"].partition(" against ")
+            cells[baseline] = f"{row['d1_baseline']:.1f}"
+            cells[arm] = f"{row['d1']:.1f}"
+        for row in rows.to_dict("records"):
+            effect = f"{row['effect']:.1f} ({row['effect_ci_low']:.1f} to {row['effect_ci_high']:.1f})"
+            cells[row["contrast"]] = ", ".join(filter(None, [effect, _IN_WORDS.get(row["verdict"], row["verdict"])]))
+        printed.append(cells)
     return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))
 
 
