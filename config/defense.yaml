@@ -66,7 +66,8 @@ finetuning:
     <<: *large
     start: {network: raft_small, weights: released}
 
-# For tables/transfer.csv: new SUPs beyond the benchmark's epsilon. The leaderboard needs none of them.
+# For tables/transfer.csv: new SUPs beyond the benchmark's epsilon. They are from other scenes, so far weaker than its own,
+# and the leaderboard needs none of them.
 sups:
   sources:
     each_network: {transfer: false}

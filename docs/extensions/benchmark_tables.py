@@ -4,7 +4,7 @@ import pandas as pd
 
 from docs.extensions.stored_runs import REPOSITORY, STORED
 from supcore.files import read_json, write_json
-from supcore.reporting._row import Row, caveats, error_cells, matcher_name, standing, worst_cell
+from supcore.reporting._row import Row, caveats, error_cells, in_words, matcher_name, standing, worst_cell
 
 FOLDER = STORED / "benchmark"
 BOARDS = ("open_data", "kitti2015", "leaderboard")
@@ -31,7 +31,7 @@ def ranking(name: str) -> str:
         cells |= error_cells(row, ["worst_bad1", "clean", "noise", "found", "waves", "white_box"])
         cells["strongest attack"] = row["worst_attack"]
         cells["trained on"] = row.get("trained_on")
-        cells["caveat"] = ", ".join(caveats(row)) or None
+        cells["caveat"] = in_words(", ".join(caveats(row))) or None
         printed.append(cells)
     constant = f"{rows[0]['constant']:.1f}"
     printed.append({"network": "*constant map*", "worst": constant, "clean": constant})
@@ -46,18 +46,3 @@ def trials(name: str) -> str:
     runs["run"] = [f"effort {row.effort:g}, seed {row.seed}" for row in runs.itertuples()]
     table = runs.pivot(index="network", columns="run", values="found").dropna(thresh=2)
     return str(table.map("{:.1f}".format, na_action="ignore").fillna("").to_markdown(disable_numparse=True))
-
-
-def defended(name: str) -> str:
-    """The results in ``defended/``, each network below its released row, for the mark ``<!-- defended: NAME -->``."""
-    runs = [read_json(file) for file in FOLDER.glob(f"defended/{name}-*.json")]
-    targets = {row["target"] for row in runs}
-    runs += [row for row in rows_of(name) if row["target"] in targets]
-    printed = []
-    for row in sorted(runs, key=lambda row: (matcher_name(row), row["weights"], row["effort"])):
-        cells = {"network": matcher_name(row), "effort": f"{row['effort']:g}", "worst": worst_cell(row)}
-        cells["per-image"] = f"{row['per_image']:.1f}"
-        cells["clean"] = f"{row['clean']:.1f}"
-        cells["clean bad-1"] = f"{row['clean_bad1']:.1f}"
-        printed.append(cells)
-    return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))

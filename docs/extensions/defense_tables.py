@@ -1,6 +1,8 @@
 """Tables of AnyNet and RTStereoNet before and after fine-tuning, for the marks of ``result_tables.py``.
 
 - ``<!-- finetuning: FOLDER -->`` has the errors under old and new SUPs.
+- ``<!-- methods: FOLDER -->`` has the benchmark of each kind of fine-tuning.
+- ``<!-- attacks: FOLDER -->`` has the errors of the first training of ``supcore defend`` under further attacks.
 - ``<!-- sensor: FOLDER -->`` has the errors under the faults of a sensor.
 """
 
@@ -10,8 +12,19 @@ from docs.extensions.stored_runs import RUNS, STORED, plan_of
 from supcore.corruptions import GROUPS
 from supcore.evaluation.columns import CLEAN, NO_CORRUPTION
 from supcore.evaluation.labels import label
+from supcore.files import read_json
 
 NETWORKS = ["anynet", "anynet_defended", "rtstereonet", "rtstereonet_defended"]
+# The fine-tunings of claims/defense.yaml, with what the names of their networks end in.
+METHODS = {
+    "none": [""],
+    "`supcore defend`": ["_defended0", "_defended1", "_defended2"],
+    "with `--clean-share 0.75`": ["_cleaner"],
+    "with deformable layers": ["_learned"],
+    "with a fixed blur": ["_fixed"],
+    "`--method stripes`": ["_on_stripes"],
+    "the paper's": ["_on_sups"],
+}
 
 
 def _errors(file: str) -> pd.DataFrame:
@@ -51,6 +64,60 @@ def finetuning(folder: str) -> str:
                 cells[heading] = f"{mean:.1f} ({low:.0f} to {high:.0f})"
             printed.append(cells)
     return str(pd.DataFrame(printed).fillna("").to_markdown(index=False, disable_numparse=True))
+
+
+def _benchmarks(folder: str) -> pd.DataFrame:
+    """The rows of a stored leaderboard by network, with the clean EPE, and the CPU minutes of each training."""
+    rows = pd.DataFrame(read_json(STORED / folder / "leaderboard.json")).set_index("target")
+    errors = _errors(f"{folder}/transfer.csv")
+    rows["clean_epe"] = errors[errors["source"] == CLEAN].set_index("target")["epe_mean"]
+    for file in (STORED / folder).glob("times/*.tsv"):
+        rows.loc[file.stem, "minutes"] = pd.read_csv(file, sep="\t")["cpu_time"].item() / 60
+    return rows
+
+
+def methods(folder: str) -> str:
+    """The table for the mark ``methods``. A cell lists all trainings."""
+    rows = _benchmarks(folder)
+    columns = {"CPU minutes": "minutes", "clean": "clean", "worst": "worst", "per-image": "per_image"}
+    columns |= {"clean bad-1": "clean_bad1", "worst bad-1": "worst_bad1", "clean EPE": "clean_epe"}
+    printed = []
+    for network in ("anynet", "rtstereonet"):
+        for method, endings in METHODS.items():
+            trainings = rows.filter([network + ending for ending in endings], axis="index")
+            if trainings.empty:
+                continue
+            cells = {"network": label(network), "fine-tuning": method}
+            for heading, key in columns.items():
+                cells[heading] = " / ".join(f"{value:.1f}" for value in trainings[key].dropna())
+            cells["caveat"] = ", ".join(warning.partition(":")[0] for warning in trainings["warnings"].sum())
+            printed.append(cells)
+    return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))
+
+
+def attacks(folder: str) -> str:
+    """The table for the mark ``attacks``: D1, and under single SUPs also EPE. Of several, the strongest counts."""
+    errors = _errors(f"{folder}/transfer.csv").sort_values("d1_mean")
+    faults = _errors(f"{folder}/corruptions.csv").groupby("target")["d1_mean"].max()
+    benchmarks = _benchmarks(folder)
+
+    columns = {}
+    for network in ("anynet", "rtstereonet"):
+        first, *twins = (network + ending for ending in METHODS["`supcore defend`"])
+        for target, title in ((network, label(network)), (first, f"{label(network)}, defended")):
+            cells = {"the benchmark": f"{benchmarks.loc[target, 'worst']:.1f}", "at ten times the effort": ""}
+            if target == first:
+                longer = read_json(STORED / f"benchmark/defended/kitti2015-{first}-effort10.json")
+                cells["at ten times the effort"] = f"{longer['worst']:.1f}"
+            sups = {"SUPs of two further trainings": (twins, 0.02)}
+            sups |= {f"own SUP, ε = {epsilon}": ([target], epsilon) for epsilon in (0.02, 0.03, 0.04)}
+            for attack, (sources, epsilon) in sups.items():
+                is_attack = errors["source"].isin(sources) & (errors["epsilon"] == epsilon)
+                strongest = errors[is_attack & (errors["target"] == target)].iloc[-1]
+                cells[attack] = f"{strongest['d1_mean']:.1f} ({strongest['epe_mean']:.1f} px)"
+            cells["worst of five sensor faults"] = f"{faults[target]:.1f}"
+            columns[title] = cells
+    return str(pd.DataFrame(columns).rename_axis("attack").to_markdown(disable_numparse=True))
 
 
 def sensor(folder: str) -> str:

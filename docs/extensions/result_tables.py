@@ -124,7 +124,8 @@ MAKERS = {
     "sensor": defense_tables.sensor,
     "benchmark": benchmark_tables.ranking,
     "trials": benchmark_tables.trials,
-    "defended": benchmark_tables.defended,
+    "methods": defense_tables.methods,
+    "attacks": defense_tables.attacks,
     "speed": speed_table.table,
     "exports": export_table.table,
 }
