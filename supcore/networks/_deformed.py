@@ -1,14 +1,19 @@
 """Turn convolutions of a trained network into deformable ones, and recognize such layers in a file of weights."""
 
 from collections.abc import Collection, Sequence
+from dataclasses import replace
 from fnmatch import fnmatchcase
 from typing import Any, Literal
 
 import torch
+import torch.nn.functional as F
 from torch import Tensor, nn
 
 from supcore.errors import SupError
+from supcore.networks.fast.compiled_convolution import CompiledConvolution
 from supcore.ops import deform_conv2d
+from supcore.ops._frozen_deformable import convolve_deformably
+from supcore.ops.frozen_convolution import Activation, FrozenConvolution
 
 Offsets = Literal["learned", "fixed"]
 # Offsets start at zero and have to move by about a cell, while trained weights should hardly move. Under Adam, this
@@ -18,7 +23,7 @@ TAPS = 9
 _MARKS: dict[str, Offsets] = {".offset_conv.weight": "learned", ".fixed_offset": "fixed"}
 
 
-class Deformed(nn.Module):
+class Deformed(CompiledConvolution, nn.Conv2d):
     """A 3×3 convolution, with its weight and bias, as a modulated deformable one.
 
     Args:
@@ -31,10 +36,11 @@ class Deformed(nn.Module):
     fixed_offset: Tensor
 
     def __init__(self, layer: nn.Conv2d, offsets: Offsets, sign: int = 1) -> None:
-        super().__init__()
+        settings = {name: getattr(layer, name) for name in ("stride", "padding", "dilation")}
+        super().__init__(layer.in_channels, layer.out_channels, 3, groups=layer.groups, device="meta", **settings)
         self.weight = layer.weight
         self.bias = layer.bias
-        self.settings: dict[str, Any] = {name: getattr(layer, name) for name in ("stride", "padding", "dilation")}
+        self.settings: dict[str, Any] = settings
         self.offset_conv: nn.Conv2d | None = None
         if offsets == "fixed":
             self.register_buffer("fixed_offset", layer.weight.new_full((1,), sign / 2))
@@ -45,11 +51,34 @@ class Deformed(nn.Module):
                 nn.init.zeros_(parameter)
         self.train(layer.training)
 
-    def forward(self, features: Tensor) -> Tensor:
-        """N×C×H×W to what the convolution made of it."""
-        offsets, logits = self._offsets_and_logits(features)
+    def by_pytorch(self, input: Tensor) -> Tensor:
+        """N×C×H×W to what the convolution made of it, by the operator, which has every gradient."""
+        offsets, logits = self._offsets_and_logits(input)
         mask = None if logits is None else 2 * torch.sigmoid(logits)
-        return deform_conv2d(features, offsets, self.weight, self.bias, mask=mask, **self.settings)
+        return deform_conv2d(input, offsets, self.weight, self.bias, mask=mask, **self.settings)
+
+    def _fused(self, input: Tensor, norm: Any, shortcut: Tensor | None, activation: Activation | None) -> Tensor | None:
+        """The same by the kernels; None where they do not apply."""
+        plain = self._frozen_with(input, norm)
+        size = self.output_size(input.shape[2:])
+        if plain is None or not self._can_write(len(input), size, shortcut):
+            return None
+        if self.offset_conv is None:
+            return plain(self._blurred(input), size, shortcut, activation)
+        maps = self.offset_conv(input)
+        return convolve_deformably(plain, input, maps, gain=GAIN, shortcut=shortcut, activation=activation)
+
+    def freeze(self, weight: Tensor, bias: Tensor | None) -> FrozenConvolution:
+        """The plain convolution for the kernels. With fixed offsets, :meth:`_blurred` does its padding."""
+        plain = super().freeze(weight, bias)
+        return replace(plain, padding=(0, 0)) if self.offset_conv is None else plain
+
+    def _blurred(self, features: Tensor) -> Tensor:
+        """The padded features at the fixed offset: each is the mean of 2×2 cells."""
+        rows, columns = self.settings["padding"]
+        before = int(self.fixed_offset < 0)
+        padded = F.pad(features, (columns + before, columns + 1 - before, rows + before, rows + 1 - before))
+        return F.avg_pool2d(padded, 2, stride=1)
 
     def _offsets_and_logits(self, features: Tensor) -> tuple[Tensor, Tensor | None]:
         """For G groups of channels: N×18G×h×w pairs (dy, dx) in cells, and the N×9G×h×w logits of learned masks."""
@@ -57,8 +86,7 @@ class Deformed(nn.Module):
             outputs = GAIN * self.offset_conv(features)
             offsets, logits = outputs.split(2 * outputs.shape[1] // 3, dim=1)
             return offsets, logits
-        axes = zip(features.shape[2:], *self.settings.values(), strict=True)
-        size = [(side + 2 * (padding - dilation) - 1) // stride + 1 for side, stride, padding, dilation in axes]
+        size = self.output_size(features.shape[2:])
         return self.fixed_offset.expand(len(features), 2 * TAPS, *size), None
 
 

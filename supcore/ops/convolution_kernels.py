@@ -19,7 +19,7 @@ logger = logging.getLogger(__name__)
 
 VARIABLE = "SUPCORE_CONV_BACKEND"
 BACKENDS = ("auto", "torch", "cpp")
-INTERFACE_VERSION = 3
+INTERFACE_VERSION = 4
 LANES = {"avx2": 8, "avx512": 16, "neon": 4}  # numbers in a vector
 PANEL = 2  # vectors of output channels whose weights lie side by side
 
@@ -128,6 +128,10 @@ def kernels(instructions: str) -> ctypes.CDLL:
     pointer, integer = ctypes.c_void_p, ctypes.c_int64
     library.convolve.argtypes = [ctypes.POINTER(Shape), *[pointer] * 6, integer, ctypes.c_float, ctypes.c_int]
     library.convolve.restype = ctypes.c_bool
+    library.convolve_deformably.argtypes = [*[pointer] * 7, integer, ctypes.c_float, ctypes.c_int]
+    library.convolve_deformably.restype = ctypes.c_bool
+    library.deformable_gradients.argtypes = [*[pointer] * 7, ctypes.c_int]
+    library.deformable_gradients.restype = ctypes.c_bool
     library.activation_gradient.argtypes = [*[pointer] * 3, *[integer] * 3, ctypes.c_float, ctypes.c_int]
     library.activation_gradient.restype = None
     library.regress.argtypes = [ctypes.POINTER(Volume), pointer, ctypes.c_int]

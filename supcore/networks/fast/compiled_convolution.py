@@ -60,13 +60,13 @@ class CompiledConvolution(nn.modules.conv._ConvNd):
         if convolution is None:
             return None
         size = self.output_size(input.shape[2:])
+        return convolution(input, size, shortcut, activation) if self._can_write(len(input), size, shortcut) else None
+
+    def _can_write(self, batch: int, size: tuple[int, ...], shortcut: Tensor | None) -> bool:
+        """Whether the kernels can write an output of these sides, and add the shortcut to it."""
         if min(size) < 1:  # PyTorch has the message for it
-            return None
-        if shortcut is not None and not (
-            is_plain(shortcut) and shortcut.shape == (len(input), self.out_channels, *size)
-        ):
-            return None
-        return convolution(input, size, shortcut, activation)
+            return False
+        return shortcut is None or (is_plain(shortcut) and shortcut.shape == (batch, self.out_channels, *size))
 
     def frozen_for(self, input: Tensor) -> FrozenConvolution | None:
         """The convolution that the kernels compute for this layer; None if they do not apply to this input."""

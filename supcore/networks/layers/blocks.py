@@ -12,6 +12,9 @@ from supcore.networks.fast._alterations import is_altered
 from supcore.networks.fast.compiled_convolution import CompiledConvolution
 from supcore.networks.fast.convolution_3d import Convolution3d, TransposedConvolution3d
 from supcore.ops import deform_conv2d
+from supcore.ops._frozen_deformable import convolve_deformably
+from supcore.ops.convolution_kernels import convolution_backend
+from supcore.ops.frozen_convolution import FrozenConvolution
 
 
 def conv_norm_2d(inputs: int, outputs: int, kernel: int = 3, stride: int = 1, dilation: int = 1) -> nn.Sequential:
@@ -116,12 +119,18 @@ class DeformableConvolution(nn.Module):
 
     def forward(self, features: Tensor) -> Tensor:
         """N×C×H×W to N×outputs×H/stride×W/stride."""
+        layer, weight, bias = self.offset_conv, self.deform_conv.weight, self.deform_conv.bias
+        if isinstance(layer, CompiledConvolution) and layer.uses_kernels(features, weight, bias):
+            stride, dilation = (self.stride,) * 2, (self.dilation,) * 2
+            plain = FrozenConvolution(weight, bias, stride, dilation, dilation, False, convolution_backend())
+            return convolve_deformably(plain, features, layer(features))
+
         offsets, logits = self._offsets_and_logits(features)
         return deform_conv2d(
             features,
             offsets,
-            2 * self.deform_conv.weight,  # exact, and needs less memory than doubling the mask
-            self.deform_conv.bias,
+            2 * weight,  # exact, and needs less memory than doubling the mask
+            bias,
             stride=self.stride,
             padding=self.dilation,
             dilation=self.dilation,
@@ -130,16 +139,8 @@ class DeformableConvolution(nn.Module):
 
     def _offsets_and_logits(self, features: Tensor) -> tuple[Tensor, Tensor]:
         """The offsets, N×36×H×W, and the logits of the masks, N×18×H×W."""
-        layer = self.offset_conv
-        both = None
-        if is_altered(layer):
-            both = layer(features)
-        elif isinstance(layer, CompiledConvolution):
-            both = layer.by_kernels(features)
-        if both is not None:
-            offsets, logits = (
-                part.contiguous(memory_format=torch.channels_last) for part in both.split([36, 18], dim=1)
-            )
+        if is_altered(self.offset_conv):
+            offsets, logits = self.offset_conv(features).split([36, 18], dim=1)
             return offsets, logits
 
         # Both groups have 27 channels. The 36 offsets end within the second one, and the 18 mask logits follow.

@@ -2,11 +2,14 @@
 
 import pytest
 import torch
+from torch import nn
 
 from supcore.errors import SupError
 from supcore.networks import build_network, load_pretrained, save_weights
 from supcore.networks._deformed import Deformed, deform
+from supcore.networks.acceleration import accelerate
 from tests.configurations import merged
+from tests.unit.networks.small import untrained, with_random_norms
 
 
 @pytest.mark.parametrize("offsets", ["learned", "fixed"])
@@ -41,3 +44,23 @@ def test_the_paired_designs_change_as_many_layers_as_they_say(overlay, count):
         deform(network, **config["training"][arm]["deformable"])
         learns = [layer.offset_conv is not None for layer in network.modules() if isinstance(layer, Deformed)]
         assert learns == count * [arm == "learned"]
+
+
+@pytest.mark.parametrize("offsets", ["learned", "fixed"])
+@pytest.mark.parametrize(("name", "layers"), [("psmnet", "feature_extraction.*"), ("rtstereonet", "*_fusion.*")])
+def test_acceleration_keeps_predictions_and_gradients(name, layers, offsets):
+    network = load_pretrained(name, "demo") if name == "psmnet" else with_random_norms(untrained(name)).eval()
+    deform(network, [layers], offsets)
+    generator = torch.Generator().manual_seed(0)
+    for key, parameter in network.requires_grad_(False).named_parameters():
+        if "offset_conv" in key:
+            parameter.normal_(0, 0.002, generator=generator)
+    left, right = torch.rand(2, 1, 3, 64, 64, generator=generator)
+
+    results = []
+    for prepare in (nn.Module.eval, accelerate):
+        disparity = prepare(network)(left.requires_grad_(), right).disparity
+        results.append((disparity, *torch.autograd.grad(disparity.square().mean(), left)))
+    (expected, expected_gradient), (found, gradient) = results
+    assert (found - expected).norm() < 1e-4 * expected.norm()
+    assert (gradient - expected_gradient).norm() < 0.03 * expected_gradient.norm()  # a few values cross a kink

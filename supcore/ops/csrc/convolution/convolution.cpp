@@ -6,6 +6,7 @@
 
 #include <cstdlib>
 
+#include "deformable.h"
 #include "direct.h"
 #include "distances.h"
 #include "maps.h"
@@ -74,7 +75,7 @@ void prefer_huge_pages(float* tensor, int64_t values) {
 }  // namespace
 
 // Raise it, here and in Python, when arguments change: a library in an editable installation outlives its sources.
-extern "C" int interface_version() { return 3; }
+extern "C" int interface_version() { return 4; }
 
 // See `Layer`. Returns false if there is not enough memory.
 extern "C" bool convolve(const Shape* shape, const float* input, const Vector* weight, const Vector* bias,
@@ -98,6 +99,29 @@ extern "C" bool convolve(const Shape* shape, const float* input, const Vector* w
   return in_parallel(divided_up(tiles, size), Block::memory(layer, size), threads, [&](int64_t number, Vector* memory) {
     const Block block(layer, number * size, smaller(size, tiles - number * size), memory);
     layer.z.taps == 1 ? block.convolve_images() : block.convolve_volumes();
+  });
+}
+
+// The same for a deformable convolution of images, with the weight of the direct method.
+extern "C" bool convolve_deformably(const Shape* shape, const deformable::Maps* maps, const float* input,
+                                    const Vector* weight, const Vector* bias, const float* shortcut, float* output,
+                                    Activation activation, float slope, int threads) {
+  using deformable::Sampler;
+  const Layer layer{*shape, input, weight, bias, shortcut, output, nullptr, activation, slope};
+  const int64_t rows = layer.batch * layer.y.output;
+  prefer_huge_pages(output, rows * layer.x.output * layer.outputs);
+  return in_parallel(rows, Sampler::memory(layer), threads,
+                     [&](int64_t row, Vector* memory) { Sampler(layer, *maps, memory).convolve(row); });
+}
+
+// See `Sampler::differentiate`. Returns false if there is not enough memory.
+extern "C" bool deformable_gradients(const Shape* shape, const deformable::Maps* maps, const float* input,
+                                     const Vector* weight, const float* gradient, float* of_input, float* of_maps,
+                                     int threads) {
+  using deformable::Sampler;
+  const Layer layer{*shape, input, weight, nullptr, nullptr, nullptr, nullptr, kIdentity, 0};
+  return in_parallel(layer.batch * maps->groups, Sampler::memory(layer), threads, [&](int64_t item, Vector* memory) {
+    Sampler(layer, *maps, memory).differentiate(item / maps->groups, item % maps->groups, gradient, of_input, of_maps);
   });
 }
 

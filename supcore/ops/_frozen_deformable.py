@@ -1,0 +1,114 @@
+"""A deformable convolution whose weight does not change, by our kernels; see ``csrc/convolution/deformable.h``."""
+
+import ctypes
+from typing import Any
+
+import torch
+from torch import Tensor
+from torch.autograd.function import once_differentiable
+
+from supcore.ops.allocation import empty_channels_last
+from supcore.ops.convolution_kernels import ACTIVATIONS, LANES, Method, Shape, kernels
+from supcore.ops.frozen_convolution import ELU, Activation, FrozenConvolution, _BeforeActivation, _check
+from supcore.ops.packed_weights import filled_up, pack
+
+
+class _Maps(ctypes.Structure):
+    """Offsets and logits, as the kernels read them."""
+
+    _fields_ = (("values", ctypes.c_void_p), ("groups", ctypes.c_int64), ("gain", ctypes.c_float))
+
+
+def convolve_deformably(
+    plain: FrozenConvolution,
+    input: Tensor,
+    maps: Tensor,
+    *,
+    gain: float = 1.0,
+    shortcut: Tensor | None = None,
+    activation: Activation | None = None,
+) -> Tensor:
+    """``activation(deform_conv2d(input, offsets, …, mask=2 * sigmoid(logits)) + shortcut)``, with the channels last.
+
+    It has first derivatives by the input, the maps and the shortcut.
+
+    Args:
+        plain: has the weight of K taps, the bias, the stride, the padding and the dilation.
+        input: N×C×H×W, float32 on the CPU.
+        maps: N×3GK×h×w for G groups of channels. Times ``gain``, these are the 2GK offsets in cells, and the GK logits.
+        gain: the factor of the maps.
+        shortcut: N×outputs×h×w; by default none.
+        activation: by default none.
+    """
+    outputs, inputs, rows, columns = plain.weight.shape
+    groups = maps.shape[1] // (3 * rows * columns)
+    if groups == 0 or inputs % groups:
+        raise ValueError(f"convolution: maps of {maps.shape[1]} channels do not fit {inputs} inputs")
+    _check("input", input, (len(input), inputs, *input.shape[-2:]))
+    _check("maps", maps, (len(input), 3 * groups * rows * columns, *maps.shape[-2:]))
+    if shortcut is not None:
+        _check("shortcut", shortcut, (len(input), outputs, *maps.shape[-2:]))
+
+    tensors = [None if tensor is None else _channels_last(tensor) for tensor in (input, maps, shortcut)]
+    # PyTorch computes the other activations about as fast, and knows their gradients.
+    output: Tensor = _Convolve.apply(*tensors, plain, groups, gain, activation == ELU)
+    return output if activation in (None, ELU) else activation.in_place(output)
+
+
+class _Convolve(torch.autograd.Function):
+    """Calls the kernels with checked arguments, which have the channels last."""
+
+    @staticmethod
+    def forward(
+        ctx: Any,
+        input: Tensor,
+        maps: Tensor,
+        shortcut: Tensor | None,
+        plain: FrozenConvolution,
+        groups: int,
+        gain: float,
+        has_elu: bool,
+    ) -> Tensor:
+        outputs, inputs, *kernel = plain.weight.shape
+        axes = zip(input.shape[2:], maps.shape[2:], kernel, plain.stride, plain.padding, plain.dilation, strict=True)
+        shape = Shape(Method.DIRECT, False, len(input), inputs, outputs, (1, 1, 1, 1, 0, 1), *axes)
+        lanes = LANES[plain.instructions]
+        weight = pack(plain.weight, Method.DIRECT, lanes)
+        bias = filled_up(weight.new_zeros(outputs) if plain.bias is None else plain.bias, lanes)
+        output = empty_channels_last(len(input), outputs, *maps.shape[2:])
+
+        convolve = kernels(plain.instructions).convolve_deformably
+        sampling = _Maps(maps.data_ptr(), groups, gain)
+        _call(convolve, shape, sampling, (input, weight, bias, shortcut, output), has_elu * ACTIVATIONS["elu"], 0.0)
+        ctx.save_for_backward(input, maps, output if has_elu else None)
+        ctx.settings = (plain, shape, groups, gain)
+        return output
+
+    @staticmethod
+    @once_differentiable
+    def backward(ctx: Any, grad: Tensor) -> tuple[Tensor | None, ...]:
+        plain, shape, groups, gain = ctx.settings
+        input, maps, output = ctx.saved_tensors
+        input, maps = _channels_last(input), _channels_last(maps)  # a hook may have given them back in another order
+        grad = _channels_last(
+            grad if output is None else _BeforeActivation.apply(grad, output, ELU, plain.instructions)
+        )
+
+        # For each group, a 1×1 convolution from the outputs to its taps × channels.
+        adjoints = [part.permute(2, 3, 1, 0).flatten(0, 2)[..., None, None] for part in plain.weight.chunk(groups, 1)]
+        weight = torch.stack([pack(part, Method.DIRECT, LANES[plain.instructions]) for part in adjoints])
+        of_input = empty_channels_last(*input.shape).zero_()
+        of_maps = empty_channels_last(*maps.shape)
+        differentiate = kernels(plain.instructions).deformable_gradients
+        _call(differentiate, shape, _Maps(maps.data_ptr(), groups, gain), (input, weight, grad, of_input, of_maps))
+        return of_input, of_maps, grad if ctx.needs_input_grad[2] else None, None, None, None, None
+
+
+def _channels_last(tensor: Tensor) -> Tensor:
+    return tensor.contiguous(memory_format=torch.channels_last)
+
+
+def _call(kernel: Any, shape: Shape, maps: _Maps, tensors: tuple[Tensor | None, ...], *settings: float) -> None:
+    pointers = [None if tensor is None else tensor.data_ptr() for tensor in tensors]
+    if not kernel(ctypes.byref(shape), ctypes.byref(maps), *pointers, *settings, torch.get_num_threads()):
+        raise MemoryError("not enough memory for a convolution")

@@ -1,0 +1,59 @@
+"""The kernels of deformable convolutions with frozen weights against torchvision's operator in float64."""
+
+import random
+
+import pytest
+import torch
+from torchvision.ops import deform_conv2d
+
+from supcore.ops._frozen_deformable import convolve_deformably
+from supcore.ops.frozen_convolution import ELU, RELU, FrozenConvolution
+
+
+def random_case(seed, instructions):
+    torch.manual_seed(seed)
+    draw = random.Random(seed)
+    groups = draw.choice([1, 2])
+    inputs, outputs = groups * draw.choice([1, 5, 16, 19]), draw.choice([1, 8, 35])
+    stride, padding, dilation = ((draw.choice(values), draw.choice(values)) for values in ([1, 2], [0, 1, 2], [1, 2]))
+    bias = torch.randn(outputs) if seed % 2 else None
+    plain = FrozenConvolution(torch.randn(outputs, inputs, 3, 3), bias, stride, padding, dilation, False, instructions)
+    input = torch.randn(2, inputs, 6, draw.choice([7, 110]))
+    size = torch.nn.functional.conv2d(input, plain.weight, None, stride, padding, dilation).shape[2:]
+    # Eighths of a cell, and never a whole one, where rounding would decide the slope. Some lie far outside.
+    maps = (torch.randn(2, 27 * groups, *size).pow(3) * 8).round() / 8 + 1 / 16
+    return plain, input, maps / 4, torch.randn(2, outputs, *size)
+
+
+def test_results_and_gradients_are_torchvisions(instructions):
+    for seed in range(24):
+        plain, *tensors = random_case(seed, instructions)
+        activation = (None, ELU, RELU)[seed % 3]
+        input, maps, shortcut = exact_tensors = [tensor.double().requires_grad_() for tensor in tensors]
+        offsets, logits = (4 * maps).split(2 * maps.shape[1] // 3, dim=1)
+        bias = None if plain.bias is None else plain.bias.double()
+        settings = (plain.stride, plain.padding, plain.dilation)
+        sums = deform_conv2d(input, offsets, plain.weight.double(), bias, *settings, 2 * logits.sigmoid()) + shortcut
+        exact = sums if activation is None else activation.in_place(sums.clone())
+        grad = torch.randn(exact.shape) * (sums.abs() > 1e-3)
+        exact_gradients = torch.autograd.grad(exact, exact_tensors, grad.double())
+
+        input, maps, shortcut = (tensor.requires_grad_() for tensor in tensors)
+        output = convolve_deformably(plain, input, maps, gain=4, shortcut=shortcut, activation=activation)
+        gradients = torch.autograd.grad(output, tensors, grad)
+        for found, reference in zip((output, *gradients), (exact, *exact_gradients), strict=True):
+            assert (found - reference).norm() <= 5e-6 * reference.norm(), seed
+
+
+@pytest.mark.parametrize("channel", [0, 1, -1])
+def test_an_offset_or_a_logit_that_is_no_number_shows_in_its_pixel_alone(instructions, channel):
+    plain, input, maps, _ = random_case(0, instructions)
+    maps[0, channel, 0, 1] = torch.nan
+    assert convolve_deformably(plain, input, maps).isnan().any(1).nonzero().tolist() == [[0, 0, 1]]
+
+
+def test_maps_that_do_not_fit_are_refused(instructions):
+    plain, input, maps, _ = random_case(0, instructions)
+    for wrong in (maps[:1], maps[:, 1:]):
+        with pytest.raises(ValueError, match="maps"):
+            convolve_deformably(plain, input, wrong)
