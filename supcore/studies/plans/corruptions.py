@@ -100,13 +100,21 @@ class CorruptionsPlan(StudyPlan):
     def looks(self, plan: Plan, network: str) -> int:
         """One prediction for clean images and one for every attack, each with every corruption and without."""
         conditions = 1 + super().looks(plan, network)
-        return conditions * len(self.chosen()) * int(self.settings.get("draws", 1))
+        draws = int(self.settings.get("draws", 1))
+        return conditions * sum(draws if draws > 1 and _is_random(name) else 1 for name, _ in self.chosen())
 
     def paper_cells(self, plan: Plan, dataset: str, network: str) -> Iterable[PaperCell]:
         published = published_conditions()
         for corruption in self.chosen():
             if corruption in published:
                 yield PaperCell(published[corruption], dataset, network)
+
+
+def _is_random(corruption: str) -> bool:
+    """Whether another draw gives other images."""
+    from supcore.corruptions import find_corruption
+
+    return corruption != NO_CORRUPTION and find_corruption(corruption).random
 
 
 def published_conditions() -> dict[tuple[str, int], str]:
