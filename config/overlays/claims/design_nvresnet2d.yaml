@@ -7,7 +7,11 @@ pathvars:
   benchmarks: benchmarks/claims/design_nvresnet2d
 
 training:
+  # At the rate of design.yaml, learned offsets cost more than half a point on clean images. This one was chosen
+  # by the clean error alone, on the frames 21 to 30.
+  plain: &slower {crop_size: [64, 256], learning_rate: 0.00004}
   learned: &deformed
+    <<: *slower
     deformable: {layers: ["left_resblock?_conv2"]}
   fixed: *deformed
 
