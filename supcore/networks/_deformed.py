@@ -12,7 +12,7 @@ from torch import Tensor, nn
 from supcore.errors import SupError
 from supcore.networks.fast.compiled_convolution import CompiledConvolution
 from supcore.ops import deform_conv2d
-from supcore.ops._frozen_deformable import convolve_deformably
+from supcore.ops._frozen_deformable import convolve_deformably, replaces_operator
 from supcore.ops.frozen_convolution import Activation, FrozenConvolution
 
 Offsets = Literal["learned", "fixed"]
@@ -65,6 +65,8 @@ class Deformed(CompiledConvolution, nn.Conv2d):
             return None
         if self.offset_conv is None:
             return plain(self._blurred(input), size, shortcut, activation)
+        if not replaces_operator(input, self.offset_conv.groups):
+            return None
         maps = self.offset_conv(input)
         return convolve_deformably(plain, input, maps, gain=GAIN, shortcut=shortcut, activation=activation)
 
@@ -86,7 +88,9 @@ class Deformed(CompiledConvolution, nn.Conv2d):
             outputs = GAIN * self.offset_conv(features)
             offsets, logits = outputs.split(2 * outputs.shape[1] // 3, dim=1)
             return offsets, logits
-        size = self.output_size(features.shape[2:])
+        # Not by `output_size`, whose cache does not take the symbolic sides of an export.
+        axes = zip(features.shape[2:], *self.settings.values(), strict=True)
+        size = [(side + 2 * (padding - dilation) - 1) // stride + 1 for side, stride, padding, dilation in axes]
         return self.fixed_offset.expand(len(features), 2 * TAPS, *size), None
 
 

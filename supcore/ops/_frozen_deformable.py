@@ -1,22 +1,39 @@
 """A deformable convolution whose weight does not change, by our kernels; see ``csrc/convolution/deformable.h``."""
 
 import ctypes
+import os
+from functools import partial
 from typing import Any
 
 import torch
 from torch import Tensor
-from torch.autograd.function import once_differentiable
 
+from supcore.ops._second_derivatives import plain_gradients
 from supcore.ops.allocation import empty_channels_last
+from supcore.ops.composition import composed_deform_conv2d
 from supcore.ops.convolution_kernels import ACTIVATIONS, LANES, Method, Shape, kernels
+from supcore.ops.deform_conv import VARIABLE
 from supcore.ops.frozen_convolution import ELU, Activation, FrozenConvolution, _BeforeActivation, _check
 from supcore.ops.packed_weights import filled_up, pack
+
+THREADS_OF_A_GROUP = 2  # with more, the operator's gradient is preferred
 
 
 class _Maps(ctypes.Structure):
     """Offsets and logits, as the kernels read them."""
 
     _fields_ = (("values", ctypes.c_void_p), ("groups", ctypes.c_int64), ("gain", ctypes.c_float))
+
+
+def replaces_operator(input: Tensor, groups: int) -> bool:
+    """Whether an accelerated layer should call :func:`convolve_deformably` in place of ``deform_conv2d``.
+
+    Its gradient has work for one thread in each image and group of channels, while the operator's keeps all busy.
+    """
+    if os.environ.get(VARIABLE) == "torch":
+        return False
+    needs_gradient = torch.is_grad_enabled() and input.requires_grad
+    return not needs_gradient or torch.get_num_threads() <= THREADS_OF_A_GROUP * len(input) * groups
 
 
 def convolve_deformably(
@@ -30,7 +47,7 @@ def convolve_deformably(
 ) -> Tensor:
     """``activation(deform_conv2d(input, offsets, …, mask=2 * sigmoid(logits)) + shortcut)``, with the channels last.
 
-    It has first derivatives by the input, the maps and the shortcut.
+    It is differentiable by the input, the maps and the shortcut.
 
     Args:
         plain: has the weight of K taps, the bias, the stride, the padding and the dilation.
@@ -85,23 +102,33 @@ class _Convolve(torch.autograd.Function):
         return output
 
     @staticmethod
-    @once_differentiable
     def backward(ctx: Any, grad: Tensor) -> tuple[Tensor | None, ...]:
         plain, shape, groups, gain = ctx.settings
         input, maps, output = ctx.saved_tensors
-        input, maps = _channels_last(input), _channels_last(maps)  # a hook may have given them back in another order
-        grad = _channels_last(
-            grad if output is None else _BeforeActivation.apply(grad, output, ELU, plain.instructions)
-        )
+        if output is not None and torch.is_grad_enabled():  # a second derivative also depends on the output
+            grad = torch.ops.aten.elu_backward(grad, 1.0, 1.0, 1.0, True, output)
+        elif output is not None:
+            grad = _BeforeActivation.apply(grad, output, ELU, plain.instructions)
+        others = (grad if ctx.needs_input_grad[2] else None, None, None, None, None)
+        if torch.is_grad_enabled():
+            return *plain_gradients(partial(_composed, plain, gain), grad, input, maps), *others
 
         # For each group, a 1×1 convolution from the outputs to its taps × channels.
         adjoints = [part.permute(2, 3, 1, 0).flatten(0, 2)[..., None, None] for part in plain.weight.chunk(groups, 1)]
         weight = torch.stack([pack(part, Method.DIRECT, LANES[plain.instructions]) for part in adjoints])
+        input, maps, grad = map(_channels_last, (input, maps, grad))  # a hook may have changed the order
         of_input = empty_channels_last(*input.shape).zero_()
         of_maps = empty_channels_last(*maps.shape)
         differentiate = kernels(plain.instructions).deformable_gradients
         _call(differentiate, shape, _Maps(maps.data_ptr(), groups, gain), (input, weight, grad, of_input, of_maps))
-        return of_input, of_maps, grad if ctx.needs_input_grad[2] else None, None, None, None, None
+        return of_input, of_maps, *others
+
+
+def _composed(plain: Any, gain: float, input: Tensor, maps: Tensor) -> Tensor:
+    """The convolution by PyTorch's operators, without its bias."""
+    offsets, logits = (gain * maps).split(2 * maps.shape[1] // 3, dim=1)
+    settings = (plain.stride, plain.padding, plain.dilation)
+    return composed_deform_conv2d(input, offsets, plain.weight, None, *settings, 2 * torch.sigmoid(logits))
 
 
 def _channels_last(tensor: Tensor) -> Tensor:

@@ -12,7 +12,7 @@ from supcore.networks.fast._alterations import is_altered
 from supcore.networks.fast.compiled_convolution import CompiledConvolution
 from supcore.networks.fast.convolution_3d import Convolution3d, TransposedConvolution3d
 from supcore.ops import deform_conv2d
-from supcore.ops._frozen_deformable import convolve_deformably
+from supcore.ops._frozen_deformable import convolve_deformably, replaces_operator
 from supcore.ops.convolution_kernels import convolution_backend
 from supcore.ops.frozen_convolution import FrozenConvolution
 
@@ -120,7 +120,8 @@ class DeformableConvolution(nn.Module):
     def forward(self, features: Tensor) -> Tensor:
         """N×C×H×W to N×outputs×H/stride×W/stride."""
         layer, weight, bias = self.offset_conv, self.deform_conv.weight, self.deform_conv.bias
-        if isinstance(layer, CompiledConvolution) and layer.uses_kernels(features, weight, bias):
+        has_kernels = isinstance(layer, CompiledConvolution) and layer.uses_kernels(features, weight, bias)
+        if has_kernels and replaces_operator(features, self.groups):
             stride, dilation = (self.stride,) * 2, (self.dilation,) * 2
             plain = FrozenConvolution(weight, bias, stride, dilation, dilation, False, convolution_backend())
             return convolve_deformably(plain, features, layer(features))
@@ -139,8 +140,16 @@ class DeformableConvolution(nn.Module):
 
     def _offsets_and_logits(self, features: Tensor) -> tuple[Tensor, Tensor]:
         """The offsets, N×36×H×W, and the logits of the masks, N×18×H×W."""
-        if is_altered(self.offset_conv):
-            offsets, logits = self.offset_conv(features).split([36, 18], dim=1)
+        layer = self.offset_conv
+        both = None
+        if is_altered(layer):
+            both = layer(features)
+        elif isinstance(layer, CompiledConvolution):
+            both = layer.by_kernels(features)
+        if both is not None:
+            offsets, logits = (
+                part.contiguous(memory_format=torch.channels_last) for part in both.split([36, 18], dim=1)
+            )
             return offsets, logits
 
         # Both groups have 27 channels. The 36 offsets end within the second one, and the 18 mask logits follow.

@@ -6,7 +6,8 @@ import pytest
 import torch
 from torchvision.ops import deform_conv2d
 
-from supcore.ops._frozen_deformable import convolve_deformably
+from supcore.ops._frozen_deformable import convolve_deformably, replaces_operator
+from supcore.ops.deform_conv import VARIABLE
 from supcore.ops.frozen_convolution import ELU, RELU, FrozenConvolution
 
 
@@ -57,3 +58,38 @@ def test_maps_that_do_not_fit_are_refused(instructions):
     for wrong in (maps[:1], maps[:, 1:]):
         with pytest.raises(ValueError, match="maps"):
             convolve_deformably(plain, input, wrong)
+
+
+def test_second_derivatives_agree_with_a_finite_difference(instructions):
+    plain, *tensors = random_case(1, instructions)
+    directions = [torch.randn_like(tensor) for tensor in tensors]
+    settings = (plain.weight.double(), plain.bias.double(), plain.stride, plain.padding, plain.dilation)
+
+    def exact_gradients(step):
+        moved = [(a.double() + step * b.double()).requires_grad_() for a, b in zip(tensors, directions, strict=True)]
+        input, maps, shortcut = moved
+        offsets, logits = (4 * maps).split(2 * maps.shape[1] // 3, dim=1)
+        sums = deform_conv2d(input, offsets, *settings, 2 * logits.sigmoid()) + shortcut
+        return torch.autograd.grad(torch.nn.functional.elu(sums).square().sum(), moved)
+
+    expected = [(a - b) / 2e-8 for a, b in zip(exact_gradients(1e-8), exact_gradients(-1e-8), strict=True)]
+    input, maps, shortcut = (tensor.requires_grad_() for tensor in tensors)
+    output = convolve_deformably(plain, input, maps, gain=4, shortcut=shortcut, activation=ELU)
+    gradients = torch.autograd.grad(output.square().sum(), tensors, create_graph=True)
+    for found, reference in zip(torch.autograd.grad(gradients, tensors, directions), expected, strict=True):
+        assert (found - reference).norm() < 1e-3 * reference.norm()
+
+
+def test_the_operator_stays_for_gradients_on_many_threads_and_if_the_user_asks_for_pytorch(monkeypatch):
+    monkeypatch.delenv(VARIABLE, raising=False)
+    input = torch.zeros(1, 4, 3, 3, requires_grad=True)
+    threads = torch.get_num_threads()
+    try:
+        torch.set_num_threads(3)
+        assert replaces_operator(input, groups=2)
+        assert not replaces_operator(input, groups=1)
+        assert replaces_operator(input.detach(), groups=1)
+    finally:
+        torch.set_num_threads(threads)
+    monkeypatch.setenv(VARIABLE, "torch")
+    assert not replaces_operator(input.detach(), groups=2)
