@@ -100,8 +100,10 @@ class CorruptionsPlan(StudyPlan):
     def looks(self, plan: Plan, network: str) -> int:
         """One prediction for clean images and one for every attack, each with every corruption and without."""
         conditions = 1 + super().looks(plan, network)
-        draws = int(self.settings.get("draws", 1))
-        return conditions * sum(draws if draws > 1 and _is_random(name) else 1 for name, _ in self.chosen())
+        noises = super().looks(plan, network) - len(self.attacks(plan, network))
+        redrawn = (conditions if _is_random(name) else noises for name, _ in self.chosen())
+        further_draws = int(self.settings.get("draws", 1)) - 1
+        return conditions * len(self.chosen()) + (further_draws and further_draws * sum(redrawn))
 
     def paper_cells(self, plan: Plan, dataset: str, network: str) -> Iterable[PaperCell]:
         published = published_conditions()
