@@ -574,6 +574,13 @@ $defs:
             description: "`learned` ones start at zero. `fixed` ones are half a cell for every input, which is a blur"
             enum: [learned, fixed]
             default: learned
+      trainable:
+        description: >-
+          the layers whose weights learn, by their names in `named_modules()`, in which `*` is any text; by default all.
+          The statistics of batch norms follow `freeze_batch_norm_from`
+        type: array
+        minItems: 1
+        items: {type: string}
       max_target: {description: ignore ground truth from this disparity on, $ref: "#/$defs/positive"}
       zero_is_truth:
         description: treat a disparity of 0 as ground truth, as the paper's code does for Scene Flow, not as missing

@@ -60,6 +60,7 @@ RECIPES = {
     "image_size": ([64, 128], [96, 192], True),
     "augmentation": ({"color": 0.1}, {"color": 0.2}, True),
     "deformable": ({"layers": ["*firstconv*"]}, {"layers": ["*firstconv*"], "offsets": "fixed"}, True),
+    "trainable": (["*firstconv*"], ["dres0"], True),
     "max_target": (20, 30, True),
     "zero_is_truth": (False, True, True),
     "gradient_clip": (5.0, None, True),

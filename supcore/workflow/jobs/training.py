@@ -14,6 +14,7 @@ from supcore.networks._deformed import deform
 from supcore.progress import StepProgress
 from supcore.seeding import derived_seed
 from supcore.training import TrainingOptions, train_stereo
+from supcore.training._trainable import freeze_all_but
 from supcore.training.finetuning import Finetuning
 from supcore.training.stereo import Row
 from supcore.workflow.jobs.job import Job, job_identity
@@ -36,6 +37,8 @@ def starting_network(snakemake: Any, device: torch.device) -> StereoNetwork:
         load_weights(network, snakemake.input.start)
     if "deformable" in snakemake.params.training:
         deform(network, **snakemake.params.training["deformable"])
+    if "trainable" in snakemake.params.training:
+        freeze_all_but(network, snakemake.params.training["trainable"])
     return network
 
 

@@ -40,7 +40,7 @@ def test_a_pattern_without_a_layer_is_refused():
 def test_the_paired_designs_change_as_many_layers_as_they_say(overlay, count):
     config = merged([f"config/overlays/claims/{name}" for name in ("design.yaml", overlay)])
     for arm in ("learned", "fixed"):
-        network = build_network(config["networks"]["original"]["architecture"])
+        network = build_network(config["networks"]["plain0"]["architecture"])
         deform(network, **config["training"][arm]["deformable"])
         learns = [layer.offset_conv is not None for layer in network.modules() if isinstance(layer, Deformed)]
         assert learns == count * [arm == "learned"]

@@ -1,0 +1,34 @@
+"""Train only some layers of a network."""
+
+from collections.abc import Sequence
+from fnmatch import fnmatchcase
+
+from torch import nn
+
+from supcore.errors import SupError
+from supcore.networks.acceleration import _networks_of_library
+from supcore.networks.fast.compiled_convolution import compile_convolution
+
+
+def freeze_all_but(network: nn.Module, layers: Sequence[str]) -> None:
+    """Freeze all weights outside the layers whose names match one of the patterns, in which ``*`` is any text.
+
+    In a network of the library, the frozen convolutions then run our kernels on a CPU.
+
+    Raises:
+        SupError: a pattern matches no layer with weights.
+    """
+    candidates = {name: layer for name, layer in network.named_modules() if name and list(layer.parameters())}
+    network.requires_grad_(False)
+    for pattern in layers:
+        names = [name for name in candidates if fnmatchcase(name, pattern)]
+        if not names:
+            examples = ", ".join(list(candidates)[:3]) or "none"
+            raise SupError(f"trainable: {pattern!r} matches no layer with weights; the first ones are: {examples}")
+        for name in names:
+            candidates[name].requires_grad_()
+
+    for part in _networks_of_library(network):
+        for layer in part.modules():
+            if not any(weight.requires_grad for weight in layer.parameters()):
+                compile_convolution(layer, has_few_channels=part._has_few_channels)
