@@ -84,3 +84,9 @@ def test_tiles_are_compared_by_where_they_are_measured():
     contrasts = tile_contrasts(records, {"a_short": ["a", 20, ["seen"]]})
     effects = {row["condition"].partition(",")[0]: row["effect"] for row in contrasts}
     assert effects == {"the same data set": 1, "other data sets": 2, "other networks": 3}
+
+    # A second source of the same network has seen the other data set.
+    both = pd.concat([records, records.assign(source="a_long")])
+    contrasts = tile_contrasts(both, {"a_short": ["a", 20, ["seen"]], "a_long": ["a", 100, ["other"]]})
+    effects = {row["condition"].rpartition(",")[0]: row["effect"] for row in contrasts}
+    assert (effects["the same data set, 20 steps"], effects["the same data set, 100 steps"]) == (1, 2)
