@@ -1,7 +1,7 @@
 """The evidence for the claims on tile sizes and on the design, for the marks of ``result_tables.py``.
 
 - ``<!-- tiles: FOLDER -->`` has the errors under tiles and under SUPs for the whole image, and their difference.
-- ``<!-- paired: FOLDER -->`` has learned and fixed offsets against plain convolutions, and against each other.
+- ``<!-- paired: FOLDER … -->`` has learned and fixed offsets against plain convolutions, and against each other.
 - ``<!-- design: FOLDER -->`` has the errors of every training of each design.
 """
 
@@ -10,6 +10,7 @@ from scipy import stats
 
 from docs.extensions.stored_runs import STORED
 from supcore.evaluation.columns import NO_CORRUPTION
+from supcore.evaluation.labels import label
 from supcore.reporting.claims import _IN_WORDS
 
 PLACES = {
@@ -46,12 +47,13 @@ def tiles(folder: str) -> str:
     return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))
 
 
-def paired(folder: str) -> str:
+def paired(folders: str) -> str:
     """The table for the mark ``paired``: the D1 of each arm by condition, and the contrasts with their verdicts."""
-    contrasts = pd.read_csv(STORED / folder / "contrasts.csv").fillna({"verdict": ""})
+    contrasts = pd.concat(pd.read_csv(STORED / folder / "contrasts.csv") for folder in folders.split())
     printed = []
-    for condition, rows in contrasts.groupby("condition", sort=False):
-        cells = {"condition": str(condition).partition(", ")[2].replace("epsilon", "ε =")}
+    for (network, condition), rows in contrasts.fillna({"verdict": ""}).groupby(["network", "condition"], sort=False):
+        cells = {"network": label(str(network))}
+        cells["condition"] = str(condition).partition(", ")[2].replace("epsilon", "ε =")
         for row in rows.to_dict("records"):
             arm, _, baseline = row["contrast"].partition(" against ")
             cells[baseline] = f"{row['d1_baseline']:.1f}"

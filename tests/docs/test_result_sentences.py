@@ -24,11 +24,15 @@ def test_the_readme_gives_the_stored_numbers_and_verdicts():
         assert re.search(rf"{row.ours:.0f}( %)? {interval} \| {_IN_WORDS.get(row.verdict, row.verdict)}", readme), row
 
 
-def test_the_readme_gives_the_stored_effect_of_deformable_convolutions():
-    contrasts = pd.read_csv(STORED / "claims/design_rtstereonet/contrasts.csv")
+@pytest.mark.parametrize(
+    ("network", "name", "verdict"), [("nvresnet2d", "ResNet-18 2D", "seen"), ("rtstereonet", "RTStereoNet", "not seen")]
+)
+def test_the_readme_gives_the_stored_effect_of_deformable_convolutions(network, name, verdict):
+    contrasts = pd.read_csv(STORED / f"claims/design_{network}/contrasts.csv")
     (row,) = contrasts.query("contrast == 'learned against plain' and condition.str.contains('worst')").itertuples()
-    cells = f"by {row.effect:.0f} % ({row.effect_ci_low:.0f} to {row.effect_ci_high:.0f}) | {_IN_WORDS[row.verdict]}"
-    assert cells in (REPOSITORY / "README.md").read_text(encoding="utf-8")
+    cell = f"{name} by {row.effect:.0f} % ({row.effect_ci_low:.0f} to {row.effect_ci_high:.0f})"
+    assert cell in (REPOSITORY / "README.md").read_text(encoding="utf-8")
+    assert row.verdict == verdict
 
 
 def test_the_claim_on_sizes_compares_the_papers_tile_with_the_whole_image():
