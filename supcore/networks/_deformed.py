@@ -2,14 +2,13 @@
 
 from collections.abc import Collection, Sequence
 from dataclasses import replace
-from fnmatch import fnmatchcase
 from typing import Any, Literal
 
 import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from supcore.errors import SupError
+from supcore.networks._layer_names import matching_names
 from supcore.networks.fast.compiled_convolution import CompiledConvolution
 from supcore.ops import deform_conv2d
 from supcore.ops._frozen_deformable import convolve_deformably, replaces_operator
@@ -101,11 +100,7 @@ def deform(network: nn.Module, layers: Sequence[str], offsets: Offsets) -> None:
         SupError: a pattern matches none.
     """
     candidates = _candidates(network)
-    for pattern in layers:
-        if not any(fnmatchcase(name, pattern) for name in candidates):
-            examples = ", ".join(list(candidates)[:3]) or "none"
-            raise SupError(f"deformable.layers: {pattern!r} matches no 3×3 convolution; the first ones are: {examples}")
-    names = [name for name in candidates if any(fnmatchcase(name, pattern) for pattern in layers)]
+    names = matching_names(candidates, layers, key="deformable.layers", kind="3×3 convolution")
     for number, name in enumerate(names):
         # The signs alternate, so that the features stay in place.
         _replace(network, name, Deformed(candidates[name], offsets, (-1) ** number))

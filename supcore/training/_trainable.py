@@ -1,11 +1,10 @@
 """Train only some layers of a network."""
 
 from collections.abc import Sequence
-from fnmatch import fnmatchcase
 
 from torch import nn
 
-from supcore.errors import SupError
+from supcore.networks._layer_names import matching_names
 from supcore.networks.acceleration import _networks_of_library
 from supcore.networks.fast.compiled_convolution import compile_convolution
 
@@ -19,14 +18,10 @@ def freeze_all_but(network: nn.Module, layers: Sequence[str]) -> None:
         SupError: a pattern matches no layer with weights.
     """
     candidates = {name: layer for name, layer in network.named_modules() if name and list(layer.parameters())}
+    names = matching_names(candidates, layers, key="trainable", kind="layer with weights")
     network.requires_grad_(False)
-    for pattern in layers:
-        names = [name for name in candidates if fnmatchcase(name, pattern)]
-        if not names:
-            examples = ", ".join(list(candidates)[:3]) or "none"
-            raise SupError(f"trainable: {pattern!r} matches no layer with weights; the first ones are: {examples}")
-        for name in names:
-            candidates[name].requires_grad_()
+    for name in names:
+        candidates[name].requires_grad_()
 
     for part in _networks_of_library(network):
         for layer in part.modules():
