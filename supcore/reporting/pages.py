@@ -146,8 +146,9 @@ def closing_lines(results: str | Path) -> list[str]:
     """The last lines of ``supcore run``, for its folder of results: errors in the leaderboard, and pages to open."""
     lines = []
     leaderboard = Path(results, "leaderboard.json")
-    if leaderboard.exists():
-        heading, ranges = _summary(strongest(read_json(leaderboard)))
+    rows = read_json(leaderboard) if leaderboard.exists() else []
+    if rows:
+        heading, ranges = _summary(strongest(rows))
         lines.append(f"{heading}:")
         width = max(map(len, ranges), default=0)
         lines += [f"  {text:{width}} {error_range}" for text, error_range in ranges.items()]

@@ -154,3 +154,9 @@ def test_the_last_lines_have_the_ranges_of_the_page(page, tmp_path):
         "SUPs optimized on others, on average 12.0 % to 19.0 %",
     ]
     assert heading in text_of(page)
+
+
+def test_the_last_lines_name_the_page_of_a_run_whose_leaderboard_is_empty(tmp_path):
+    write_json(tmp_path / "leaderboard.json", [])
+    (tmp_path / "index.html").touch()
+    assert closing_lines(tmp_path) == [f"Open {tmp_path / 'index.html'}"]
