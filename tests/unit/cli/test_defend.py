@@ -8,7 +8,9 @@ import pytest
 import torch
 import torch.nn.functional as F
 
+from supcore.attack.seen_pairs import searched_pairs_header
 from supcore.data import read_disparity
+from supcore.data.manifest import StereoSample
 from supcore.errors import SupError
 from supcore.files.tensors import read_tensors
 from supcore.networks import load_pretrained, save_weights
@@ -187,6 +189,15 @@ def test_the_weights_outlive_a_check_that_fails(tmp_path):
     assert done.exit_code != 0
     assert f"Checking {made}" in done.stderr
     assert list(tmp_path.iterdir()) == [made]
+
+
+def test_of_too_many_pairs_the_header_records_those_that_were_trained_on(tmp_path, monkeypatch):
+    monkeypatch.setattr("supcore.training._labels.MOST_PAIRS", 2)
+    made = tmp_path / "made.safetensors"
+    supcore("defend", *TOY, *SHORT, *TRUTH, "--method", "universal", "--held-out", 0, "-o", made)
+    names = ["street_0.png", "street_2.png"]
+    samples = [StereoSample(STREETS / "left" / name, STREETS / "right" / name) for name in names]
+    assert read_tensors(made)[1]["seen_pairs"] == searched_pairs_header(samples)["seen_pairs"]
 
 
 def test_without_ground_truth_it_checks_its_work_and_says_when_it_has_done_harm(tmp_path):
