@@ -15,7 +15,10 @@ training:
   learned: &deformed
     <<: *recipe
     deformable: {layers: ["feature_extraction.layer?.*.conv2.0"]}
-  fixed: *deformed
+  fixed:
+    <<: *deformed
+    # That of PSMNet's authors. At the rate of the others, the weights hardly move, and cannot make up for 25 blurs.
+    learning_rate: 0.001
 
 networks:
   plain0:
