@@ -25,7 +25,8 @@ def test_the_readme_gives_the_stored_numbers_and_verdicts():
 
 
 @pytest.mark.parametrize(
-    ("network", "name", "verdict"), [("nvresnet2d", "ResNet-18 2D", "seen"), ("rtstereonet", "RTStereoNet", "not seen")]
+    ("network", "name", "verdict"),
+    [("nvresnet2d", "ResNet-18 2D", "seen"), ("psmnet", "PSMNet", "seen"), ("rtstereonet", "RTStereoNet", "not seen")],
 )
 def test_the_readme_gives_the_stored_effect_of_deformable_convolutions(network, name, verdict):
     contrasts = pd.read_csv(STORED / f"claims/design_{network}/contrasts.csv")
