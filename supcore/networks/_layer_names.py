@@ -18,8 +18,11 @@ def matching_names(names: Collection[str], patterns: Sequence[str], *, key: str,
     Raises:
         SupError: a pattern matches none.
     """
+    chosen: set[str] = set()
     for pattern in patterns:
-        if not any(fnmatchcase(name, pattern) for name in names):
+        matches = [name for name in names if fnmatchcase(name, pattern)]
+        if not matches:
             examples = ", ".join(list(names)[:3]) or "none"
             raise SupError(f"{key}: {pattern!r} matches no {kind}; the first ones are: {examples}")
-    return [name for name in names if any(fnmatchcase(name, pattern) for pattern in patterns)]
+        chosen.update(matches)
+    return [name for name in names if name in chosen]
