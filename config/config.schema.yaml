@@ -660,6 +660,11 @@ $defs:
           faster. KITTI raw at 256 × 640 takes 47 GB
         type: boolean
         default: false
+      sequence:
+        description: >-
+          `true` if the pairs are frames of one recording. They are no independent samples then, so tables give no
+          interval over images, and no verdict rests on them
+        type: boolean
       scene: {description: type of synthetic scene, registry: scenes}
       max_disparity:
         description: largest disparity of synthetic pairs in px; by default 0.18 of the width
@@ -727,7 +732,8 @@ $defs:
         default: false
       weights:
         description: >-
-          under names of your choice; each needs one of `bundled`, `registry`, `hub`, `train`, `finetune`, `untrained`
+          under names of your choice; each needs one of `bundled`, `registry`, `hub`, `train`, `finetune`, `untrained`.
+          `null` removes one, and all that needs it
         type: object
         minProperties: 1
         propertyNames: {$ref: "#/$defs/name"}

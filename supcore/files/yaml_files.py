@@ -85,6 +85,27 @@ def _parsed(file: bytes) -> Any:
     return content
 
 
+def blank_keys(path: str | Path) -> set[tuple[str, ...]]:
+    """The keys without a value, each with those above it, in a file that :func:`read_yaml` has read.
+
+    YAML takes them for ``null``. But who writes that word means it, while a blank is often a line that was left over.
+    """
+    return set(_blank_keys(Path(path).read_bytes()))
+
+
+@lru_cache(maxsize=64)
+def _blank_keys(file: bytes) -> list[tuple[str, ...]]:
+    blank = []
+    waiting: list[tuple[tuple[str, ...], Any]] = [((), yaml.compose(file, yaml.SafeLoader))]
+    while waiting:
+        keys, node = waiting.pop()
+        if isinstance(node, yaml.MappingNode):
+            waiting += [((*keys, str(key.value)), value) for key, value in node.value]
+        elif isinstance(node, yaml.ScalarNode) and node.tag.endswith(":null") and not node.value:
+            blank.append(keys)
+    return blank
+
+
 def check_size(content: Any) -> None:
     """Refuse plain values that would take ages to check, or that Python cannot print.
 

@@ -28,11 +28,11 @@ def read_plan(config: dict[str, Any], files: Sequence[str | Path] = (), typed: I
     Raises:
         SupError: something is wrong; the message names the key.
     """
-    check_config_files(files)
+    blank = check_config_files(files)
     make_own_code_importable()
     for change in prefer_own_settings(config, files):
         logger.warning(change)
-    complete_config(config, shipped_file("config/config.schema.yaml"), typed=set(typed))
+    complete_config(config, shipped_file("config/config.schema.yaml"), typed=set(typed), blank=blank)
     find_places(config)
     plan = checked_plan(config)
     for network in plan.networks:

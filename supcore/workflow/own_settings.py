@@ -22,6 +22,7 @@ COMMAND_LINE = "--config"
 # The step size of `clip` on top of these configurations, as a share of epsilon. Its default is for thousands of steps.
 FEW_STEPS_SHARE = 0.2
 _OTHER_BUNDLED = ("config/benchmark.yaml", "config/paper.yaml", "config/robust_design.yaml")
+_MAY_BE_NULL = ("steps", "crop_size")  # and further_steps: the keys for which null is a value
 _OVERLAYS = "config/overlays/"
 _OPEN_DATA = "config/overlays/released/open_data.yaml"
 
@@ -54,12 +55,15 @@ class Places:
 
 
 def flat(sups: Mapping[str, Any]) -> dict[str, Any]:
-    """The common keys, and those of single sources with a name such as ``sources.psmnet.steps``."""
+    """The common keys, and those of single sources with a name such as ``sources.psmnet.steps``.
+
+    Keys that ``null`` removes are left out.
+    """
     keys = {key: value for key, value in sups.items() if key != "sources"}
     for name, source in sources_of(sups).items():
         for key, value in source.items():
             keys[f"sources.{name}.{key}"] = value
-    return keys
+    return {key: value for key, value in keys.items() if value is not None or key.endswith(_MAY_BE_NULL)}
 
 
 def sources_of(sups: Mapping[str, Any]) -> dict[str, Any]:
@@ -161,7 +165,7 @@ def _scopes(sups: dict[str, Any]) -> dict[str, dict[str, Any]]:
 
 def _has_step_size(sups: dict[str, Any], settings: dict[str, Any]) -> bool:
     """Whether the common settings or those of a source have a step size, in any key."""
-    return any(key in sups or key in settings for key in STEP_SIZE_KEYS)
+    return any(scope.get(key) is not None for scope in (sups, settings) for key in STEP_SIZE_KEYS)
 
 
 def _prefer_size(sups: dict[str, Any], prefix: str, settings: dict[str, Any], places: Places) -> list[str]:

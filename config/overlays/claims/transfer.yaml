@@ -37,6 +37,7 @@ datasets:
     root: data/real_frames/driving_stereo
     layout_options: {subset: train}
     splits: {test: ":25"}
+    sequence: true
 
 networks:
   psmnet: {weights: {released: {registry: kitti15}}}

@@ -71,7 +71,7 @@ def test_a_recipe_perturbs_by_sups_or_by_stripes_which_need_none():
     [
         ({}, r"finetuning\.robust: give exactly one of sups, stripes"),
         ({"sups": SUPS, "stripes": {}}, r"finetuning\.robust: give exactly one of sups, stripes"),
-        ({"stripes": None}, r"finetuning\.robust\.stripes: is empty; give it a value"),
+        ({"stripes": None}, r"finetuning\.robust: give exactly one of sups, stripes"),
         ({"stripes": {"epsilon": 0.02}}, r"finetuning\.robust\.stripes: unknown key epsilon; did you mean epsilons\?"),
         ({"stripes": {"epsilons": [8]}}, r"finetuning\.robust\.stripes\.epsilons\[0\]: 8 is greater than the maximum"),
         ({"stripes": {"fgsm": 2}}, r"finetuning\.robust\.stripes\.fgsm: 2 is greater than the maximum of 1"),

@@ -1,12 +1,13 @@
-"""A network, data set or source that a later file removes takes along all that needs it."""
+"""Whatever is optional can be removed by a later file, and takes along all that needs it."""
 
 import pytest
 
 from supcore.corruptions.registry import GROUPS
 from supcore.errors import SupError
+from supcore.workflow.configuration import read_plan
 from supcore.workflow.paper import claimed_names
 from supcore.workflow.planned_studies import PlannedStudies
-from tests.configurations import merged, planned
+from tests.configurations import REPOSITORY, merged, planned
 
 RELEASED = "config/released.yaml"
 OVERLAY = "config/overlays/released/{}.yaml".format
@@ -38,6 +39,53 @@ def test_sources_go_with_their_data_set_and_come_back_with_another():
     assert with_kitti.evaluated == ["eth3d", "kitti2015"]
     with pytest.raises(SupError, match=r"^configuration: without eth3d, .* nothing to measure"):
         planned(merged([RELEASED, OPEN], datasets={"eth3d": None}))
+
+
+PAPER = "config/paper.yaml"
+
+
+def test_removed_weights_take_along_their_evaluations_and_sups():
+    def without(*weights):
+        return planned(merged([PAPER], networks={"psmnet": {"weights": dict.fromkeys(weights)}}))
+
+    assert without("kitti12").targets("kitti2012") == ["deeppruner", "aanet"]
+    plan = without("kitti15")
+    assert "psmnet" not in {*plan.sources, *plan.targets("kitti2015")}
+    assert "psmnet" in plan.targets("kitti2012")
+    assert "psmnet" not in without("kitti15", "kitti12", "sceneflow").networks
+
+
+def test_removed_recipes_take_along_the_weights_that_are_made_by_them_and_from_those():
+    plan = planned(merged([PAPER, "config/overlays/paper/training.yaml"], training={"psmnet_sceneflow": None}))
+    assert list(plan.config["networks"]["psmnet"]["weights"]) == ["kitti15", "kitti12", "sceneflow"]
+    plan = planned(merged([PAPER, "config/overlays/paper/finetuning.yaml"], finetuning=None))
+    assert plan.networks == planned(merged([PAPER])).networks
+    assert "finetuning" not in plan.config["studies"]
+
+
+def test_the_study_of_samples_goes_with_the_last_snapshots():
+    def sampled(*sources):
+        plan = planned(merged([PAPER], sups={"sources": {name: {"snapshots": None} for name in sources}}))
+        return plan.config["studies"].get("sampling_efficiency", {}).get("sources")
+
+    assert sampled("psmnet") == ["deeppruner", "aanet"]
+    assert sampled("psmnet", "deeppruner", "aanet") is None
+
+
+def test_null_gives_a_key_its_default_but_a_blank_is_a_mistake(tmp_path):
+    def read(text):
+        file = tmp_path / "mine.yaml"
+        file.write_text(text)
+        files = [REPOSITORY / RELEASED, file]
+        return read_plan(merged(files), files).config
+
+    config = read("studies: null\nsups: {seeds: ~, alpha: null, crop_size: null}\nnetworks:\n  anynet:\n")
+    assert "studies" not in config
+    assert "anynet" not in config["networks"]
+    assert [config["sups"][key] for key in ("seeds", "step_rule", "crop_size")] == [[0], "spectral", None]
+    for text in ("sups:\n  seeds:\n", "studies:\n", "sups: {epsilons: null}"):
+        with pytest.raises(SupError, match="is empty"):
+            read(text)
 
 
 def test_a_study_loses_a_name_and_goes_with_its_last_one():
