@@ -1,7 +1,11 @@
 # Changes config/claims.yaml to claim 7: fine-tuning on SUPs protects from these, and from new ones.
 #   snakemake --cores all results/claims/finetuning/tables/claims.csv --configfile config/claims.yaml config/overlays/claims/finetuning.yaml
 #
-# Both sides of each contrast have three SUPs. Each network is fine-tuned once, so the intervals do not cover other trainings.
+# Each network is fine-tuned three times. A contrast is the percentage by which D1 falls at epsilon 0.02, with an interval
+# over trainings, the three SUPs of each side, and images. The paper's kind of attack decides: SUPs with tiles of 64 px, old
+# and new. The same contrast of the benchmark's worst errors is a finding, since the paper has no such attack.
+
+benchmark: supcore benchmark 3
 
 pathvars:
   results: results/claims/finetuning
@@ -19,7 +23,11 @@ networks:
   nvresnet2d: null
   nvtiny: null
   anynet_on_sups: {architecture: anynet, weights: {tuned: {finetune: anynet}}}
+  anynet_on_sups1: {architecture: anynet, weights: {tuned: {finetune: anynet}}}
+  anynet_on_sups2: {architecture: anynet, weights: {tuned: {finetune: anynet}}}
   rtstereonet_on_sups: {architecture: rtstereonet, weights: {tuned: {finetune: rtstereonet}}}
+  rtstereonet_on_sups1: {architecture: rtstereonet, weights: {tuned: {finetune: rtstereonet}}}
+  rtstereonet_on_sups2: {architecture: rtstereonet, weights: {tuned: {finetune: rtstereonet}}}
 
 finetuning:
   # As in the paper, half of the batches get a fixed SUP with one of four epsilons. It takes 20,000 steps of eight pairs.
@@ -43,8 +51,12 @@ finetuning:
 sups:
   weights: [released, tuned]
   sources:
-    anynet_on_sups: {transfer: false}
-    rtstereonet_on_sups: {transfer: false}
+    anynet_on_sups: &white_box {transfer: false}
+    anynet_on_sups1: *white_box
+    anynet_on_sups2: *white_box
+    rtstereonet_on_sups: *white_box
+    rtstereonet_on_sups1: *white_box
+    rtstereonet_on_sups2: *white_box
 
 evaluation:
   datasets:

@@ -1,0 +1,10 @@
+# Changes tiles.yaml to epsilon 0.02, at which the paper's tiles lead most. The contrasts are those of that file.
+#   snakemake --cores all results/claims/tiles_eps0.02/tables/claims.csv --configfile config/claims.yaml config/overlays/claims/tiles.yaml config/overlays/claims/tiles_eps0.02.yaml
+
+pathvars:
+  results: results/claims/tiles_eps0.02
+  logs: logs/claims/tiles_eps0.02
+  benchmarks: benchmarks/claims/tiles_eps0.02
+
+sups:
+  epsilons: [0.02]
