@@ -109,6 +109,7 @@ rule study_table:
         # A function of the output, which Snakemake does not record: other weights change the inputs anyway.
         other_weights=lambda wc, output: other_weights(PLAN),
         miniatures=MINIATURES,
+        sequences=_sequences(PLAN),
         seed=config["seed"],
         study=lambda wc: dict(STUDIES.by_name[wc.study].settings),
         study_reads=lambda wc: settings_of(*STUDIES.by_name[wc.study].reads),
@@ -165,6 +166,9 @@ for study, figures in STUDIES.figures.items():
             "../workflow_scripts/draw_study.py"
 
 
+CLAIMED_RUN = _claimed_run(PLAN)
+
+
 # Every number and claim of the paper, beside what this run has measured.
 rule paper_comparison:
     input:
@@ -172,6 +176,8 @@ rule paper_comparison:
         pairs=[manifest(split) for split in splits(REPORTED_PAIRS)],
         transfer=records_of("transfer"),
         corruptions=records_of("corruptions"),
+        # Only the claims on fine-tuning wait for the benchmark.
+        rows=lambda wc: BENCHMARK_ROWS if CLAIMED_RUN["tuned"] else [],
     output:
         table=report(
             "<results>/tables/paper_comparison.csv",
@@ -197,7 +203,7 @@ rule paper_comparison:
         own_code=STUDIES.own_code(*STUDIES.by_name),
         studies=settings_of(*STUDIES.by_name),
         asked=paper_cells(STUDIES),
-        claims=claimed_names(PLAN),
+        claims=CLAIMED_RUN,
         miniatures=MINIATURES,
         non_occluded=non_occluded(PLAN),
         against_stripes=finetuned_against_stripes(STUDIES),

@@ -47,6 +47,9 @@ with job(snakemake) as running:
         proofs=Path(snakemake.output.row).with_name("proofs"),
     )
 
+    if snakemake.config["datasets"][wildcards.dataset].get("sequence"):
+        row["worst_ci"] = None
+
     # Its doubts, and those about the pairs.
     running.repeat_warnings([Path(files.manifest).with_suffix(".json")])
     if running.settings.get("warnings"):

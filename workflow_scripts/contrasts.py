@@ -9,21 +9,24 @@ from supcore.reporting.stored_tables import read_records
 from supcore.reporting.summary import write_csv
 from supcore.studies.corruptions import Corruptions
 from supcore.workflow.jobs.job import job
+from supcore.workflow.jobs.tables import read_image_errors
 
 with job(snakemake):
     files = snakemake.input
     params = snakemake.params
 
-    # Tiles against whole images.
-    transfer = usable(read_records(files.transfer))
-    rows = list(tile_contrasts(transfer, params.contrasts["sources"]))
-    errors = transfer[["dataset", "target", "source", "size", "epsilon", "seed", "image", "d1"]]
+    # Tiles against whole images. The frames of one sequence give no interval, and so no contrast.
+    errors = read_image_errors(snakemake)
+    sequences = params.contrasts["sequences"]
+    rows = list(tile_contrasts(errors[~errors["dataset"].isin(sequences)], params.contrasts["sources"]))
 
     # Paired designs.
     if params.contrasts["designs"]:
+        transfer = usable(read_records(files.transfer))
         corruptions = usable(read_records(files.corruptions, Corruptions.labels)) if files.corruptions else None
         errors = design_records(transfer, corruptions, [read_json(file) for file in files.rows])
-        rows += design_contrasts(errors, params.contrasts["designs"], params.contrasts["architectures"])
+        independent = errors[~errors["dataset"].isin(sequences)]
+        rows += design_contrasts(independent, params.contrasts["designs"], params.contrasts["architectures"])
 
     write_csv(pd.DataFrame(rows, columns=COLUMNS), snakemake.output.table)
     write_csv(errors, snakemake.output.errors)

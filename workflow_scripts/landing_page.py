@@ -6,7 +6,7 @@ from pathlib import Path
 from supcore.evaluation.labels import print_run
 from supcore.files import write_text
 from supcore.provenance import code_version
-from supcore.reporting.claims import CLAIM_COLUMNS
+from supcore.reporting.claims import CLAIM_COLUMNS, FURTHER_COLUMNS
 from supcore.reporting.comparison import COLUMNS
 from supcore.reporting.leaderboard import leaderboard
 from supcore.reporting.pages import landing_page
@@ -46,7 +46,7 @@ with job(snakemake):
     page = landing_page(
         leaderboard(read_table(files.transfer), params.attacked),
         read_csv(files.comparison, COLUMNS),
-        read_csv(files.claims, CLAIM_COLUMNS),
+        read_csv(files.claims, [*CLAIM_COLUMNS, *FURTHER_COLUMNS]),
         featured=featured,
         scenes=scenes,
         pictures=pictures,

@@ -3,28 +3,13 @@
 from supcore.data.manifest import read_manifest
 from supcore.evaluation.paper_frames import are_paper_frames
 from supcore.files import atomic_path
-from supcore.reporting._image_errors import usable, with_images, with_percent_changes
-from supcore.reporting.claims import claims_table, errors_by_design, paper_errors
-from supcore.reporting.comparison import IMAGE_SIZE, compare, is_finetuned
-from supcore.reporting.stored_tables import read_records
+from supcore.reporting._claimed_errors import Run, errors_of_run
+from supcore.reporting.claims import claims_table, paper_errors
+from supcore.reporting.comparison import IMAGE_SIZE, compare
 from supcore.reporting.summary import write_csv
 from supcore.studies import make_study
 from supcore.workflow.jobs.job import job
-from supcore.workflow.jobs.tables import published_numbers, read_table
-
-
-def claimed_numbers(study, numbers, transfer, published):
-    """The numbers of a study, with the errors of every image if a claim is about them."""
-    if study.name == "transfer":
-        records = transfer
-    elif study.name == "finetuning":
-        records = study.table([], {"transfer": transfer}, published, 0)
-    elif study.name == "corruptions":
-        records = with_percent_changes(usable(read_records(snakemake.input.corruptions, study.labels)))
-    else:
-        return numbers
-    return with_images(numbers, study.measured(records))
-
+from supcore.workflow.jobs.tables import published_numbers, read_image_errors, read_table
 
 with job(snakemake) as running:
     params = snakemake.params
@@ -59,16 +44,9 @@ with job(snakemake) as running:
     with atomic_path(snakemake.output.table) as temporary:
         table.to_csv(temporary, index=False, float_format="%.4f", lineterminator="\n")
 
-    # The claims in the paper's text, computed from its numbers and from ours. None of them is about stripes.
-    transfer = usable(read_records(snakemake.input.transfer))
-    claimed = []
-    for (name, settings), numbers in zip(params.studies, measured, strict=True):
-        if len(numbers):
-            rows = claimed_numbers(make_study(name, settings), numbers, transfer, published)
-            claimed.append(rows[~is_finetuned(rows, params.against_stripes)])
-    ours = errors_by_design(claimed, **params.claims, miniatures=params.miniatures)
-    claims = claims_table(paper_errors(published), ours)
-    write_csv(claims, snakemake.output.claims)
+    # The claims in the paper's text, computed from its numbers and from our errors of every image.
+    ours = errors_of_run(read_image_errors(snakemake), Run(**params.claims))
+    write_csv(claims_table(paper_errors(published), ours), snakemake.output.claims)
 
     counts = []
     for verdict, count in table["verdict"].value_counts().items():

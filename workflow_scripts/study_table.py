@@ -15,6 +15,7 @@ from supcore.workflow.jobs.tables import (
     note_overlap,
     published_numbers,
     read_tables,
+    remove_intervals,
     warn_of_precisions,
 )
 
@@ -30,6 +31,7 @@ with job(snakemake) as running:
     other_tables = read_tables(snakemake)
     table = study.table(files.records, other_tables, published, params.seed)
     mark_other_weights(running, table, params.other_weights)
+    remove_intervals(table, params.sequences)
     write_csv(table, outputs.table)
 
     # Warnings of the jobs that made the records, to print below the table.

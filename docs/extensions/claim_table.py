@@ -1,85 +1,95 @@
-"""The paper's seven claims with our verdicts, from the stored results: ``reference_results/claims.csv`` and its table.
+"""The verdicts on the paper's claims and the other contrasts, computed from the stored errors of every image.
 
-``result_tables.py`` writes the file, and the table for the mark ``<!-- claims: stored -->``.
+``result_tables.py`` writes their files, and the table for the mark ``<!-- claims: stored -->``.
 """
 
 from functools import cache
-from typing import Any
+from pathlib import Path
 
 import pandas as pd
 
 from docs.extensions.stored_runs import REPOSITORY, RUNS, STORED, plan_of
-from supcore.evaluation.labels import label, ordered
-from supcore.reporting.claims import _IN_WORDS, CLAIMS, claims_table, compared_errors, errors_by_design, paper_errors
+from supcore.evaluation.columns import CLEAN
+from supcore.reporting import _contrasts
+from supcore.reporting._claimed_errors import Run, errors_of_run
+from supcore.reporting.claims import claims_table, errors_by_design, paper_errors, printed_claims
 from supcore.reporting.published import load_published
 from supcore.reporting.stored_tables import read_csv
 from supcore.studies import make_study
-from supcore.workflow.paper import claimed_names, miniatures
+from supcore.workflow.paper import _claimed_run, _contrasted_names, claimed_names, miniatures
 
 FILE = STORED / "claims.csv"
-# For each entry of CLAIMS: its number among the seven, and the folder of the run that tests it.
-EVIDENCE = [
-    ("1", "claims/transfer"),
-    ("2", "claims/transfer"),
-    ("3", "claims/transfer"),
-    ("4", "claims/tiles"),
-    ("5", "full_depth"),
-    ("6", "full_depth"),
-    ("7a", "claims/finetuning"),
-    ("7b", "claims/finetuning"),
-]
-STUDIES = ("transfer", "corruptions", "finetuning")
+DESIGNS = ("claims/design_nvresnet2d", "claims/design_psmnet", "claims/design_rtstereonet")
+# The number of each claim, and the folders of the runs that test it.
+EVIDENCE = {
+    "1": ("claims/transfer",),
+    "2": ("claims/transfer",),
+    "3": ("claims/transfer",),
+    "4": ("claims/tiles",),
+    "5": ("full_depth",),
+    "6": ("full_depth",),
+    "7a": ("claims/finetuning",),
+    "7b": ("claims/finetuning",),
+    "8": DESIGNS,
+    "7c": ("claims/finetuning",),
+}
 
 
 @cache
 def claims() -> pd.DataFrame:
-    """One row per claim, with the columns of a run's ``claims.csv``, its ``number``, ``evidence`` and ``folder``."""
-    paper = paper_errors(load_published(REPOSITORY / "resources/published"))
-    errors = {folder: _stored_errors(folder) for folder in dict.fromkeys(folder for _, folder in EVIDENCE)}
-    tables = {}
-    for folder, ours in errors.items():
-        of_run = STORED / folder / "claims.csv"  # from the errors of every image, which only some folders have
-        if of_run.is_file():
-            tables[folder] = pd.read_csv(of_run).fillna({"reason": ""})
-        else:
-            tables[folder] = claims_table(paper, ours, in_common=False)
-
+    """One row per claim: its ``number``, the columns of a run's ``claims.csv``, and the ``folder`` of its errors."""
     rows = []
-    for place, (claim, (number, folder)) in enumerate(zip(CLAIMS, EVIDENCE, strict=True)):
-        row = {"number": number, **tables[folder].loc[place]}
-        row["evidence"] = _evidence(compared_errors(claim, errors[folder]))
-        row["folder"] = folder
-        if not row["comparisons"]:
-            row["verdict"] = "not tested"
-            row["reason"] = f"no stored run of config/{RUNS[folder][-1]}"
-            row["folder"] = ""
-        rows.append(row)
-    return pd.DataFrame(rows)
+    for number, folders in EVIDENCE.items():
+        row = claims_of(*folders).set_index("number").loc[number]
+        rows.append({"number": number, **row, "folder": " ".join(folders)})
+    table = pd.DataFrame(rows)
+    return table[[*table.columns.drop("epsilons"), "epsilons"]]
+
+
+@cache
+def claims_of(*folders: str) -> pd.DataFrame:
+    """The table of claims for the runs behind some folders of ``reference_results/``, taken together."""
+    paper = paper_errors(load_published(REPOSITORY / "resources/published"))
+    return claims_table(paper, pd.concat(map(_stored_errors, folders), ignore_index=True))
 
 
 def _stored_errors(folder: str) -> pd.DataFrame:
-    """The errors in a folder of ``reference_results/``, as claims compare them; no rows if it does not exist."""
-    if not (STORED / folder).is_dir():
-        return errors_by_design([], networks={}, sources={}, seen=[])
-    measured = []
-    for name in STUDIES:
-        path = STORED / folder / f"{name}.csv"
-        if path.is_file():
-            study = make_study(name, {})
-            measured.append(study.numbers(read_csv(path, study.columns())))
+    """The errors in a folder, as claims compare them. A run that can decide none of them needs only its tables."""
     plan = plan_of(*RUNS[folder])
-    return errors_by_design(measured, **claimed_names(plan), miniatures=miniatures(plan))
+    if folder == "full_depth":
+        studies = [make_study(name, {}) for name in ("transfer", "corruptions")]
+        measured = [
+            study.numbers(read_csv(STORED / folder / f"{study.name}.csv", study.columns())) for study in studies
+        ]
+        return errors_by_design(measured, **claimed_names(plan), miniatures=miniatures(plan))
+
+    errors = image_errors(folder)
+    if folder in DESIGNS:
+        # These files have conditions in place of sources. Each network has one SUP.
+        (size,), (epsilon,), (seed,) = (plan.config["sups"][key] for key in ("sizes", "epsilons", "seeds"))
+        clean = errors[errors["condition"] == CLEAN].assign(source=CLEAN, size="", epsilon=0.0)
+        own = errors[errors["condition"] == f"own SUP, epsilon {epsilon}"]
+        errors = pd.concat([clean, own.assign(source=own["target"], size=size, epsilon=epsilon, seed=seed)])
+    if "reference" not in errors:
+        errors = errors.assign(reference="ground_truth")
+    return errors_of_run(errors, Run(**_claimed_run(plan)))
 
 
-def _evidence(pairs: pd.DataFrame) -> str:
-    """The networks and images behind a claim, in words."""
-    if pairs.empty:
-        return ""
-    targets = ordered([*pairs["target"], *pairs.get("target_less", [])])
-    networks = " and ".join(map(label, targets)) if len(targets) <= 2 else f"{len(targets)} matchers"
-    images = pairs.groupby("dataset")["n_images"].min()
-    datasets = [f"{label(name)} ({images[name]})" for name in ordered(images.index)]
-    return f"{networks} on {', '.join(datasets)}"
+def image_errors(folder: str) -> pd.DataFrame:
+    """The stored errors of every image."""
+    path = STORED / folder / "image_errors.csv"
+    return read_csv(path, list(pd.read_csv(path, nrows=0)))
+
+
+def contrasts(folder: str) -> pd.DataFrame:
+    """The table that the rule ``contrasts`` makes of the errors in a folder."""
+    names = _contrasted_names(plan_of(*RUNS[folder]))
+    errors = image_errors(folder)
+    if folder in DESIGNS:
+        rows = _contrasts.design_contrasts(errors, names["designs"], names["architectures"])
+    else:
+        rows = _contrasts.tile_contrasts(errors, names["sources"])
+    return pd.DataFrame(rows, columns=_contrasts.COLUMNS)
 
 
 def as_csv() -> str:
@@ -87,20 +97,17 @@ def as_csv() -> str:
     return str(claims().to_csv(index=False, float_format="%.2f", lineterminator="\n"))
 
 
+def files() -> dict[Path, str]:
+    """Every stored file that follows from the errors of images, with its content."""
+    contents = {FILE: as_csv()}
+    for folder in ("claims/tiles", *DESIGNS):
+        text = contrasts(folder).to_csv(index=False, float_format="%.6f", lineterminator="\n")
+        contents[STORED / folder / "contrasts.csv"] = text
+    return contents
+
+
 def table(description: str) -> str:
-    """The table for the mark."""
-    printed = []
-    for row in claims().to_dict("records"):
-        cells = {"": row["number"], "claim": row["claim"], "the paper": f"{row['published']:.1f} {row['unit']}"}
-        cells["ours"] = _ours(row)
-        cells["verdict"] = _IN_WORDS.get(row["verdict"], row["verdict"])
-        cells["evidence (images)"] = "; ".join(filter(None, [row["evidence"], row["reason"]]))
-        printed.append(cells)
-    return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))
-
-
-def _ours(row: dict[Any, Any]) -> str:
-    """Our number with its interval. One that tests nothing is not printed."""
-    if row["verdict"] == "not tested":
-        return ""
-    return f"{row['ours']:.1f} ({row['ours_ci_low']:.0f} to {row['ours_ci_high']:.0f})"
+    """The table for the mark, without padding: its last column is long."""
+    printed = printed_claims(claims())
+    lines = [printed.columns, ["---"] * printed.shape[1], *printed.to_numpy()]
+    return "\n".join(f"| {' | '.join(cells)} |" for cells in lines)

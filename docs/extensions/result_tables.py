@@ -29,7 +29,7 @@ from supcore.evaluation.labels import SORT_KEYS, label
 from supcore.reporting.intervals import FEWEST_IMAGES
 
 REPOSITORY = Path(__file__).parents[2]
-PAGES = [REPOSITORY / "docs/explanation/results.md", REPOSITORY / "tests/benchmarks/README.md"]
+PAGES = [REPOSITORY / page for page in ("README.md", "docs/explanation/results.md", "tests/benchmarks/README.md")]
 # A mark, the table below it, and the line that ends the table.
 TABLE = re.compile(r"(<!-- (\w+): ([^\n]+) -->\n).*?(<!-- end of results -->\n)", re.DOTALL)
 
@@ -133,7 +133,8 @@ MAKERS = {
 
 if __name__ == "__main__":
     benchmark_tables.write_boards()
-    claim_table.FILE.write_text(claim_table.as_csv(), encoding="utf-8")
+    for path, content in claim_table.files().items():
+        path.write_text(content, encoding="utf-8")
     for path in PAGES:
         old_page = path.read_text(encoding="utf-8")
         new_page = written(old_page)

@@ -16,6 +16,7 @@ from supcore.workflow.schema import complete_config
 REPOSITORY = Path(__file__).parents[2]
 STORED = REPOSITORY / "reference_results"
 _KITTI = ("released.yaml", "overlays/released/kitti2015.yaml")
+_DESIGN = ("claims.yaml", "overlays/claims/design.yaml")
 # The files in config/ of the runs that the manual shows.
 RUNS = {
     "demo": ("config.yaml", "overlays/demo/studies.yaml"),
@@ -24,6 +25,9 @@ RUNS = {
     "claims/transfer": ("claims.yaml",),
     "claims/tiles": ("claims.yaml", "overlays/claims/tiles.yaml"),
     "claims/finetuning": ("claims.yaml", "overlays/claims/finetuning.yaml"),
+    "claims/design_nvresnet2d": (*_DESIGN, "overlays/claims/design_nvresnet2d.yaml"),
+    "claims/design_psmnet": (*_DESIGN, "overlays/claims/design_psmnet.yaml"),
+    "claims/design_rtstereonet": (*_DESIGN, "overlays/claims/design_rtstereonet.yaml"),
     "claims/step_rule": ("claims.yaml", "overlays/claims/step_rule.yaml"),
     "released": _KITTI,
     "released_eth3d": ("released.yaml", "overlays/released/open_data.yaml"),

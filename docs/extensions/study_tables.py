@@ -11,7 +11,6 @@ from scipy import stats
 from docs.extensions.stored_runs import STORED
 from supcore.evaluation.columns import NO_CORRUPTION
 from supcore.evaluation.labels import label
-from supcore.reporting.claims import _IN_WORDS
 
 PLACES = {
     "the same data set": "other frames of KITTI",
@@ -48,7 +47,7 @@ def tiles(folder: str) -> str:
 
 
 def paired(folders: str) -> str:
-    """The table for the mark ``paired``: the D1 of each arm by condition, and the contrasts with their verdicts."""
+    """The table for the mark ``paired``: the D1 of each arm by condition, and the contrasts with what they lack."""
     contrasts = pd.concat(pd.read_csv(STORED / folder / "contrasts.csv") for folder in folders.split())
     printed = []
     for (network, condition), rows in contrasts.fillna({"verdict": ""}).groupby(["network", "condition"], sort=False):
@@ -60,7 +59,7 @@ def paired(folders: str) -> str:
             cells[arm] = f"{row['d1']:.1f}"
         for row in rows.to_dict("records"):
             effect = f"{row['effect']:.1f} ({row['effect_ci_low']:.1f} to {row['effect_ci_high']:.1f})"
-            cells[row["contrast"]] = ", ".join(filter(None, [effect, _IN_WORDS.get(row["verdict"], row["verdict"])]))
+            cells[row["contrast"]] = f"{effect} †" if row["verdict"] == "not tested" else effect
         printed.append(cells)
     return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))
 

@@ -1,4 +1,7 @@
-"""The paired contrasts of a run beyond its claims: tiles against whole images, and designs against each other."""
+"""The paired contrasts of a run beyond its claims: tiles against whole images, and designs against each other.
+
+These are findings. Only :mod:`supcore.reporting.claims` compares a contrast with the paper.
+"""
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
@@ -9,16 +12,13 @@ import numpy as np
 import pandas as pd
 
 from supcore.evaluation.columns import CLEAN, NO_CORRUPTION
-from supcore.reporting._image_errors import as_matrix
-from supcore.reporting._resampling import Comparison, Estimate, estimate, verdict_on
+from supcore.reporting._image_errors import WORST, as_matrix
+from supcore.reporting._resampling import FEWEST_TRAININGS, Comparison, Estimate, estimate
 from supcore.reporting.intervals import FEWEST_IMAGES
 
 COLUMNS = ["contrast", "condition", "network", "d1", "d1_baseline", "unit", "effect", "effect_ci_low", "effect_ci_high"]
 COLUMNS += ["n_seeds", "n_images", "verdict", "reason"]
-# AANet with and without its deformable layers, in percent: the smaller one of the paper's like-for-like effects (P21).
-PUBLISHED_REDUCTION = 11.0
 MOST_CLEAN_DIFFERENCE = 0.5  # points
-WORST = "worst error of the benchmark"
 
 Row = dict[str, Any]
 
@@ -73,7 +73,7 @@ def design_contrasts(
                 row = {"contrast": f"{design} against {baseline}", "network": network, "unit": "%"}
                 row["condition"] = f"{dataset}, {'clean' if condition == CLEAN else condition}"
                 if condition != CLEAN:
-                    row["verdict"], row["reason"] = _verdict(effect, clean_gap, more.shape)
+                    row["verdict"], row["reason"] = _verdict(clean_gap, *more.shape)
                 yield row | _numbers(effect, [less], [more])
 
 
@@ -102,14 +102,20 @@ def _by_condition(records: pd.DataFrame, *designs: Sequence[str]) -> dict[str, l
     return compared
 
 
-def _verdict(effect: Estimate, clean_gap: float, shape: tuple[int, ...]) -> tuple[str, str]:
-    trainings, images = shape
+def unequal_arms(clean_gap: float) -> str:
+    """Why two designs with this difference of their clean D1 cannot be compared; empty if they can."""
+    return f"clean errors differ by {clean_gap:.1f} points" if clean_gap > MOST_CLEAN_DIFFERENCE else ""
+
+
+def _verdict(clean_gap: float, trainings: int, images: int) -> tuple[str, str]:
+    """Whether a contrast says something about the designs, and why not."""
     if images < FEWEST_IMAGES:
         return "not tested", f"fewer than {FEWEST_IMAGES} images"
-    if clean_gap > MOST_CLEAN_DIFFERENCE:
-        return "not tested", f"clean errors differ by {clean_gap:.1f} points"
-    verdict, reason = verdict_on(effect, PUBLISHED_REDUCTION)
-    return verdict, "; ".join(filter(None, [reason, "for this one training" if trainings == 1 else ""]))
+    if trainings < FEWEST_TRAININGS:
+        return "not tested", f"fewer than {FEWEST_TRAININGS} trainings"
+    if unequal_arms(clean_gap):
+        return "not tested", unequal_arms(clean_gap)
+    return "finding", ""
 
 
 def _numbers(effect: Estimate, errors: Sequence[np.ndarray], baselines: Sequence[np.ndarray]) -> Row:

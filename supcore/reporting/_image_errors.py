@@ -1,13 +1,19 @@
-"""The errors of every image and seed behind the means that claims compare."""
+"""The errors of every image and seed that claims and contrasts are computed from, as one table."""
+
+from collections.abc import Iterable, Mapping
+from typing import Any
 
 import numpy as np
 import pandas as pd
 
 from supcore.evaluation.columns import CLEAN, NO_CORRUPTION
-from supcore.reporting.published import KEY
 from supcore.reporting.selection import by_best_reference
 
-_CELL = [name for name in KEY if name != "metric"]
+COLUMNS = ["dataset", "target", "source", "size", "epsilon", "seed", "image", "d1", "reference"]
+# What stands in the column `source` beside the names of sources, which have no spaces.
+WORST = "worst error of the benchmark"
+CORRUPTION = "corruption "  # and its name in the paper
+UNCORRUPTED = CORRUPTION + NO_CORRUPTION
 
 
 def usable(records: pd.DataFrame) -> pd.DataFrame:
@@ -21,25 +27,38 @@ def as_matrix(records: pd.DataFrame, column: str = "d1", rows: str = "seed") -> 
     return records.groupby([rows, "image"], dropna=False)[column].mean().unstack().to_numpy(np.float64)
 
 
-def with_percent_changes(records: pd.DataFrame) -> pd.DataFrame:
-    """Records of corrupted clean images, with a column ``percent_change`` whose mean over the images is that of D1.
+def image_errors(
+    transfer: pd.DataFrame,
+    corruptions: pd.DataFrame | None,
+    rows: Iterable[Mapping[str, Any]],
+    published_names: Mapping[tuple[str, int], str],
+) -> pd.DataFrame:
+    """D1 in percent of every image, with the :data:`COLUMNS`.
+
+    Args:
+        transfer: the :func:`usable` records of the transfer study.
+        corruptions: those of the study of corruptions, if there is one. Only the paper's corruptions are taken.
+        rows: of the benchmark. Their images are numbered among those that it tests.
+        published_names: of the paper's corruptions, by our name and severity.
+    """
+    parts = [transfer]
+    if corruptions is not None:
+        names = {(NO_CORRUPTION, 0): UNCORRUPTED, **published_names}
+        unattacked = corruptions[corruptions["source"] == CLEAN]
+        sources = [names.get(key) for key in zip(unattacked["corruption"], unattacked["severity"], strict=True)]
+        parts.append(unattacked.assign(source=sources).dropna(subset="source"))
+    for row in rows:
+        errors = pd.DataFrame({"d1": row.get("worst_by_image", [])})
+        labels = {key: row[key] for key in ("dataset", "target", "reference")}
+        parts.append(errors.assign(**labels, source=WORST, size="", epsilon=float(row["epsilon"]), image=errors.index))
+    joined = pd.concat([part.reindex(columns=COLUMNS) for part in parts if len(part)], ignore_index=True)
+    return joined.astype({"seed": "Int64", "image": "str"})
+
+
+def percent_changes(corrupted: np.ndarray, clean: np.ndarray) -> np.ndarray:
+    """For 1×images of D1 with a corruption and without, values whose mean is the change of the mean D1 in percent.
 
     A ratio of two means has no value for each image. The delta method gives values with its mean and its variance.
     """
-    image = ["dataset", "target", "image"]
-    records = records[records["source"] == CLEAN]
-    clean = records.loc[records["corruption"] == NO_CORRUPTION, [*image, "d1"]]
-    rows = records.merge(clean, on=image, suffixes=("", "_clean"))
-    means = rows.groupby(["dataset", "target", "corruption", "severity"])[["d1", "d1_clean"]].transform("mean")
-    ratio = means["d1"] / means["d1_clean"]
-    return rows.assign(percent_change=100 * (ratio - 1 + (rows["d1"] - ratio * rows["d1_clean"]) / means["d1_clean"]))
-
-
-def with_images(numbers: pd.DataFrame, records: pd.DataFrame) -> pd.DataFrame:
-    """The numbers of a study with a column ``images`` of seeds×images, from its records with their ``condition``."""
-    matrices = {}
-    for cell, rows in records.groupby(_CELL, dropna=False):
-        for metric in rows.columns.intersection(["d1", "percent_change"]):
-            matrices[(*map(str, cell), metric)] = as_matrix(rows, metric)
-    images = [matrices.get(tuple(map(str, key))) for key in numbers[KEY].itertuples(index=False)]
-    return numbers.assign(images=pd.Series(images, index=numbers.index, dtype=object))
+    ratio = corrupted.mean() / clean.mean()
+    return np.asarray(100 * (ratio - 1 + (corrupted - ratio * clean) / clean.mean()))

@@ -1,22 +1,25 @@
-"""95 % intervals of paired contrasts of errors, over images, seeds and networks.
+"""95 % intervals of paired contrasts of errors, over images, seeds, trainings and networks.
 
-Each of these is resampled by itself. Percentiles of a bootstrap over three seeds or five networks would be far too
-narrow, so only its variances are taken, and joined to Student's interval by Satterthwaite's rule.
+Each of these gives a variance by the jackknife, which leaves out one unit at a time. That takes no random numbers, so
+anyone can compute it again, and for a plain mean it is the usual squared standard error. The variances are joined to
+Student's interval by Satterthwaite's rule.
 """
 
-import math
 from collections import defaultdict
-from collections.abc import Callable, Hashable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import cached_property, partial
 from typing import Literal, NamedTuple
 
 import numpy as np
 from scipy import stats
 
 FEWEST_NETWORKS = 5  # that are resampled
-RESAMPLES = 2000
+FEWEST_TRAININGS = 3  # behind a verdict on a way to train
 
 Measure = Literal["difference", "reduction", "reduction of the mean"]
+# What is resampled: its kind, such as `seeds`, whose they are, and their number.
+Factor = tuple[str, str, int]
 _NETWORKS = "networks"
 
 
@@ -25,10 +28,10 @@ class Comparison:
     """Two errors of one network on the same images.
 
     Attributes:
-        more: seeds×images, which are larger if the claim holds. The seeds may be those of SUPs or of trainings.
-        less: likewise. With as many seeds, these are paired, too.
+        more: seeds×images or trainings×seeds×images, which are larger if the claim holds.
+        less: likewise. With as many seeds or trainings, these are paired, too.
         dataset: comparisons with the same one share their images.
-        network: the measured one.
+        network: the measured one. Comparisons with the same one share their trainings.
         source: the network of the SUPs. Comparisons with the same one share their seeds.
     """
 
@@ -55,73 +58,93 @@ def estimate(comparisons: Sequence[Comparison], measure: Measure) -> tuple[Estim
 
     With fewer than :data:`FEWEST_NETWORKS`, the first interval spans those of all networks, and holds for no others.
     """
-    grouped = defaultdict(list)
-    for comparison in comparisons:
-        grouped[comparison.network].append(comparison)
-    each = {network: _Contrast(own, measure).estimate() for network, own in grouped.items()}
+    each = {network: contrast.estimate() for network, contrast in _by_network(comparisons, measure).items()}
     if len(each) >= FEWEST_NETWORKS:
         return _Contrast(comparisons, measure, over_networks=True).estimate(), each
     _, lows, highs = np.array(list(each.values())).T
     return Estimate(_Contrast(comparisons, measure).value(), float(lows.min()), float(highs.max())), each
 
 
+def limiting_factor(comparisons: Sequence[Comparison], measure: Measure) -> str:
+    """Of what more would narrow the interval of :func:`estimate` most: networks, trainings, seeds or images."""
+    contrasts = _by_network(comparisons, measure)
+    if len(contrasts) >= FEWEST_NETWORKS:
+        return _Contrast(comparisons, measure, over_networks=True).limiting_factor()
+
+    # The interval spans those of all networks, so it is never narrower than the distance of their values.
+    widths = {}
+    for contrast in contrasts.values():
+        _, low, high = contrast.estimate()
+        widths[contrast] = high - low
+    widest = max(widths, key=widths.__getitem__)
+    distance = np.ptp([contrast.value() for contrast in contrasts.values()])
+    return _NETWORKS if distance >= widths[widest] else widest.limiting_factor()
+
+
 def verdict_on(ours: Estimate, published: float) -> tuple[str, str]:
-    """``seen``, ``not seen`` or ``inconclusive``, and what else to know; ``published`` is the paper's effect."""
+    """``seen``, ``not seen`` or ``inconclusive``, and how a seen effect differs from the paper's, ``published``."""
+    if ours.low > 0 and ours.high < published:
+        return "seen", f"{'less than half of' if ours.value < published / 2 else 'smaller than'} the paper's effect"
     if ours.low > 0:
-        is_far_smaller = ours.high < published and ours.value < published / 2
-        return "seen", "less than half of the paper's effect" if is_far_smaller else ""
-    if ours.high < published:
-        return "not seen", ""
-    if not np.isfinite([*ours, published]).all():
-        return "inconclusive", ""
-    # An interval shrinks with the root of the runs, until it excludes either 0 or the paper's effect.
-    factors = [(ours.value - ours.low) / ours.value] if ours.value > 0 else []
-    if ours.value < published:
-        factors.append((ours.high - ours.value) / (published - ours.value))
-    if not factors:
-        return "inconclusive", ""
-    return "inconclusive", f"would need about {max(2, math.ceil(min(factors) ** 2))} times the runs and images"
+        return "seen", ""
+    return "not seen" if ours.high < published else "inconclusive", ""
+
+
+def _by_network(comparisons: Sequence[Comparison], measure: Measure) -> dict[str, "_Contrast"]:
+    """The contrast of each measured network."""
+    grouped = defaultdict(list)
+    for comparison in comparisons:
+        grouped[comparison.network].append(comparison)
+    return {network: _Contrast(own, measure) for network, own in grouped.items()}
 
 
 class _Contrast:
-    """A contrast as a function of the weights of the units of one factor: of images, of seeds, or of the networks."""
+    """A contrast as a function of the weights of the units of one factor, such as the images of a data set."""
 
     def __init__(self, comparisons: Sequence[Comparison], measure: Measure, over_networks: bool = False) -> None:
         self._comparisons = comparisons
         self._measure = measure
         self._networks = sorted({each.network for each in comparisons} | {each.source for each in comparisons})
-        self._factors: dict[Hashable, int] = {_NETWORKS: len(self._networks)} if over_networks else {}
+        self._factors: list[Factor] = [(_NETWORKS, "", len(self._networks))] if over_networks else []
         for each in comparisons:
-            for errors in (each.more, each.less):
-                self._factors.update(zip(_factors_of(each, errors), errors.shape, strict=True))
+            self._factors += _factors_of(each, each.more) + _factors_of(each, each.less)
+        self._center = float(self._statistic(None, np.ones((1, 1)))[0])
 
     def value(self) -> float:
-        return self._printed(self._statistic(None, np.ones((1, 1)))[0])
+        return self._printed(self._center)
 
     def estimate(self) -> Estimate:
-        center = self._statistic(None, np.ones((1, 1)))[0]
+        margin = _margin(self._variances)
+        low, high = sorted((self._printed(self._center - margin), self._printed(self._center + margin)))
+        return Estimate(self.value(), low, high)
+
+    def limiting_factor(self) -> str:
+        """The kind of factor without whose variance the interval would be narrowest."""
+        margins = {}
+        for kind, _, _ in self._variances:
+            others = {factor: variance for factor, variance in self._variances.items() if factor[0] != kind}
+            margins[kind] = _margin(others)
+        return min(margins, key=margins.__getitem__, default="")
+
+    @cached_property
+    def _variances(self) -> dict[Factor, float]:
         variances = {}
-        for factor, count in self._factors.items():
-            if count > 1 and np.isfinite(center):
-                variances[factor] = _variance(lambda weights, factor=factor: self._statistic(factor, weights), count)
-        total = sum(variances.values())
-        margin = 0.0
-        if total > 0:
-            freedom = total**2 / sum(part**2 / (self._factors[factor] - 1) for factor, part in variances.items())
-            margin = stats.t.ppf(0.975, freedom) * total**0.5
-        low, high = sorted((self._printed(center - margin), self._printed(center + margin)))
-        return Estimate(self._printed(center), low, high)
+        for factor in dict.fromkeys(self._factors):
+            _, _, count = factor
+            if count > 1 and np.isfinite(self._center):
+                variances[factor] = _variance(partial(self._statistic, factor), count)
+        return variances
 
     @np.errstate(divide="ignore", invalid="ignore")
-    def _statistic(self, factor: Hashable, weights: np.ndarray) -> np.ndarray:
+    def _statistic(self, factor: Factor | None, weights: np.ndarray) -> np.ndarray:
         """R values for R×n weights, whose rows add up to 1. A reduction is the logarithm of a ratio here."""
         more = np.array([_mean(each, each.more, factor, weights) for each in self._comparisons])
         less = np.array([_mean(each, each.less, factor, weights) for each in self._comparisons])
         shares = np.ones_like(more)
-        if factor == _NETWORKS:
+        if factor is not None and factor[0] == _NETWORKS:
             for row, each in zip(shares, self._comparisons, strict=True):
                 for network in {each.network, each.source}:
-                    row *= len(self._networks) * weights[:, self._networks.index(network)]
+                    row *= weights[:, self._networks.index(network)]
         shares /= shares.sum(axis=0)
         if self._measure == "difference":
             return np.asarray((shares * (more - less)).sum(axis=0))
@@ -133,22 +156,31 @@ class _Contrast:
         return float(100 * (1 - np.exp(statistic)) if self._measure == "reduction" else statistic)
 
 
-def _factors_of(comparison: Comparison, errors: np.ndarray) -> tuple[Hashable, Hashable]:
-    """What the two axes of some errors are."""
-    return ("seeds", comparison.source, errors.shape[0]), ("images", comparison.dataset, errors.shape[1])
+def _factors_of(comparison: Comparison, errors: np.ndarray) -> list[Factor]:
+    """What the axes of some errors are."""
+    axes = [("trainings", comparison.network), ("seeds", comparison.source), ("images", comparison.dataset)]
+    return [(*axis, count) for axis, count in zip(axes[-errors.ndim :], errors.shape, strict=True)]
 
 
-def _mean(comparison: Comparison, errors: np.ndarray, factor: Hashable, weights: np.ndarray) -> np.ndarray:
-    """R means of seeds×images errors, which differ if the factor is one of these two."""
-    seeds, images = _factors_of(comparison, errors)
-    if factor in (seeds, images):
-        return np.asarray(weights @ errors.mean(axis=1 if factor == seeds else 0))
-    return np.full(len(weights), errors.mean())
+def _mean(comparison: Comparison, errors: np.ndarray, factor: Factor | None, weights: np.ndarray) -> np.ndarray:
+    """R means of some errors, which differ if the factor is one of their axes."""
+    factors = _factors_of(comparison, errors)
+    if factor not in factors:
+        return np.full(len(weights), errors.mean())
+    other_axes = tuple(axis for axis, other in enumerate(factors) if other != factor)
+    return np.asarray(weights @ errors.mean(axis=other_axes))
+
+
+def _margin(variances: Mapping[Factor, float]) -> float:
+    """Half of Student's 95 % interval for the sum of these variances, with Satterthwaite's degrees of freedom."""
+    total = sum(variances.values())
+    if not total > 0:
+        return 0.0
+    freedom = total**2 / sum(variance**2 / (count - 1) for (_, _, count), variance in variances.items())
+    return float(stats.t.ppf(0.975, freedom) * total**0.5)
 
 
 def _variance(statistic: Callable[..., np.ndarray], count: int) -> float:
-    """The variance of a statistic of the weights of some units, if other units were drawn."""
-    # How often a bootstrap draws each unit. The seed is fixed, so that tables repeat.
-    counts = stats.multinomial.rvs(count, np.full(count, 1 / count), size=RESAMPLES, random_state=0)
-    values = statistic(counts / count)
-    return float(values[np.isfinite(values)].var() * count / (count - 1))
+    """The jackknife's variance of a statistic of the weights of some units."""
+    values = statistic((1 - np.eye(count)) / (count - 1))
+    return float(values[np.isfinite(values)].var() * (count - 1))

@@ -15,7 +15,7 @@ from supcore.errors import SupError
 from supcore.evaluation.labels import label
 from supcore.files import read_json
 from supcore.reporting._row import distinct_name
-from supcore.reporting.claims import _IN_WORDS
+from supcore.reporting.claims import printed_claims
 from supcore.reporting.intervals import FEWEST_IMAGES
 from supcore.reporting.leaderboard import Row, strongest
 from supcore.reporting.printed_leaderboard import WEAKER_TEST, is_benchmark, miniature_notes, notes, printed
@@ -208,7 +208,7 @@ def landing_page(
         rankings=printed(strongest(rows)),
         n_published=len(comparison),
         verdicts=comparison.loc[comparison["ours"].notna(), "verdict"].value_counts().to_dict(),
-        claims=claims.replace({"verdict": _IN_WORDS}).to_dict("records"),
+        claims=printed_claims(claims).to_dict("records"),
         pictures=pictures_in_page,
         names_width=names_width(pictures["heatmap"]) if pictures["heatmap"] else 0,
         resists=figures_in_page,

@@ -126,6 +126,66 @@ def claimed_names(plan: Plan) -> dict[str, Any]:
     return {"networks": _original_networks(plan), "sources": sources, "seen": _seen_datasets(plan, sources)}
 
 
+def _claimed_run(plan: Plan) -> dict[str, Any]:
+    """What the claims must know of a configuration: the fields of :class:`supcore.reporting._claimed_errors.Run`."""
+    kinds = {network: plan.config["networks"][network]["weights"][weights] for network, weights in plan.used_weights}
+    return claimed_names(plan) | {
+        "miniatures": miniatures(plan),
+        "released": sorted(network for network, entry in kinds.items() if "registry" in entry),
+        "tuned": _tuned_on_sups(plan),
+        "arms": _arms(plan),
+        "sequences": _sequences(plan),
+        "fitted": _fitted(plan),
+    }
+
+
+def _sequences(plan: Plan) -> list[str]:
+    """Evaluated data sets whose pairs are frames of one recording."""
+    return [dataset for dataset in plan.evaluated if plan.config["datasets"][dataset].get("sequence")]
+
+
+def _fitted(plan: Plan) -> dict[str, list[str]]:
+    """Each source with the data sets that are measured on the split that its SUPs are optimized on."""
+    fitted = {}
+    for name in plan.sources_made_by("gradients"):
+        training = plan.source(name).training
+        evaluation = plan.config["evaluation"]["datasets"].get(training["dataset"], {})
+        if evaluation.get("split") == training["split"]:
+            fitted[name] = [training["dataset"]]
+    return fitted
+
+
+def _tuned_on_sups(plan: Plan) -> dict[str, dict[str, Any]]:
+    """The networks of the study ``finetuning`` that have seen SUPs, and all other trainings by their recipes."""
+    recipes = {}
+    for network, weights in plan.used_weights:
+        entry = plan.config["networks"][network]["weights"][weights]
+        if "finetune" in entry and "sups" in plan.recipe(network, weights):
+            recipes[network] = entry["finetune"]
+
+    tuned = {}
+    for original, named in plan.config.get("studies", {}).get("finetuning", {}).get("finetuned", {}).items():
+        for network, recipe in recipes.items():
+            if recipe == recipes.get(named):
+                tuned[network] = {"original": original, "seeds": plan.config["finetuning"][recipe]["sups"]["seeds"]}
+    return tuned
+
+
+def _arms(plan: Plan) -> dict[str, list[str]]:
+    """Of paired designs, the networks of the first without offsets and of the first with learned ones; or nothing."""
+    study = plan.config.get("studies", {}).get("robust_design", {})
+    weights = dict(plan.used_weights)
+    by_offsets: dict[str | None, list[str]] = {}
+    for networks in study["designs"].values() if study.get("paired") else ():
+        first = networks[0]
+        if first in weights and plan.is_trained(first, weights[first]):
+            offsets = plan.recipe(first, weights[first]).get("deformable", {}).get("offsets")
+            by_offsets.setdefault(offsets, list(networks))
+    if None not in by_offsets or "learned" not in by_offsets:
+        return {}
+    return {"plain": by_offsets[None], "deformable": by_offsets["learned"]}
+
+
 def _contrasted_names(plan: Plan) -> dict[str, Any]:
     """What :mod:`supcore.reporting._contrasts` must know of a configuration."""
     sources = {}
@@ -137,6 +197,7 @@ def _contrasted_names(plan: Plan) -> dict[str, Any]:
     return {
         "sources": sources,
         "designs": dict(study["designs"]) if study.get("paired") else {},
+        "sequences": _sequences(plan),
         "architectures": {network: plan.architecture(network) for network in plan.networks},
     }
 
@@ -152,7 +213,7 @@ def _original_networks(plan: Plan) -> dict[str, str]:
 
 
 def _untargeted_sources(plan: Plan) -> dict[str, str]:
-    """Sources that attack a single network and lead to no target, with that network.
+    """Sources of the paper's kind, with their network: they attack a single one, by no stripes and to no target.
 
     If a network has several sources, the one with its name counts, or the first.
     """
@@ -161,7 +222,7 @@ def _untargeted_sources(plan: Plan) -> dict[str, str]:
     source_of: dict[str, str] = {}
     for name in named_after_networks + others:
         source = plan.source(name)
-        if len(source.networks) == 1 and source.goal is None:
+        if len(source.networks) == 1 and source.goal is None and not source.stripes:
             source_of.setdefault(source.networks[0], name)
     return {source: network for network, source in source_of.items()}
 
@@ -175,4 +236,6 @@ def _seen_datasets(plan: Plan, sources: Collection[str]) -> list[str]:
     for name in sources:
         splits += [plan.source(name).training, plan.source(name).validation]
     seen_places = {places[split["dataset"]] for split in splits}
+    if any(layout == "kitti_raw" for _, layout in seen_places):  # whose drives the frames of KITTI 2015 are taken from
+        seen_places |= {place for place in places.values() if place[1] == "kitti2015"}
     return sorted(name for name, place in places.items() if place in seen_places)

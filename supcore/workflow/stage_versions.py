@@ -12,8 +12,8 @@ VERSIONS = {
     "attack": 1,
     "evaluation": 1,  # errors of every image
     "studies": 1,  # per-image attacks, corruptions and other conditions
-    "tables": 5,
-    "figures": 5,  # pages, too
+    "tables": 6,
+    "figures": 6,  # pages, too
 }
 # The same for supcore/networks/stereo_matching.py, which only the networks of that package depend on.
 ZOO_VERSION = 3

@@ -1,39 +1,41 @@
 """What the pages conclude holds in the stored tables, however it is worded."""
 
-import re
-
+import numpy as np
 import pandas as pd
 import pytest
+from scipy import stats
 
 from docs.extensions import claim_table
-from docs.extensions.stored_runs import REPOSITORY, RUNS, STORED, plan_of
-from supcore.reporting.claims import _IN_WORDS
+from docs.extensions.stored_runs import RUNS, STORED, plan_of
 from supcore.workflow.paper import claimed_names, miniatures
 
 
-def test_the_stored_verdicts_on_the_claims_are_those_of_the_stored_results():
-    assert claim_table.FILE.read_text(encoding="utf-8") == claim_table.as_csv(), "run `make result-tables`"
+def test_the_stored_verdicts_and_contrasts_follow_from_the_stored_errors_of_every_image():
+    for path, content in claim_table.files().items():
+        assert path.read_text(encoding="utf-8") == content, f"{path}: run `make result-tables`"
 
 
-def test_the_readme_gives_the_stored_numbers_and_verdicts():
-    readme = (REPOSITORY / "README.md").read_text(encoding="utf-8")
-    claims = claim_table.claims().set_index("number")
-    assert set(claims["verdict"]) <= {"seen", "not seen", "inconclusive"}
-    for row in claims.loc[["1", "2", "3", "4", "7b"]].itertuples():
-        interval = rf"\({row.ours_ci_low:.0f} to {row.ours_ci_high:.0f}\)"
-        assert re.search(rf"{row.ours:.0f}( %)? {interval} \| {_IN_WORDS.get(row.verdict, row.verdict)}", readme), row
-
-
-@pytest.mark.parametrize(
-    ("network", "name", "verdict"),
-    [("nvresnet2d", "ResNet-18 2D", "seen"), ("psmnet", "PSMNet", "seen"), ("rtstereonet", "RTStereoNet", "not seen")],
-)
-def test_the_readme_gives_the_stored_effect_of_deformable_convolutions(network, name, verdict):
-    contrasts = pd.read_csv(STORED / f"claims/design_{network}/contrasts.csv")
-    (row,) = contrasts.query("contrast == 'learned against plain' and condition.str.contains('worst')").itertuples()
-    cell = f"{name} by {row.effect:.0f} % ({row.effect_ci_low:.0f} to {row.effect_ci_high:.0f})"
-    assert cell in (REPOSITORY / "README.md").read_text(encoding="utf-8")
-    assert row.verdict == verdict
+def test_the_interval_of_the_claim_on_transfer_is_the_one_that_the_manual_describes():
+    """Without the library: each network is left out as a source and as a target, then each seed, then each image."""
+    errors = pd.read_csv(STORED / "claims/transfer/image_errors.csv").query("dataset == 'kitti2015'")
+    noise = errors.query("source == 'noise'")[["target", "seed", "image", "d1"]]
+    pairs = errors.query("source != target and source not in ('none', 'noise')").merge(noise, on=list(noise)[:3])
+    rise = pairs["d1_x"] - pairs["d1_y"]
+    kept = [[(pairs["source"] != name) & (pairs["target"] != name) for name in set(pairs["target"])]]
+    kept += [[pairs["image"] != image for image in set(pairs["image"])]]
+    for source in set(pairs["source"]):
+        # The other seeds of this source stand in for the one that is left out.
+        is_own = pairs["source"] == source
+        kept += [[1 + is_own * (0.5 - 1.5 * (pairs["seed"] == seed)) for seed in range(3)]]
+    freedom = np.array([len(weights) - 1 for weights in kept])
+    variances = freedom * [np.var([np.average(rise, weights=each) for each in weights]) for weights in kept]
+    low, high = stats.t.interval(
+        0.95, variances.sum() ** 2 / (variances**2 / freedom).sum(), rise.mean(), variances.sum() ** 0.5
+    )
+    stored = pd.read_csv(claim_table.FILE).set_index("number").loc["2"]
+    assert stored[["ours", "ours_ci_low", "ours_ci_high"]].tolist() == pytest.approx(
+        [rise.mean(), low, high], abs=0.006
+    )
 
 
 def test_the_claim_on_sizes_compares_the_papers_tile_with_the_whole_image():

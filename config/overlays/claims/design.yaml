@@ -6,9 +6,9 @@
 #
 # The contrasts are 100 (1 - D1 of an arm / D1 of another), paired over seeds and images: learned and fixed against plain,
 # and learned against fixed. The last one tests the paper's explanation, that offsets which depend on the input avoid the
-# perturbation. The benchmark's worst error decides; own SUPs at epsilon 0.01 and the paper's corruptions are reported, too.
-# An effect is reproduced if its interval lies above 0, and not reproduced if it lies below the paper's smaller
-# like-for-like effect, 11 %. Arms whose clean errors differ by more than half a point get no verdict.
+# perturbation. Only learned against plain under own SUPs is a contrast of the paper's, and is its claim 8 in claims.csv.
+# All others are findings: those with the blur, under the benchmark's worst error, and under corruptions. Arms whose clean
+# errors differ by more than half a point, or that have fewer than three trainings, are not tested.
 
 benchmark: supcore benchmark 3
 

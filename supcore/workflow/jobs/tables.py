@@ -11,9 +11,11 @@ import pandas as pd
 from supcore.earlier.adapters import adapted_by
 from supcore.files import read_json
 from supcore.provenance import mixed_backends, operator_backends
+from supcore.reporting._image_errors import image_errors, usable
 from supcore.reporting.published import PublishedResults, load_published
-from supcore.reporting.stored_tables import read_csv
+from supcore.reporting.stored_tables import read_csv, read_records
 from supcore.studies import Study, make_study
+from supcore.studies.plans.corruptions import published_conditions
 from supcore.workflow.jobs.job import Job
 from supcore.workflow.paper import published_folder
 
@@ -36,6 +38,24 @@ def read_tables(snakemake: Any) -> dict[str, pd.DataFrame]:
     for (name, settings), path in zip(snakemake.params.study_reads, snakemake.input.reads, strict=True):
         tables[name] = read_table(make_study(name, settings), path)
     return tables
+
+
+def read_image_errors(snakemake: Any) -> pd.DataFrame:
+    """D1 of every image, from the inputs ``transfer``, ``corruptions`` and ``rows`` of the benchmark."""
+    files = snakemake.input
+    transfer = usable(read_records(files.transfer))
+    rows = [read_json(file) for file in files.rows]
+    if not files.corruptions:
+        return image_errors(transfer, None, rows, {})
+    corruptions = usable(read_records(files.corruptions, ["corruption", "severity"]))
+    return image_errors(transfer, corruptions, rows, published_conditions())
+
+
+def remove_intervals(table: pd.DataFrame, sequences: Sequence[str]) -> None:
+    """Take the intervals over images out of the rows of data sets that are one sequence, in place."""
+    if "dataset" in table and "n_networks" not in table:  # those of designs are over trainings
+        limits = [column for column in table if "_ci_" in str(column)]
+        table.loc[table["dataset"].isin(sequences), limits] = math.nan
 
 
 # ---- provenance ------------------------------------------------------------------------------------------------------

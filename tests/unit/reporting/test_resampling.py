@@ -1,13 +1,14 @@
 """The intervals of contrasts contain the true effect as often as they say, and gain from the pairing."""
 
-from itertools import product
+from itertools import permutations, product
 
 import numpy as np
 import pandas as pd
 import pytest
+from scipy import stats
 
 from supcore.reporting._contrasts import design_contrasts, tile_contrasts
-from supcore.reporting._resampling import Comparison, Estimate, estimate, verdict_on
+from supcore.reporting._resampling import Comparison, Estimate, estimate, limiting_factor, verdict_on
 
 RATIO = 0.7
 MEAN = 30.0
@@ -44,6 +45,38 @@ def test_intervals_cover_the_true_effect(measure, networks, seeds, images):
     assert 0.9 <= np.mean(covered) < 1
 
 
+@pytest.mark.parametrize("spreads", [(8, 0, 0), (0, 8, 0), (0, 0, 8)], ids=["sources", "targets", "pairs"])
+def test_intervals_of_transfer_cover_the_true_effect_wherever_the_networks_differ(spreads):
+    random = np.random.default_rng(0)
+    covered = []
+    for _ in range(200):
+        sources, targets, pairs = (random.normal(0, spread, (8, 8)) for spread in spreads)
+        effects = MEAN + sources[:, :1] + targets[:1] + pairs
+        comparisons = []
+        for source, target in permutations(range(8), 2):
+            more = effects[source, target].reshape(1, 1)
+            comparisons.append(Comparison(more, np.zeros((1, 1)), "frames", str(target), str(source)))
+        ours, _ = estimate(comparisons, "difference")
+        covered.append(ours.low < MEAN < ours.high)
+    assert np.mean(covered) >= 0.9
+
+
+def test_over_images_alone_the_interval_is_that_of_the_paired_t_test():
+    more, less = np.random.default_rng(0).gamma(2, 10, (2, 1, 12))
+    ours, _ = estimate([Comparison(more, less, "frames", "a", "a")], "difference")
+    assert ours[1:] == pytest.approx(stats.ttest_rel(more[0], less[0]).confidence_interval())
+
+
+@pytest.mark.parametrize("networks", [2, 5])
+@pytest.mark.parametrize("kind", ["networks", "trainings", "seeds", "images"])
+def test_the_advice_names_what_varies(kind, networks):
+    random = np.random.default_rng(0)
+    shape = {"networks": (networks, 1, 1, 1), "trainings": (1, 3, 1, 1), "seeds": (1, 1, 3, 1), "images": (1, 1, 1, 10)}
+    errors = random.normal(MEAN, 0.1, (networks, 3, 3, 10)) + random.normal(0, 5, shape[kind])
+    comparisons = [Comparison(more, more * 0, "frames", str(name), str(name)) for name, more in enumerate(errors)]
+    assert limiting_factor(comparisons, "difference") == kind
+
+
 def test_few_networks_keep_their_own_intervals():
     errors = np.arange(10.0, 40).reshape(3, 10)
     comparisons = [Comparison(errors + lead, errors, "frames", name, name) for name, lead in {"a": 2, "b": 8}.items()]
@@ -57,21 +90,25 @@ def test_few_networks_keep_their_own_intervals():
         ((9, 1, 12), "seen", ""),
         ((3, 1, 5), "seen", "less than half of the paper's effect"),
         ((3, -1, 7), "not seen", ""),
-        ((6, -12, 24), "inconclusive", "would need about 9 times the runs and images"),
+        ((7, 5, 9), "seen", "smaller than the paper's effect"),
+        ((6, -12, 24), "inconclusive", ""),
     ],
 )
 def test_verdicts(ours, verdict, reason):
     assert verdict_on(Estimate(*ours), published=10) == (verdict, reason)
 
 
-@pytest.mark.parametrize(("clean", "verdict"), [(2.4, "seen"), (2.6, "not tested")])
-def test_designs_are_paired_by_their_places(clean, verdict):
-    means = {"z": (2, 20), "a": (2, 80), "b": (clean, 10), "c": (clean, 40)}
+@pytest.mark.parametrize(
+    ("clean", "trainings", "verdict"), [(2.4, 3, "finding"), (2.6, 3, "not tested"), (2.4, 2, "not tested")]
+)
+def test_designs_are_paired_by_their_places(clean, trainings, verdict):
+    means = {"z": (2, 20), "a": (2, 80), "y": (2, 50), "b": (clean, 10), "c": (clean, 40), "d": (clean, 25)}
     rows = []
     for target, place, image in product(means, (0, 1), range(10)):
         rows.append(("frames", target, ("none", "attack")[place], image, means[target][place]))
     records = pd.DataFrame(rows, columns=["dataset", "target", "condition", "image", "d1"])
-    _, row = design_contrasts(records, {"plain": ["z", "a"], "new": ["b", "c"]}, {"z": "psmnet"})
+    designs = {"plain": ["z", "a", "y"][:trainings], "new": ["b", "c", "d"][:trainings]}
+    _, row = design_contrasts(records, designs, {"z": "psmnet"})
     assert (row["effect_ci_low"], row["d1"], row["verdict"]) == (pytest.approx(50), 25, verdict)
 
 
