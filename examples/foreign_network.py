@@ -2,10 +2,10 @@
 
 Then every command takes it::
 
-    supcore benchmark --open-data --network examples/foreign_network.py:build --weights checkpoint.pth
+    supcore benchmark --open-data --network foreign_network.py:build --option values=0..255 --weights checkpoint.pth
 
-The range of its images, its finest output and the multiple of its sides are probed, and printed. You need a subclass
-such as ``Wrapped`` only for a loss of your own, or to state these yourself.
+Its finest output and the multiple of its sides are probed, and printed. The range of its images can only be guessed, so
+give it. You need a subclass such as ``Wrapped`` only for a loss of your own.
 """
 
 from dataclasses import dataclass

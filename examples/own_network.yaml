@@ -11,7 +11,7 @@ pathvars:  # where results go
 networks:
   mine:
     architecture: examples.foreign_network:build  # or a path, such as ../RAFT-Stereo/mine.py:build
-    options: {}  # arguments of build, such as {max_disparity: 64}
+    options: {}  # give the range of its images, such as {values: imagenet}, and arguments of build or forward
     weights:
       mine: {untrained: true}  # replace by your file: {bundled: weights.pth}
 

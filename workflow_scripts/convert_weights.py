@@ -30,5 +30,8 @@ with job(snakemake) as running:
             "correct its entry or the options"
         )
 
-    save_weights(network, snakemake.output.weights)
+    # Later jobs do not probe again, but must know if the range of values is a guess.
+    save_weights(
+        network, snakemake.output.weights, {"open_ranges": network._open_ranges} if network._open_ranges else {}
+    )
     running.log.info("%s: %d parameters, %d unused entries", architecture, count, len(unused_entries))

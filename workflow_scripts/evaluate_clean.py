@@ -6,6 +6,7 @@ from supcore.doubts import noting_doubts
 from supcore.evaluation.columns import CLEAN
 from supcore.evaluation.conditions import Condition
 from supcore.evaluation.disparity_range import check_range
+from supcore.evaluation.guessed_range import doubt_guess
 from supcore.evaluation.predictions import predict_clean
 from supcore.evaluation.records import evaluate, write_records
 from supcore.files import write_text
@@ -27,6 +28,7 @@ with job(snakemake) as running:
         target = load_target(snakemake, device)
         check_range(target.network, target.pairs)
         predict_clean(target)
+        doubt_guess(target.network, target.pairs)  # all jobs of a network keep one range
 
     # The errors of every image, as a table and in the text format of the paper's code.
     records = evaluate(target, [Condition(CLEAN)])

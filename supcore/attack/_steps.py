@@ -9,9 +9,17 @@ from torch import Tensor
 from supcore.attack.stripe_patterns import Attempt
 from supcore.attack.stripe_search import StripeSearch
 from supcore.attack.universal import UniversalAttack
+from supcore.device import forked_random_state
+from supcore.doubts import Doubt, report
 from supcore.errors import _NotFiniteError
+from supcore.metrics import d1_error
 from supcore.networks import StereoNetwork
+from supcore.networks.modes import evaluation_mode
+from supcore.networks.output_checks import network_name
+from supcore.ops.convolution_kernels import VARIABLE
 from supcore.seeding import torch_generator
+
+MOST_CHANGED_BY_KERNELS = 1.0  # D1 in percent
 
 
 def take_step(
@@ -43,6 +51,25 @@ def try_patterns(search: StripeSearch, predictions: int) -> Iterator[Attempt]:
 def seeded_prediction(network: StereoNetwork, seed: int, left: Tensor, right: Tensor, **options: bool) -> Tensor:
     """N×1×H×W disparities in pixels for N×3×H×W views; a network that takes a generator gets one with this seed."""
     return network.predict(left, right, **network.random_options(torch.Generator().manual_seed(seed)), **options)
+
+
+def compare_with_search(network: StereoNetwork, left: Tensor, right: Tensor) -> None:
+    """Doubt an attack whose searches saw other disparities for its N×3×H×W perturbed views than are reported."""
+    if not network._search_options:
+        return
+    maps = []
+    for options in ({}, network._search_options):
+        with evaluation_mode(network), forked_random_state(network.device):
+            torch.manual_seed(0)
+            maps.append(seeded_prediction(network, 0, left, right, **options))
+    reported, searched = maps
+    changed = float(d1_error(searched, reported).mean())
+    if changed > MOST_CHANGED_BY_KERNELS:
+        text = (
+            f"{network_name(network)}: under the strongest perturbation, our kernels change {changed:.1f} % of its "
+            f"disparities. The errors are its own, but the attack may be too weak; set {VARIABLE}=torch"
+        )
+        report(Doubt(text))
 
 
 def spread(indices: Sequence[int], count: int) -> list[int]:

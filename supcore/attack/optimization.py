@@ -9,7 +9,7 @@ from typing import Any
 import numpy as np
 import torch
 
-from supcore.attack._steps import take_step
+from supcore.attack._steps import compare_with_search, take_step
 from supcore.attack.attacked_networks import as_networks, describe
 from supcore.attack.optimization_state import OptimizationState, Row
 from supcore.attack.options import SupOptions
@@ -131,6 +131,9 @@ def optimize_sup(
     if options.selection == "best":
         perturbation.left, perturbation.right = state.best["tiles"]
         perturbation.train_step = state.best["step"]
+    for network in networks:
+        if network._search_options and len(validation):
+            compare_with_search(network, *perturbation(*validation[0].views(device)))
     snapshots = {}
     for step, (left, right) in sorted(state.snapshots.items()):
         snapshot = StereoPerturbation.from_tiles(left, right, perturbation.image_size, perturbation.epsilon)

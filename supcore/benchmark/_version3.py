@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from supcore.attack._steps import spread
+from supcore.attack._steps import compare_with_search, spread
 from supcore.attack.seen_pairs import _tuned_on
 from supcore.benchmark._contest import Contest, Effort
 from supcore.benchmark._evidence import following
@@ -77,7 +77,9 @@ class Version3:
         row["effort"] = float(self._effort)
         if not self._has_gradient and not network.target_only:
             row["white_box"] = row["clean"] or 0.0  # a SUP that follows a gradient of zero stays zero
-        for entry in winners(self._contests).values():
+        for contest, entry in winners(self._contests).items():
+            sup = entry.sup(contest.image_size).to(network.device)
+            compare_with_search(network, *sup(*contest.fold.tested[0].views(network.device)))
             if not names_its_pairs(entry):
                 report(Doubt(f"{entry.name} of the pool: counts, but does not say whether it has seen tested pairs"))
 

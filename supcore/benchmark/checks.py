@@ -133,8 +133,8 @@ def gradient(network: StereoNetwork, left: Tensor, right: Tensor) -> Tensor:
                 return no_gradient
             if not disparity.requires_grad:
                 return no_gradient
-            (pair_gradient,) = torch.autograd.grad(disparity.mean(), views, materialize_grads=True)
-            if not pair_gradient.isfinite().all():
+            (pair_gradient,) = network._gradients(disparity.mean(), [views])
+            if pair_gradient is None or not pair_gradient.isfinite().all():
                 return no_gradient
             gradients.append(pair_gradient)
     return torch.cat(gradients)

@@ -39,6 +39,7 @@ from supcore.doubts import Doubt, noting_doubts, report
 from supcore.errors import SupError, _NotFiniteError
 from supcore.evaluation.columns import CLEAN, NOISE
 from supcore.evaluation.disparity_range import check_range
+from supcore.evaluation.guessed_range import choose_range, cost_of_guess
 from supcore.evaluation.predictions import judge_matcher
 from supcore.imports import code_of, is_import_path
 from supcore.networks import StereoNetwork
@@ -117,6 +118,7 @@ def benchmark(
     chosen = street_scenes() if pairs is None else pairs
     if not isinstance(chosen, BenchmarkPairs):
         chosen = divided(chosen)
+    choose_range(network, chosen.tested)
     identity = network_identity(network)
     verdict = _description(network, identity, name, weights)
     verdict |= {"dataset": chosen.dataset, "reference": reference_for(chosen.tested), "epsilon": epsilon_text(EPSILON)}
@@ -157,6 +159,9 @@ def benchmark(
     if proofs is not None and isinstance(attacks, Version3):
         attacks.save_proofs(Path(proofs))
     verdict["warnings"] = checks.warnings(numbers) if protocol == 2 else _evidence.warnings(numbers)
+    cost = cost_of_guess(network, chosen.tested)
+    if cost:
+        verdict["warnings"].append(f"guessed range: {cost}.")
     if doubts:
         verdict["doubts"] = doubts
     verdict["tested_by"] = "SUPs made on it and on other networks, stripes, and Auto-PGD"

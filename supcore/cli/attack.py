@@ -124,6 +124,7 @@ def attack(
     is an ensemble with such a matcher.
     """
     from supcore.data.dataset import StereoDataset, cropped, whole_tiles
+    from supcore.evaluation.guessed_range import JUDGED_PAIRS, choose_range, doubt_guess
     from supcore.perturbation import StereoPerturbation
 
     # The disparity that the SUP shall lead to, if there is one.
@@ -152,6 +153,9 @@ def attack(
         image_size = whole_tiles(samples, (1, 1) if cuts_tiles_off else tile)
         samples = cropped(samples)
     pairs = StereoDataset(samples, image_size)
+    for model in models:
+        choose_range(model, pairs)
+        doubt_guess(model, pairs, JUDGED_PAIRS)
 
     # The second stage has its own steps, and gains the most with a tall tile.
     if step_rule == "two_stage" and not is_given("steps"):

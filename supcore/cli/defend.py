@@ -124,6 +124,7 @@ def defend(
     from supcore.doubts import Doubt
     from supcore.doubts import report as report_doubts
     from supcore.evaluation.disparity_range import check_range
+    from supcore.evaluation.guessed_range import JUDGED_PAIRS, choose_range, doubt_guess
     from supcore.evaluation.predictions import judge_matcher
     from supcore.networks import save_weights
     from supcore.networks.registry import is_onnx_file
@@ -174,6 +175,8 @@ def defend(
     lack = None if is_universal else lack_of_truth(pairs, options)
     if lack:
         report_doubts(Doubt(lack, is_strong=True))
+    choose_range(model, checked)
+    doubt_guess(model, checked, JUDGED_PAIRS)
     check_range(model, pairs)
     if list(model.parameters()):  # otherwise the training refuses it
         judge_matcher(model, checked)

@@ -450,6 +450,7 @@ def chosen_network(
     """
     from supcore.device import use_full_float32
     from supcore.networks import load_pretrained
+    from supcore.networks._surroundings import building_on
     from supcore.networks.acceleration import accelerate
     from supcore.networks.registry import _is_own, _own_networks
     from supcore.workflow.jobs.memory import keep_freed_memory
@@ -462,7 +463,9 @@ def chosen_network(
     if ":" in network:
         make_own_code_importable()
     file = resolve_path(weights) if weights else weights
-    loaded = load_pretrained(network, file, cache=cache, as_published=as_published, key=key, **named_values(options))
+    with building_on(device):
+        values = named_values(options)
+        loaded = load_pretrained(network, file, cache=cache, as_published=as_published, key=key, **values)
     loaded.precision = precision
     loaded.to(device)
     if _is_own(network):

@@ -173,6 +173,12 @@ def refuse_zip_bomb(path: Path) -> None:
             raise zipfile.BadZipFile("its list of content is not at its end")
     with zipfile.ZipFile(path) as archive:
         unpacked = sum(member.file_size for member in archive.infolist())
+        is_program = any(name.endswith("/constants.pkl") for name in archive.namelist())
+    if is_program:
+        raise SupError(
+            f"{path}: is a TorchScript program, which could run code; if you trust it, save its weights alone by "
+            "torch.save(torch.jit.load(PROGRAM).state_dict(), FILE)"
+        )
     if unpacked > size:
         raise SupError(f"{path}: refused, it would unpack to {unpacked} bytes; save it without compression")
 

@@ -1,11 +1,12 @@
 """Read from a user's source which options their network takes, so that a wrong one stops a run before any job."""
 
 import ast
+from contextlib import suppress
 from dataclasses import dataclass, field, fields
 from typing import Any
 
-from supcore._own_sources import source_of
-from supcore.networks.options import OnnxValues
+from supcore._own_sources import own_sources, source_of
+from supcore.networks.options import ONLY_IF_SET, OnnxValues
 
 
 @dataclass(frozen=True)
@@ -15,7 +16,8 @@ class ModuleOptions:
     Attributes:
         output: counts the tensors that the module returns, also in lists and dictionaries; -1 is the last one.
         padding_unit: the sides of images are padded to a multiple of this.
-        arguments: of the function that builds the module. They can also be given as options by themselves.
+        arguments: of the function that builds the module, or else of its ``forward``. They can also be given as options
+            by themselves.
     """
 
     values: OnnxValues | None = None
@@ -27,10 +29,13 @@ class ModuleOptions:
     factor: float | None = None
     padding_unit: int | None = None
     arguments: dict[str, Any] = field(default_factory=dict)
+    reference_width: int | None = field(default=None, metadata=ONLY_IF_SET)
 
     def __post_init__(self) -> None:
         if self.factor == 0 or (self.channel or 0) < 0 or (self.padding_unit is not None and self.padding_unit < 1):
             raise ValueError("factor must not be 0, channel counts from 0, and padding_unit must be at least 1")
+        if self.reference_width is not None and (self.factor is None or self.reference_width < 1):
+            raise ValueError("reference_width must be at least 1, and needs a factor")
 
 
 MODULE_OPTIONS = tuple(option.name for option in fields(ModuleOptions))
@@ -57,6 +62,17 @@ def declared_options(name: str) -> list[str] | None:
     constructor = _by_name(definition).get("__init__")
     takes_nothing = constructor is None or _of_function(constructor) == list(MODULE_OPTIONS)
     return [] if bases == ["StereoNetwork"] and takes_nothing else None
+
+
+def forward_arguments(name: str) -> list[str]:
+    """The arguments after two images of every ``forward`` in the files of a user's network. One of these is its own."""
+    names = set()
+    for file in own_sources(name):
+        with suppress(SyntaxError):
+            for node in ast.walk(ast.parse(file.read_bytes())):
+                if isinstance(node, ast.FunctionDef) and node.name == "forward":
+                    names |= {argument.arg for argument in (*node.args.args[3:], *node.args.kwonlyargs)}
+    return sorted(names)
 
 
 def _by_name(block: ast.Module | ast.ClassDef) -> dict[str, ast.stmt]:

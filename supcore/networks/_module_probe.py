@@ -1,5 +1,6 @@
 """PyTorch code before the probe of ONNX files: what a plain module needs, and whether a subclass has it right."""
 
+import logging
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import is_dataclass, replace
@@ -13,17 +14,30 @@ from torch import Tensor
 from supcore.device import forked_random_state
 from supcore.doubts import Doubt, report
 from supcore.errors import SupError, lack_of_memory, sanitized
+from supcore.networks._backward import operations
 from supcore.networks._surroundings import place_of
 from supcore.networks.base import StereoNetwork, stated
 from supcore.networks.exported._inputs import FREE_SIZE, Input
 from supcore.networks.exported.conventions import RANGES, Feeding, Reading
-from supcore.networks.exported.probing import RIVAL, SAME_OUTPUT, UNRELATED_ERROR, KnownPair, known_pairs
+from supcore.networks.exported.probing import MOST_ERROR, RIVAL, SAME_OUTPUT, UNRELATED_ERROR, KnownPair, known_pairs
 from supcore.networks.modes import evaluation_mode
 from supcore.networks.output_checks import network_name
 
+logger = logging.getLogger(__name__)
+
 INPUTS = [Input(view, "float32", 1, 3, (None, None), channels_last=False, has_open_batch=True) for view in "lr"]
-# Sizes to try, each with the multiples of the sides that it stands for. Some networks work at a third of the size.
-UNITS = {FREE_SIZE: (64, 32, 16, 8, 4, 2, 1), (288, 480): (96, 48, 24, 12, 6, 3)}
+# Sizes to try, each with the multiples of the sides that it stands for. Some networks work at a third of the size, and
+# transformers on patches of 14 px.
+UNITS = {
+    FREE_SIZE: (128, 64, 32, 16, 8, 4, 2, 1),
+    (288, 480): (96, 48, 24, 12, 6, 3),
+    (224, 448): (224, 112, 56, 28, 14, 7),
+    (256, 512): (256,),
+}
+SMALLEST_JUDGED_SIDE = 128  # px; a smaller part of the photograph does not tell a wrong scale
+MOST_SCALE = 1.25  # by which the disparities at the size of a run may be off
+MOST_DIFFERENCE_IN_A_BATCH = 0.01  # px on average
+Size = tuple[int, int]
 
 
 class CallError(SupError):
@@ -31,12 +45,20 @@ class CallError(SupError):
 
 
 class ProbedCode:
-    """A function of two images on a device, with the members of a file that the probe uses."""
+    """A function of two images on a device, with the members of a file that the probe uses.
+
+    Args:
+        name: in messages.
+        function: of two batches of images, as it needs them.
+        device: of these.
+        unit: of which the sides must be multiples, if that is known.
+    """
 
     inputs = INPUTS
     _remedy = "only trained weights can be probed, so check these, or give the options values, output and factor"
 
-    def __init__(self, name: str, function: Callable[..., Any], device: torch.device) -> None:
+    def __init__(self, name: str, function: Callable[..., Any], device: torch.device, unit: int | None = None) -> None:
+        self._unit = unit
         self.path = name
         self._function = function
         self._device = device
@@ -54,14 +76,19 @@ class ProbedCode:
         except Exception as error:  # of any class, in a user's code
             if type(error) is SupError or lack_of_memory(error):
                 raise
+            advice = "if it needs multiples of a number as sides, give the option padding_unit"
+            if isinstance(error, TypeError | AttributeError | IndexError):
+                advice = "build a module that takes the left and the right view, and give further arguments as options"
             raise CallError(
                 f"{self.path}: {place_of(error)} fails on two images of {tuple(tensors[0].shape)} "
-                f"({sanitized(error, 200)}); build a module that takes the left and the right view"
+                f"({sanitized(error, 200)}); {advice}"
             ) from error
 
     @cached_property
     def size(self) -> tuple[int, int]:
-        """The first (H, W) of :data:`UNITS` that it takes."""
+        """The first (H, W) of :data:`UNITS` that it takes, or the nearest one to the first that fits its unit."""
+        if self._unit is not None:
+            return FREE_SIZE[0] + -FREE_SIZE[0] % self._unit, FREE_SIZE[1] + -FREE_SIZE[1] % self._unit
         errors = []
         for size in UNITS:
             pair, _ = known_pairs(size)
@@ -79,7 +106,7 @@ class ProbedCode:
         pair, _ = known_pairs(self.size)
         nothing_saved = torch.autograd.graph.saved_tensors_hooks(lambda _: None, lambda _: torch.empty(0))
         with torch.inference_mode(False), torch.enable_grad(), nothing_saved, suppress(CallError):
-            return list(map(_operations, self._call([pair.left.clone().requires_grad_(), pair.right])))
+            return [len(operations(each)) for each in self._call([pair.left.clone().requires_grad_(), pair.right])]
         return [0] * len(self.run([pair.left, pair.right]))
 
     def padding_unit(self, feeding: Feeding, reading: Reading) -> int:
@@ -96,6 +123,52 @@ class ProbedCode:
                 break
             unit = pixels
         return unit
+
+    def size_for(self, size: Size, feeding: Feeding, reading: Reading) -> Size:
+        """Try images of this (H, W). Return it, or a larger one to pad them to if they are too small for the module.
+
+        Raises:
+            CallError: it fails on both.
+        """
+        larger = (max(size[0], self.size[0]), max(size[1], self.size[1]))
+        try:
+            self._check_scale(size, feeding, reading)
+        except CallError as error:
+            if larger == size:
+                raise
+            try:
+                self._check_scale(larger, feeding, reading)
+            except CallError:
+                raise error from None
+            logger.warning("%s: fails on images of %dx%d, so they are padded to %dx%d", self.path, *size, *larger)
+            return larger
+        return size
+
+    def _check_scale(self, size: Size, feeding: Feeding, reading: Reading) -> None:
+        """Doubt disparities that are right for the photograph, cut or padded to this size, except for their scale."""
+        pair = _fitted(known_pairs(FREE_SIZE)[0], size)
+        outputs = self.run(feeding.tensors(INPUTS, pair.left, pair.right))
+        try:
+            disparity = reading.disparity(outputs, size)
+        except IndexError:
+            raise SupError(f"{self.path}: has no map as output {reading.output}; check output and channel") from None
+        scale = float((pair.truth / disparity).nanmedian())
+        is_judged = min(size) >= SMALLEST_JUDGED_SIDE and scale > 0 and pair.error(scale * disparity) < MOST_ERROR
+        if is_judged and max(scale, 1 / scale) > MOST_SCALE:
+            text = f"on images of {size[0]}x{size[1]}, its disparities are {1 / scale:.2f} times the true ones"
+            report(Doubt(f"{self.path}: {text}; check the options factor and reference_width", topic=self.path))
+
+    def takes_batches(self, size: Size, feeding: Feeding, reading: Reading) -> bool:
+        """Whether two pairs in a batch of this (H, W) get the disparities that each gets alone."""
+        pairs = [_fitted(pair, size) for pair in known_pairs(FREE_SIZE)]
+        inputs = [feeding.tensors(INPUTS, pair.left, pair.right) for pair in pairs]
+        alone = torch.cat([reading.disparity(self.run(views), size) for views in inputs])
+        try:
+            output = self.run([torch.cat(views) for views in zip(*inputs, strict=True)])[reading.output]
+            together = torch.cat([replace(reading, output=0).disparity([part], size) for part in output.chunk(2)])
+        except (CallError, IndexError):
+            return False
+        return together.shape == alone.shape and bool((together - alone).abs().mean() <= MOST_DIFFERENCE_IN_A_BATCH)
 
     def _padded_by(self, pixels: int, pair: KnownPair, feeding: Feeding, reading: Reading) -> tuple[float, float]:
         """The error on a pair with so many more rows and columns, and the values of the output for each pixel."""
@@ -116,15 +189,14 @@ def tensors_in(result: Any) -> Iterator[Tensor]:
             yield from tensors_in(part)
 
 
-def _operations(output: Tensor) -> int:
-    nodes = set()
-    pending: list[Any] = [output.grad_fn]
-    while pending:
-        node = pending.pop()
-        if node is not None and node not in nodes:
-            nodes.add(node)
-            pending += [earlier for earlier, _ in node.next_functions]
-    return len(nodes)
+def _fitted(pair: KnownPair, size: Size) -> KnownPair:
+    """A pair at another (H, W) with the same disparities: its middle, or all of it with a border."""
+    borders = []
+    for side, length in zip(pair.truth.shape[:1:-1], size[::-1], strict=True):
+        before = min(0, (length - side) // 2)
+        borders += [before, length - side - before]
+    left, right = (F.pad(view, borders, "replicate") for view in (pair.left, pair.right))
+    return KnownPair(left, right, F.pad(pair.truth, borders, value=torch.nan))
 
 
 def check_declarations(network: StereoNetwork) -> None:

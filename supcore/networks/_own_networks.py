@@ -4,21 +4,21 @@ import inspect
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import replace
+from functools import partial
 from types import ModuleType
 from typing import Any, TypeVar
 
-import torch
 from torch import nn
 
 from supcore._own_code import files_of_layers, own_code_hash
 from supcore._own_sources import located, own_sources
 from supcore.checks import check_options
 from supcore.errors import SupError
-from supcore.networks._declared_options import MODULE_OPTIONS, ModuleOptions
+from supcore.networks._declared_options import MODULE_OPTIONS, ModuleOptions, forward_arguments
 from supcore.networks._module_network import ModuleNetwork
 from supcore.networks._module_probe import check_declarations
 from supcore.networks._repositories import Repository
-from supcore.networks._surroundings import Surroundings, place_of
+from supcore.networks._surroundings import Surroundings, building_device, place_of
 from supcore.networks.base import StereoNetwork
 from supcore.networks.registry import _built, _checked_classes, _make_options, find_network
 
@@ -27,19 +27,21 @@ Result = TypeVar("Result")
 
 
 def build_own(name: str, options: Mapping[str, Any]) -> StereoNetwork:
-    """The network, in evaluation mode on the CPU."""
+    """The network in evaluation mode, on the :func:`~supcore.networks._surroundings.building_device`."""
+    repository = Repository.of(name)
 
     def build(builder: Any) -> StereoNetwork:
         if _is_subclass(builder):
-            network = _built(name, *_checked_classes(name, builder), options)
+            _, class_of_options = _checked_classes(name, builder)
+            network = _built(name, partial(_at_home, repository, builder), class_of_options, options)
         else:
-            network = _around_module(name, builder, options)
+            network = _around_module(name, repository, builder, options)
         # Now, since the files may be edited while it runs.
         vars(network)["_code_hash"] = own_code_hash(network)
         files = own_sources(name) | files_of_layers(network)
         names_cuda = any(re.search(rb"cuda|get_device", file.read_bytes()) for file in files) or "cuda" in str(options)
-        network._surroundings = Surroundings(name, Repository.of(name), names_cuda)
-        return network
+        network._surroundings = Surroundings(name, repository, names_cuda)
+        return network.to(building_device())
 
     return _with_builder(name, build)
 
@@ -50,7 +52,7 @@ def own_class_and_options(name: str) -> tuple[type, list[str]]:
     def describe(builder: Any) -> tuple[type, list[str]]:
         if _is_subclass(builder):
             return builder, list(_checked_classes(name, builder)[1].__dataclass_fields__)
-        return ModuleNetwork, [*inspect.signature(builder).parameters, *MODULE_OPTIONS]
+        return ModuleNetwork, [*inspect.signature(builder).parameters, *forward_arguments(name), *MODULE_OPTIONS]
 
     return _with_builder(name, describe)
 
@@ -75,7 +77,7 @@ def _with_builder(name: str, use: Callable[[Any], Result]) -> Result:
         return use(builder)
 
     repository = Repository.of(name)
-    with Surroundings(name, repository)(torch.device("cpu")):
+    with Surroundings(name, repository)(building_device()):
         try:
             return repository.load(use_module)
         except (ImportError, SyntaxError) as error:
@@ -95,26 +97,53 @@ def _is_subclass(builder: Any) -> bool:
     return isinstance(builder, type) and issubclass(builder, StereoNetwork)
 
 
-def _around_module(name: str, builder: Callable[..., Any], options: Mapping[str, Any]) -> ModuleNetwork:
-    """Call the builder with its own options, and keep the conventions."""
-    own = {key: value for key, value in options.items() if key in MODULE_OPTIONS}
-    settings = _make_options(name, find_network(name), ModuleOptions, own)
-    arguments = settings.arguments | {key: value for key, value in options.items() if key not in own}
+def _at_home(repository: Repository, builder: Callable[..., Any], /, *values: Any, **arguments: Any) -> Any:
+    return repository.at_home(partial(builder, *values, **arguments), builds=True)
 
+
+def _around_module(
+    name: str, repository: Repository, builder: Callable[..., Any], options: Mapping[str, Any]
+) -> ModuleNetwork:
+    """Call the builder with its own options. The others are conventions, or arguments of the module's ``forward``."""
+    _, arguments = _divided(name, options)
     signature = inspect.signature(builder)
-    if all(parameter.kind != parameter.VAR_KEYWORD for parameter in signature.parameters.values()):
-        types = {key: parameter.annotation for key, parameter in signature.parameters.items()}
-        check_options(f"network {name}", dict.fromkeys(MODULE_OPTIONS) | types, arguments)
+    takes_all = any(parameter.kind == parameter.VAR_KEYWORD for parameter in signature.parameters.values())
+    types = {key: parameter.annotation for key, parameter in signature.parameters.items()}
+    for_builder = {key: value for key, value in arguments.items() if takes_all or key in types}
+    if not takes_all:
+        check_options(f"network {name}", types, for_builder)
     try:
-        signature.bind(**arguments)
+        signature.bind(**for_builder)
     except TypeError as error:
         raise SupError(f"network {name}: {error}; give it as an option, or name a function that passes it") from error
 
-    module = builder(**arguments)
+    # The builder may return options beside the module. Those that are given win, and a width belongs to its factor.
+    module, stated = _at_home(repository, builder, **for_builder), {}
+    if isinstance(module, tuple) and len(module) == 2 and isinstance(module[1], Mapping):
+        module, stated = module[0], dict(module[1])
     if not isinstance(module, nn.Module):
         raise SupError(f"network {name}: gives a {type(module).__name__}; return a torch.nn.Module of two images")
+    if options.get("factor") is not None:
+        stated.pop("reference_width", None)
+    given = {key: value for key, value in options.items() if value is not None or key not in MODULE_OPTIONS}
+    settings, _ = _divided(name, stated | given)
+    _, for_forward = _divided(name, stated)
+    arguments = for_forward | arguments
+
     network = ModuleNetwork(module, replace(settings, arguments=arguments)).eval()
+    network._forward_arguments = {
+        key: arguments[key] for key in arguments if key in for_forward or key not in for_builder
+    }
+    of_forward = list(inspect.signature(network.net.forward).parameters)[2:] if network._forward_arguments else []
+    check_options(f"network {name}", dict.fromkeys([*MODULE_OPTIONS, *types, *of_forward]), network._forward_arguments)
     if isinstance(module, StereoNetwork):  # whose conventions are known
         network._fill({"values": "0..1", "output": 0, "factor": 1.0, "padding_unit": 1})
     network.architecture = name
     return network
+
+
+def _divided(name: str, options: Mapping[str, Any]) -> tuple[ModuleOptions, dict[str, Any]]:
+    """The checked conventions among some options, and all arguments."""
+    own = {key: value for key, value in options.items() if key in MODULE_OPTIONS}
+    settings = _make_options(name, find_network(name), ModuleOptions, own)
+    return settings, settings.arguments | {key: value for key, value in options.items() if key not in own}

@@ -4,6 +4,7 @@ Python has one table of modules and one search path. While the code of a network
 """
 
 import importlib
+import os
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -31,6 +32,7 @@ class Repository:
         self._paths = [] if folder is None else [str(folder)]
         self._modules: dict[str, ModuleType] = {}
         self._hidden: dict[str, ModuleType] = {}  # modules of others, whose names it needs
+        self._working: Path | None = None  # the working directory that its code has needed, or has changed to
 
     @classmethod
     def of(cls, name: str) -> "Repository":
@@ -60,6 +62,39 @@ class Repository:
             self._modules.clear()
             return self._noting(use)
 
+    def at_home(self, function: Callable[[], Result], *, builds: bool = False) -> Result:
+        """Call its code, whose relative paths may begin in our working directory or in its own. Ours stays ours.
+
+        The second of these is tried if a file or a module is not found in the first. Calls that only compute start in
+        ours, since other threads may be reading images by relative paths.
+        """
+        ours = Path.cwd()
+        theirs = self._working or self._folder or ours
+        first, second = (theirs, ours) if builds and self._working else (ours, theirs)
+        try:
+            return self._within(first, ours, function)
+        except (FileNotFoundError, ImportError):
+            if first == second:
+                raise
+        return self._within(second, ours, function)
+
+    def _within(self, folder: Path, ours: Path, function: Callable[[], Result]) -> Result:
+        paths = list(sys.path)
+        try:
+            if folder != ours:
+                os.chdir(folder)
+                importlib.invalidate_caches()
+            result = function()
+            if Path.cwd() != ours:
+                self._working = Path.cwd()
+            sys.path[:] = [path if path in paths else str(Path(path).absolute()) for path in sys.path]
+            return result
+        finally:
+            if Path.cwd() != ours:
+                os.chdir(ours)
+            # After a failure, relative folders would lead elsewhere.
+            sys.path[:] = [path for path in sys.path if path in paths or Path(path).is_absolute()]
+
     @contextmanager
     def entered(self) -> Iterator[None]:
         """Within the block, imports give its modules. A defense may call the network of another repository."""
@@ -76,7 +111,7 @@ class Repository:
         paths, names = list(sys.path), set(sys.modules)
         try:
             importlib.invalidate_caches()
-            module = importlib.import_module(self._module)
+            module = self.at_home(lambda: importlib.import_module(self._module), builds=True)
             if self._folder and not Path(module.__file__ or "").resolve().is_relative_to(self._folder.resolve()):
                 raise SupError(f"{self._module}.py: has the name of a module that Python has loaded; rename the file")
             return use(module)

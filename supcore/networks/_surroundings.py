@@ -4,23 +4,38 @@ import logging
 import re
 import traceback
 import warnings
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager, nullcontext
+from collections.abc import Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
-from typing import Any
 
 import torch
-from torch import Tensor
-from torch.overrides import TorchFunctionMode
 
 from supcore.errors import SupError, lack_of_memory, sanitized
+from supcore.networks._cuda import redirected
 from supcore.networks._repositories import Repository
 
 logger = logging.getLogger(__name__)
 
 _LIBRARIES = (Path(torch.__file__).parent, *(Path(__file__).parents[1] / part for part in ("networks", "ops")))
+_BUILDING_DEVICE: ContextVar[torch.device | None] = ContextVar("device to build on", default=None)
+
+
+@contextmanager
+def building_on(device: str | torch.device) -> Iterator[None]:
+    """Within the block, a user's code is imported and built for this device. It may keep tensors anywhere."""
+    token = _BUILDING_DEVICE.set(torch.device(device))
+    try:
+        yield
+    finally:
+        _BUILDING_DEVICE.reset(token)
+
+
+def building_device() -> torch.device:
+    """That of :func:`building_on`, or else PyTorch's default device."""
+    return _BUILDING_DEVICE.get() or torch.get_default_device()
 
 
 @dataclass(frozen=True)
@@ -30,7 +45,7 @@ class Surroundings:
     Attributes:
         name: of the network.
         repository: of its code.
-        names_cuda: whether that may name a GPU. Looking at every call of PyTorch slows a small network down.
+        names_cuda: whether that may name a GPU.
     """
 
     name: str
@@ -40,8 +55,9 @@ class Surroundings:
     @contextmanager
     def __call__(self, device: torch.device) -> Iterator[None]:
         try:
-            mode = _OnDevice(device) if self.names_cuda else nullcontext()
-            with self.repository.entered(), warnings.catch_warnings(record=True) as caught, mode:
+            on_device = redirected(device, names_cuda=self.names_cuda)
+            with self.repository.entered(), warnings.catch_warnings(record=True) as caught, on_device:
+                warnings.filterwarnings("ignore", "None of the inputs have requires_grad")  # in every prediction
                 yield
             # Code for an older PyTorch would repeat them in every pass.
             for warning in caught:
@@ -80,40 +96,3 @@ def _lack(error: BaseException, device: torch.device) -> str | None:
     if needs_gpu and device.type == "cpu" and not lack_of_memory(error):
         return f"runs on a GPU only ({sanitized(error, 120)}); use --device cuda, or choose options without that part"
     return None
-
-
-class _OnDevice(TorchFunctionMode):
-    """Context in which tensors that are meant for any GPU go to one device."""
-
-    def __init__(self, device: torch.device) -> None:
-        super().__init__()
-        self.device = device
-
-    def __torch_function__(
-        self, func: Callable[..., Any], types: Any, args: tuple[Any, ...] = (), kwargs: dict[str, Any] | None = None
-    ) -> Any:
-        kwargs = kwargs or {}
-        if func is Tensor.cuda:
-            return args[0].to(self.device)
-        if func is Tensor.type and len(args) > 1 and "cuda." in str(args[1]):
-            kind = re.findall(r"cuda\.(\w+)", str(args[1]))[0]
-            return args[0].to(self.device, getattr(torch, kind).dtype)
-        if func is Tensor.to and len(args) > 1 and _is_gpu(args[1]):
-            args = (args[0], self.device, *args[2:])
-        if _is_gpu(kwargs.get("device")):
-            kwargs = {**kwargs, "device": self.device}
-        return func(*args, **kwargs)
-
-
-class AsOnGpu(TorchFunctionMode):
-    """Context in which ``is_cuda`` is true of every tensor, for code that has no other branch."""
-
-    def __torch_function__(
-        self, func: Callable[..., Any], types: Any, args: tuple[Any, ...] = (), kwargs: dict[str, Any] | None = None
-    ) -> Any:
-        return getattr(func, "__self__", None) is Tensor.is_cuda or func(*args, **(kwargs or {}))
-
-
-def _is_gpu(device: object) -> bool:
-    """A number names a GPU, too. That of ``get_device()`` is -1 on a CPU."""
-    return type(device) is int or (isinstance(device, str | torch.device) and str(device).startswith("cuda"))

@@ -24,8 +24,9 @@ def accelerate(network: StereoNetwork) -> StereoNetwork:
     A network of the library also has its batch norms folded into its convolutions, on any device, except where a layer
     has hooks or a user's code. Training it, saving its weights and loading others are then refused.
 
-    Any other network keeps its layers and its state dict. Its first prediction and its first gradient are computed with
-    and without the kernels, which are dropped with a warning if they change the result or take longer.
+    Any other network keeps its layers, its state dict, and the layout of every tensor. It uses the kernels only for
+    gradients, and for the searches of attacks; ``predict`` stays plain PyTorch. Each new shape is first computed with
+    and without them, and they are dropped with a warning if they change the result or take longer.
 
     Returns:
         The same network.
@@ -35,14 +36,13 @@ def accelerate(network: StereoNetwork) -> StereoNetwork:
     if network.device.type != "cpu":
         return network
 
-    if network.architecture in NETWORKS:
-        _put_channels_last(network)
     known_parameters: set[nn.Parameter] = set()
     for part in _networks_of_library(network):
         _compile(part)
         known_parameters.update(part.parameters())
     if any(weight.dim() in CHANNELS_LAST and weight not in known_parameters for weight in network.parameters()):
         network._foreign_kernels = ForeignKernels(network_name(network))
+        network._search_options = {"is_search": True}
     return network
 
 
@@ -55,17 +55,6 @@ def _fold(network: StereoNetwork) -> None:
     if remaining != known_weights.keys():
         vars(network)["identifying_weights"] = known_weights
     network._folded_entries = (*network._folded_entries, *sorted(names - remaining))
-
-
-def _put_channels_last(network: StereoNetwork) -> None:
-    """Reorder the weights, so that PyTorch need not reorder inputs and outputs where it convolves.
-
-    Saves 18 % of the time and 11 % of the memory of convolutions; without AVX-512, half the time of dilated ones with
-    few channels.
-    """
-    for module in network.modules():
-        if isinstance(module, CONVOLUTIONS):
-            module.weight.data = module.weight.data.contiguous(memory_format=CHANNELS_LAST[module.weight.dim()])
 
 
 def _networks_of_library(module: nn.Module) -> Iterator[StereoNetwork]:

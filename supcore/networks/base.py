@@ -2,9 +2,10 @@
 
 import warnings
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Mapping, Sequence, Sized
+from collections.abc import Callable, Collection, Mapping, Sequence, Sized
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass
+from functools import partial
 from numbers import Integral
 from typing import Any, ClassVar, Literal
 
@@ -16,6 +17,7 @@ from supcore.device import at_least_float32
 from supcore.errors import NoGradientError, SupError
 from supcore.inputs import IMAGENET_MEAN as IMAGENET_MEAN
 from supcore.inputs import PairCheck
+from supcore.networks._backward import image_gradients
 from supcore.networks._markers import find_marker
 from supcore.ops.convolution_kernels import _faster_precision
 
@@ -113,9 +115,11 @@ class StereoNetwork(nn.Module, ABC):
     # What `accelerate` sets: the entries of the state dict that it has folded away, and what runs code of a user.
     _folded_entries: tuple[str, ...] = ()
     _foreign_kernels: Callable[..., list[Tensor]] | None = None
-    _surroundings: Callable[[torch.device], AbstractContextManager[None]] | None = None  # of a user's code
-    _search_options: ClassVar[Mapping[str, bool]] = {}  # of predictions that only rank perturbations
-    _saved_part: ClassVar[str] = ""  # the module whose names its files of weights have
+    _surroundings: Any = None  # the Surroundings of a user's code
+    _search_options: Mapping[str, bool] = {}  # of predictions that only rank perturbations
+    _saved_part: str = ""  # the module whose names its files of weights have
+    # If its range of values is a guess: all that it may be, each with the error on a pair of known disparity.
+    _open_ranges: Mapping[str, float] = {}
     _mean: Tensor
     _std: Tensor
 
@@ -156,9 +160,27 @@ class StereoNetwork(nn.Module, ABC):
     def _complete_options(self) -> None:
         """Find the options that depend on the weights, if there are any."""
 
+    def _use_range(self, values: str) -> None:
+        """Take another one of the ``_open_ranges``."""
+
+    def _follow_names(self, names: Collection[str]) -> None:
+        """Learn the names in the file that its weights were loaded from."""
+
+    def _gradients(self, loss: Tensor, images: Sequence[Tensor]) -> Sequence[Tensor | None]:
+        """The gradients of a scalar with respect to images; None for those that it ignores."""
+        if self._surroundings is None or not all(image.is_leaf for image in images):
+            return torch.autograd.grad(loss, images, allow_unused=True)
+        with self._surrounded():
+            return image_gradients(loss, images, self)
+
+    def _at_home(self, function: Callable[[], Any]) -> Any:
+        """Call a user's code, which may open files by paths that begin in its repository."""
+        return function() if self._surroundings is None else self._surroundings.repository.at_home(function)
+
     def _surrounded(self) -> AbstractContextManager[None]:
         """The context for calls of a user's code."""
-        return nullcontext() if self._surroundings is None else self._surroundings(self.device)
+        context: AbstractContextManager[None] = nullcontext()
+        return context if self._surroundings is None else self._surroundings(self.device)
 
     @property
     def device(self) -> torch.device:
@@ -264,10 +286,8 @@ class StereoNetwork(nn.Module, ABC):
         # Estimate.
         try:
             with self._autocast(left.device), self._surrounded():
-                if self._foreign_kernels is None or self.training:
-                    maps = self.estimate(left, right, **options)
-                else:
-                    maps = self._foreign_kernels(self.estimate, left, right, **options)
+                estimate = self.estimate if self._foreign_kernels is None else partial(self._foreign_kernels, self)
+                maps = self._at_home(partial(estimate, left, right, **options))
         except RuntimeError as error:
             if "numpy() on Tensor that requires grad" not in str(error):
                 raise

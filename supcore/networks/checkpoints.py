@@ -119,6 +119,8 @@ def load_weights(network: nn.Module, path: str | Path, *, key: str | None = None
             loaded[name] = value.to(expected[name].dtype)
     _check_finite(path, loaded, dict(network.named_buffers()))
     network.load_state_dict({**expected, **loaded})
+    if isinstance(network, StereoNetwork):
+        network._follow_names([_PYTORCH_WRAPPERS.sub("", name) for name in stored])
     vars(network)["_weights_header"] = read_tensors(path)[1] if is_safetensors(path) else {}  # names the seen pairs
     return ignored
 

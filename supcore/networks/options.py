@@ -461,6 +461,8 @@ class OnnxNetworkOptions:
         memory: gigabytes that the file may take when it is first tried.
         timeout: seconds that it may take for that.
         no_match: the value that it has where it finds no match, or NaN. Such pixels get the background's disparity.
+        reference_width: ``factor`` holds for views of this width, and grows in proportion to the width. For shares of
+            the width, both are 1. By default, ``factor`` holds at every width.
     """
 
     path: str
@@ -478,8 +480,11 @@ class OnnxNetworkOptions:
     memory: float = 4.0
     timeout: float = 60.0
     no_match: float | None = field(default=None, metadata=ONLY_IF_SET)
+    reference_width: int | None = field(default=None, metadata=ONLY_IF_SET)
 
     def __post_init__(self) -> None:
+        if self.reference_width is not None and (self.factor is None or self.reference_width < 1):
+            raise ValueError("reference_width must be at least 1, and needs a factor")
         if not (self.memory > 0 and self.timeout > 0):
             raise ValueError(f"memory and timeout must be positive, got {self.memory} and {self.timeout}")
         if self.factor == 0 or min(self.output or 0, self.channel or 0) < 0:

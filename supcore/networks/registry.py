@@ -200,13 +200,15 @@ def check_network_options(name: str, options: Mapping[str, Any]) -> None:
 
     Of a user's network, only the names are checked, as far as its source tells.
     """
-    from supcore.networks._declared_options import declared_options
+    from supcore.networks._declared_options import declared_options, forward_arguments
 
     entry = find_network(name)
     if entry.module.startswith("supcore."):
         _make_options(name, entry, own_options(entry), options)
         return
     names = declared_options(name)
+    if names is not None and not options.keys() <= set(names):
+        names += forward_arguments(name) if "arguments" in names else []
     if names is not None:
         check_options(f"network {name}", dict.fromkeys(names), options)
 

@@ -62,7 +62,7 @@ def errors_of_run(errors: pd.DataFrame, run: Run) -> pd.DataFrame:
     """The table of :func:`errors_by_design`, from that of :func:`~supcore.reporting._image_errors.image_errors`."""
     place = {name: number for names in run.arms.values() for number, name in enumerate(names)}
     by_place = errors.sort_values("target", key=lambda names: names.map(place), kind="stable")
-    numbers = []
+    numbers: list[dict[str, Any]] = []
     for _, of_network in by_place.groupby(["dataset", "target"], sort=False):
         numbers += _numbers_of_network(of_network, run)
     for row in numbers:

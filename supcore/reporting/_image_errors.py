@@ -45,8 +45,8 @@ def image_errors(
     if corruptions is not None:
         names = {(NO_CORRUPTION, 0): UNCORRUPTED, **published_names}
         unattacked = corruptions[corruptions["source"] == CLEAN]
-        sources = [names.get(key) for key in zip(unattacked["corruption"], unattacked["severity"], strict=True)]
-        parts.append(unattacked.assign(source=sources).dropna(subset="source"))
+        sources = [names.get(key, "") for key in zip(unattacked["corruption"], unattacked["severity"], strict=True)]
+        parts.append(unattacked.assign(source=sources).query("source != ''"))
     for row in rows:
         errors = pd.DataFrame({"d1": row.get("worst_by_image", [])})
         labels = {key: row[key] for key in ("dataset", "target", "reference")}

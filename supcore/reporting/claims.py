@@ -232,7 +232,8 @@ def printed_claims(claims: pd.DataFrame) -> pd.DataFrame:
         cells["verdict"] = _IN_WORDS.get(row["verdict"], row["verdict"])
         cells["evidence (images)"] = "; ".join(filter(None, [row["evidence"], row["reason"]]))
         printed.append(cells)
-    return pd.DataFrame(sorted(printed, key=lambda cells: cells[""]))
+    printed.sort(key=lambda cells: cells[""])
+    return pd.DataFrame(printed)
 
 
 def _effect(value: float, unit: str) -> str:

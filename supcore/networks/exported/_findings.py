@@ -12,6 +12,8 @@ def findings(
     """Indented lines. ``given`` names the settings of the user, and ``guessed`` those that images cannot prove."""
     options: dict[str, list[str]] = {"given": [], "found": [], "guessed": []}
     for name, value in settings.items():
+        if value is None:
+            continue
         kind = "guessed" if name in guessed else "found"
         options["given" if name in given else kind].append(_as_option(name, value))
 

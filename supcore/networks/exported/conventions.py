@@ -94,6 +94,7 @@ class Reading:
     is_depth: bool = False
     factor: float = 1.0
     no_match: float | None = None
+    reference_width: int | None = None
 
     def disparity(self, outputs: Sequence[Tensor], size: Sequence[int]) -> Tensor:
         """1×1×H×W in pixels of views with this (H, W); gradients pass."""
@@ -107,7 +108,8 @@ class Reading:
             values = sign * fill_from_background(torch.where(is_unknown, torch.nan, sign * values))
         if values.shape[2:] != tuple(size):
             values = F.interpolate(values, tuple(size), mode="bilinear")
-        return self.factor * values
+        stretch = 1 if self.reference_width is None else size[1] / self.reference_width
+        return self.factor * stretch * values
 
 
 def maps_in(output: Tensor) -> list[Tensor]:

@@ -15,7 +15,8 @@ from onnx import helper, numpy_helper
 from onnx2pytorch import ConvertModel
 from torch import Tensor
 
-from supcore.errors import NoGradientError
+from supcore.errors import NoGradientError, sanitized
+from supcore.networks.exported._operators import replace_misread_operators, wrong_operator
 from supcore.networks.exported._rewriting import rewrite
 from supcore.networks.exported.onnx_content import read_with_data
 from supcore.networks.exported.onnx_file import OnnxFile
@@ -40,15 +41,9 @@ class TorchGraph:
     def __init__(self, file: OnnxFile, shapes: Sequence[Sequence[int]], *, by_kernels: bool = False) -> None:
         self.by_kernels = by_kernels
         self.kinds = [getattr(torch, given.kind.replace("float16", "float32")) for given in file.inputs]
-        model = _folded(file, shapes)
-        if any(node.op_type == "DynamicQuantizeLinear" for node in model.graph.node):
-            # A gradient would pass through the scale of each tensor alone, so through two of its values.
-            raise NoGradientError("it is quantized dynamically; make a SUP on the float file, and evaluate it on this")
+        model = _prepared(file, shapes)
         uses = Counter(node.input[1] for node in model.graph.node if node.op_type == "Conv")
         self.repetitions = max(uses.values(), default=0)
-        _without_rounding(model.graph)
-        _without_training_mode(model.graph)
-        _without_final_casts(model.graph)
         generator = torch.Generator().manual_seed(0)
         noise = [torch.rand(shape, generator=generator) for shape in shapes]
         with warnings.catch_warnings(action="ignore"):
@@ -69,6 +64,30 @@ class TorchGraph:
         ]
         # Unlike `contiguous`, this also gives the recorded strides to axes of length 1.
         return [tensor.clone(memory_format=torch.contiguous_format) for tensor in inputs]
+
+
+def blamed_operator(file: OnnxFile, tensors: Sequence[Tensor]) -> str:
+    """Words for a message on the operator that keeps a file from having gradients; empty if none is found."""
+    kinds = [given.kind.replace("float16", "float32") for given in file.inputs]
+    inputs = [tensor.detach().numpy().astype(kind) for tensor, kind in zip(tensors, kinds, strict=True)]
+    try:
+        operator = wrong_operator(_prepared(file, [tensor.shape for tensor in tensors]), inputs)
+    except Exception:  # of any class; the message does without
+        return ""
+    return f", at the operator {sanitized(operator, 200)}" if operator else ""
+
+
+def _prepared(file: OnnxFile, shapes: Sequence[Sequence[int]]) -> onnx.ModelProto:
+    """The graph as onnx2pytorch gets it, for inputs of these shapes."""
+    model = _folded(file, shapes)
+    if any(node.op_type == "DynamicQuantizeLinear" for node in model.graph.node):
+        # A gradient would pass through the scale of each tensor alone, so through two of its values.
+        raise NoGradientError("it is quantized dynamically; make a SUP on the float file, and evaluate it on this")
+    _without_rounding(model.graph)
+    _without_training_mode(model.graph)
+    replace_misread_operators(model)
+    _without_final_casts(model.graph)
+    return model
 
 
 def _outputs(module: ConvertModel, *inputs: Tensor) -> list[Tensor]:

@@ -17,7 +17,7 @@ from supcore.files.package_files import resolve_path
 from supcore.networks.base import StereoNetwork, StereoOutput
 from supcore.networks.exported._findings import findings
 from supcore.networks.exported.conventions import is_gray, view_size
-from supcore.networks.exported.gradients import TorchGraph
+from supcore.networks.exported.gradients import TorchGraph, blamed_operator
 from supcore.networks.exported.normalization import stated_conventions
 from supcore.networks.exported.onnx_content import read_graph
 from supcore.networks.exported.onnx_file import OnnxFile
@@ -66,7 +66,9 @@ class OnnxNetwork(StereoNetwork):
             )
         stated = stated_conventions(read_graph(self.file.path).graph, self.file.inputs[-1].name)
         stated = {name: value for name, value in stated.items() if getattr(options, name) is None}
-        found = probe(self.file, replace(options, **stated))
+        may_be_open = options.image_size is None and self.file.inputs[-1].sides == (None, None)
+        found = probe(self.file, replace(options, **stated), has_open_width=may_be_open)
+        self._open_ranges = found.open_ranges
         self.feeding = found.feeding
         self.reading = found.reading
         self.options = replace(options, **asdict(found.feeding), **asdict(found.reading), sha256=self.file.sha256)
@@ -115,6 +117,10 @@ class OnnxNetwork(StereoNetwork):
         """Smooth L1 on target > 0, since a file does not have the loss that it was trained with."""
         return masked_smooth_l1(output.disparity, target, target > 0)
 
+    def _use_range(self, values: Any) -> None:
+        self.feeding = replace(self.feeding, values=values)
+        self.options = replace(self.options, values=values)
+
     def _exact(self, left: Tensor, right: Tensor) -> Tensor:
         """The map of one pair by ONNX Runtime, 1×1×H×W in pixels."""
         tensors = self.feeding.tensors(self.file.inputs, left, right)
@@ -122,10 +128,7 @@ class OnnxNetwork(StereoNetwork):
 
     def _disparity(self, outputs: Sequence[Tensor], size: Sequence[int]) -> Tensor:
         """The map in the outputs for views of this (H, W), 1×1×H×W in pixels."""
-        disparity = self.reading.disparity(outputs, size)
-        probed_width = self._known_pair.left.shape[3]
-        is_share = abs(self.reading.factor) == probed_width and not self.reading.is_depth
-        return disparity * (size[1] / probed_width) if is_share else disparity
+        return self.reading.disparity(outputs, size)
 
     def _differentiable(self, graph: TorchGraph, left: Tensor, right: Tensor) -> Tensor:
         """The same map, with a gradient."""
@@ -169,12 +172,16 @@ class OnnxNetwork(StereoNetwork):
             except NoGradientError:
                 raise
             except Exception as error:  # those of the package have no class in common
-                raise NoGradientError(f"onnx2pytorch cannot differentiate it ({sanitized(error, 200)})") from error
+                place = "" if by_kernels else blamed_operator(self.file, tensors)
+                text = f"onnx2pytorch cannot differentiate it ({sanitized(error, 200)}){place}"
+                raise NoGradientError(text) from error
 
         difference = float((smooth.detach() - exact).abs().mean())
         limit = MOST_DIFFERENCE_WITHOUT_ROUNDING if self.file.is_quantized else MOST_DIFFERENCE
         if not difference <= limit:
-            raise NoGradientError(f"onnx2pytorch computes other disparities than ONNX Runtime, by {difference:.2f} px")
+            place = "" if by_kernels else blamed_operator(self.file, tensors)  # with them, it is tried again
+            text = f"onnx2pytorch computes other disparities than ONNX Runtime, by {difference:.2f} px{place}"
+            raise NoGradientError(text)
         if not all(gradient.isfinite().all() and gradient.any() for gradient in gradients):
             raise NoGradientError("its gradient is zero or not finite")
         self._check_slope(graph, torch.stack(views).detach(), torch.stack(gradients))
@@ -212,8 +219,6 @@ class OnnxNetwork(StereoNetwork):
         values = asdict(found.feeding) | asdict(found.reading)
         if is_gray(self.file.inputs):
             del values["bgr"]
-        if given.no_match is None:
-            del values["no_match"]
         by_user = [name for name in values if getattr(given, name) is not None]
         guessed = {"bgr"} if last.kind == "uint8" else {"bgr", "values"}
         lines = [f"{given.path}: SHA-256 {self.file.sha256}", f"  takes: {sides}, {colors}, {layout}, {last.kind}"]

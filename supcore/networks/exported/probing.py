@@ -4,8 +4,8 @@ The order of the views and the output with its sign and scale decide whether dis
 found. The range of values and the order of colors only make them a little better or worse, so they can only be guessed.
 """
 
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from functools import cache
 from importlib.util import find_spec
 from itertools import product
@@ -66,6 +66,7 @@ class Conventions:
         error: on the known pairs, see :data:`CAP`.
         rivals: other ranges of values, or orders of colors, that are nearly as good.
         pair: a known pair at a size that the file takes.
+        open_ranges: if the range of values is a guess, the error on the photograph under each one that was tried.
     """
 
     feeding: Feeding
@@ -73,10 +74,16 @@ class Conventions:
     error: float
     rivals: Sequence[Feeding]
     pair: KnownPair
+    open_ranges: Mapping[str, float] = field(default_factory=dict)
 
 
-def probe(file: Probed, options: OnnxNetworkOptions) -> Conventions:
+def probe(file: Probed, options: OnnxNetworkOptions, *, has_open_width: bool = False) -> Conventions:
     """The conventions that give the known disparities best, among those that the options allow.
+
+    Args:
+        file: the graph or the code.
+        options: those that are given are taken as they are.
+        has_open_width: whether it will get images of other widths. Then a second one is tried.
 
     Raises:
         SupError: the file cannot have the given packing, or has no map among its outputs.
@@ -103,15 +110,44 @@ def probe(file: Probed, options: OnnxNetworkOptions) -> Conventions:
         best = _most_common_of_best({candidate: errors[candidate] for candidate in (best, other_colors)})
 
     rivals = [candidate for candidate, error in errors.items() if candidate != best and error <= RIVAL * errors[best]]
-    _, reading = prober.best_reading(best, only=prober.last_of_equal_outputs(best, reading))
+    reading = prober.last_of_equal_outputs(best, reading)
+    pair = prober.pairs(best.packing)[0]
+    has_open_reference = has_open_width and is_reference_open(options, pair.truth.shape[3])
+    is_of_width = has_open_reference and is_relative(file, best, reading, pair)
+    prober.may_be_share = is_of_width or not has_open_width
+    _, reading = prober.best_reading(best, only=reading)
     if options.factor is None:
         reading = prober.with_exact_factor(best, reading)
-    # A weak network may gain from a wrong range or wrong colors, so the best fit is no proof.
-    ties = [rival for rival in rivals if rival.values != best.values]
+    if is_of_width:
+        reading = replace(reading, reference_width=pair.truth.shape[3])
+
+    # A weak network may gain from wrong colors or a wrong range, so the best fit is no proof.
     if best.bgr and options.bgr is None:
-        ties.append(replace(best, bgr=False))
-    prober.check_ties(best, ties, reading)
-    return Conventions(best, reading, errors[best], rivals, prober.pairs(best.packing)[0])
+        prober.check_colors(best, reading)
+    open_ranges = {str(feeding.values): error for feeding, error in on_photograph.items() if len(candidates) > 1}
+    return Conventions(best, reading, errors[best], rivals, pair, open_ranges)
+
+
+def is_reference_open(options: Any, width: int) -> bool:
+    """Whether to try if the factor grows with the width: if it is not given, or is the probe's width."""
+    return options.reference_width is None and (options.factor is None or abs(options.factor) == width)
+
+
+def is_relative(file: Probed, feeding: Feeding, reading: Reading, pair: KnownPair) -> bool:
+    """Whether the output halves if the views are padded to twice their width, where pixels would stay the same.
+
+    So does a share of the width, and the output of a network that resizes its images.
+    """
+    height, width = pair.truth.shape[2:]
+    maps = []
+    for border in (0, width):
+        views = [F.pad(view, (0, border, 0, 0), "replicate") for view in (pair.left, pair.right)]
+        try:
+            outputs = file.run(feeding.tensors(file.inputs, *views))
+        except SupError:  # it takes one width only
+            return False
+        maps.append(reading.disparity(outputs, (height, width + border))[..., :width])
+    return float((maps[1] / maps[0]).nanmedian()) < 0.5**0.5
 
 
 def _most_common_of_best(errors: dict[Feeding, float]) -> Feeding:
@@ -125,6 +161,7 @@ class _Prober:
     def __init__(self, file: Probed, options: OnnxNetworkOptions) -> None:
         self.file = file
         self.options = options
+        self.may_be_share = True  # of the width
         self._outputs: dict[tuple[Feeding, int], list[Tensor]] = {}
 
         # The ranges of values that may be meant, the most common first.
@@ -205,7 +242,8 @@ class _Prober:
         width = self.pairs(feeding.packing)[0].truth.shape[3]
         output = self.outputs(feeding, 0)[reading.output]
         map_width = maps_in(output)[reading.channel].shape[0 if reading.transposed else 1]
-        return [1, width / map_width, width, *(2.0**power for power in range(-8, 5))]
+        shares = [width] if self.may_be_share else []
+        return [1, width / map_width, *shares, *(2.0**power for power in range(-8, 5))]
 
     def with_exact_factor(self, feeding: Feeding, reading: Reading) -> Reading:
         """The reading with the convention that its factor is near, so that a network keeps its bias."""
@@ -231,19 +269,14 @@ class _Prober:
             return reading
         return max(equal, key=lambda each: (self.file.output_work[each.output], each.output))
 
-    def check_ties(self, best: Feeding, ties: Sequence[Feeding], reading: Reading) -> None:
-        """Doubt a guess if another one that the images cannot rule out gives other disparities."""
+    def check_colors(self, best: Feeding, reading: Reading) -> None:
+        """Doubt a guess of OpenCV's order of colors, if the usual one gives other disparities."""
         size = self.pairs(best.packing)[0].truth.shape[2:]
-        disparity = reading.disparity(self.outputs(best, 0), size)
-        for tie in ties:
-            difference = float((reading.disparity(self.outputs(tie, 0), size) - disparity).abs().mean())
-            if difference > MOST_DIFFERENCE_OF_TIES:
-                finding, option = f"values={tie.values} fits about as well as {best.values}, but", "values"
-                if tie.values == best.values:
-                    finding, option = "bgr=true fits better than false, which may be chance, and", "bgr"
-                text = f"{finding} moves disparities by {difference:.1f} px; give the option {option}"
-                report(Doubt(f"{self.file.path}: {text}"))
-                return
+        guessed, usual = (reading.disparity(self.outputs(each, 0), size) for each in (best, replace(best, bgr=False)))
+        difference = float((guessed - usual).abs().mean())
+        if difference > MOST_DIFFERENCE_OF_TIES:
+            text = f"bgr=true fits better than false, which may be chance, and moves disparities by {difference:.1f} px"
+            report(Doubt(f"{self.file.path}: {text}; give the option bgr"))
 
     def check_error(self, feeding: Feeding, reading: Reading) -> None:
         """Doubt a file whose disparities of the photograph are far off, by the best convention."""
@@ -272,7 +305,7 @@ class _Prober:
                     continue
                 height, width = maps[channel].shape[::-1] if transposed else maps[channel].shape
                 if abs(width / height * size[0] / size[1] - 1) < 0.1:
-                    yield Reading(number, channel, transposed, is_depth, no_match=options.no_match)
+                    yield Reading(number, channel, transposed, is_depth, 1.0, options.no_match, options.reference_width)
 
     def check_stereo(self, feeding: Feeding, reading: Reading) -> None:
         """Doubt a file whose disparities do not grow when the right view moves: one that guesses depth from a view."""

@@ -1,27 +1,27 @@
-"""Our kernels for the frozen convolutions of any code, without changing one of its modules.
+"""Our kernels for the frozen convolutions of any code, in searches alone, and without changing one of its modules.
 
-Their outputs have the channels last, which code may not expect. So the first prediction and the first gradient are
-compared with the plain ones, and the kernels are dropped if they differ or are slower.
+A search is a pass with the gradient of the images, or a prediction that only ranks perturbations. Every other pass is
+plain PyTorch, so a fault in the kernels can weaken an attack, but falsifies no reported error. For each new shape, a
+search is first compared with the plain one, and stays plain if it differs or is slower.
 """
 
 import copy
 import logging
 import os
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from contextlib import AbstractContextManager, nullcontext
 from typing import Any, NamedTuple
 
 import torch
-import torch.nn.functional as F
-from torch import Tensor, nn
-from torch.overrides import TorchFunctionMode
+from torch import Tensor
 
 from supcore.device import forked_random_state
 from supcore.errors import sanitized
-from supcore.networks.fast.compiled_convolution import _output_size, _state, is_plain, kernels_apply
-from supcore.ops.convolution_kernels import VARIABLE, convolution_backend
-from supcore.ops.frozen_convolution import FrozenConvolution
+from supcore.networks.base import StereoNetwork
+from supcore.networks.fast._plain_layout import Convolutions
+from supcore.networks.fast.compiled_convolution import kernels_apply
+from supcore.ops.convolution_kernels import VARIABLE
 
 logger = logging.getLogger(__name__)
 
@@ -31,38 +31,31 @@ MOST_GRADIENT_DIFFERENCE = 0.1  # of its norm; rounding moves some values across
 MOST_SLOWDOWN = 1.25
 NOTICEABLE = 0.03  # s
 
-Estimate = Callable[..., list[Tensor]]
-_ORDINARY = ("input", "weight", "bias", "stride", "padding", "dilation", "groups")
-_TRANSPOSED = ("input", "weight", "bias", "stride", "padding", "output_padding", "groups", "dilation")
-_ARGUMENTS: dict[Any, tuple[str, ...]] = {
-    F.conv2d: _ORDINARY,
-    F.conv3d: _ORDINARY,
-    F.conv_transpose2d: _TRANSPOSED,
-    F.conv_transpose3d: _TRANSPOSED,
-}
-
 
 class ForeignKernels:
-    """Runs the method ``estimate`` of one network, by the kernels if they have passed the comparison."""
+    """Runs the method ``estimate`` of one network, in searches by the kernels if they have passed the comparison."""
 
     def __init__(self, name: str) -> None:
         self.name = name
-        self._mode = _Convolutions()
-        self._is_usable: dict[bool, bool] = {}  # by whether gradients are needed
+        self._mode = Convolutions()
+        self._is_usable: dict[tuple[Any, ...], bool] = {}  # by the shape of the images, and whether they get gradients
 
     def __reduce__(self) -> tuple[Any, ...]:
         return ForeignKernels, (self.name,)  # copies and files do without the packed weights
 
-    def __call__(self, estimate: Estimate, left: Tensor, right: Tensor, **options: Any) -> list[Tensor]:
-        """``estimate(left, right, **options)``, up to rounding."""
-        if not kernels_apply(left):
-            return estimate(left, right, **options)
+    def __call__(self, network: StereoNetwork, left: Tensor, right: Tensor, **options: Any) -> list[Tensor]:
+        """``network.estimate(left, right, **options)``, up to rounding; the option ``is_search`` is for this class."""
         needs_gradient = torch.is_grad_enabled() and (left.requires_grad or right.requires_grad)
-        if needs_gradient not in self._is_usable:
-            trial = _Trial(estimate, left, right, options, needs_gradient)
-            self._is_usable[needs_gradient] = self._passes(trial)
-        with self._mode if self._is_usable[needs_gradient] else nullcontext():
-            return estimate(left, right, **options)
+        is_search = options.pop("is_search", False) or needs_gradient
+        if not is_search or network.training or not kernels_apply(left):
+            return network.estimate(left, right, **options)
+
+        left, right = left.contiguous(), right.contiguous()
+        key = (left.shape, needs_gradient)
+        if key not in self._is_usable:
+            self._is_usable[key] = self._passes(_Trial(network, left, right, options, needs_gradient))
+        with self._mode if self._is_usable[key] else nullcontext():
+            return network.estimate(left, right, **options)
 
     def _passes(self, trial: "_Trial") -> bool:
         """Whether to use the kernels. The first reason against them is logged."""
@@ -106,7 +99,7 @@ class _Outcome(NamedTuple):
 class _Trial(NamedTuple):
     """A call that can be repeated with the same random numbers, and leaves those of the caller alone."""
 
-    estimate: Estimate
+    network: StereoNetwork
     left: Tensor
     right: Tensor
     options: Mapping[str, Any]
@@ -116,68 +109,10 @@ class _Trial(NamedTuple):
         views = [view.detach().clone().requires_grad_(self.needs_gradient) for view in (self.left, self.right)]
         started = time.process_time()
         with forked_random_state(self.left.device), context:
-            maps = self.estimate(*(view.clone() for view in views), **copy.deepcopy(self.options))
+            maps = self.network.estimate(*(view.clone() for view in views), **copy.deepcopy(self.options))
         values = torch.cat([disparity.flatten() for disparity in maps])
         gradient = torch.zeros(1)
         if self.needs_gradient:
-            gradient = torch.cat(torch.autograd.grad(values.mean(), views, materialize_grads=True))
+            parts = self.network._gradients(values.mean(), views)
+            gradient = torch.cat([torch.zeros_like(self.left) if part is None else part for part in parts])
         return _Outcome(values.detach(), gradient, time.process_time() - started)
-
-
-class _Convolutions(TorchFunctionMode):
-    """Context in which PyTorch's functions for convolutions run the kernels, wherever these apply."""
-
-    def __init__(self) -> None:
-        super().__init__()
-        self._frozen: dict[tuple[Any, ...], tuple[Any, FrozenConvolution]] = {}  # by weight and settings
-
-    def __torch_function__(
-        self, func: Callable[..., Any], types: Any, args: tuple[Any, ...] = (), kwargs: dict[str, Any] | None = None
-    ) -> Any:
-        kwargs = kwargs or {}
-        names = _ARGUMENTS.get(func)
-        if names is not None:
-            output = self._convolve(names is _TRANSPOSED, **dict(zip(names, args, strict=False)), **kwargs)
-            if output is not None:
-                return output
-        elif func is Tensor.view and not kwargs and not isinstance(args[-1], torch.dtype):
-            func = Tensor.reshape  # which is a view, too, unless the channels are in its way
-        return func(*args, **kwargs)
-
-    def _convolve(
-        self, is_transposed: bool, input: Tensor, weight: Tensor, bias: Tensor | None = None, **given: Any
-    ) -> Tensor | None:
-        """The output; None if the kernels do not apply."""
-        # A weight that is computed in every pass would be packed in every pass.
-        parameters = [weight] if bias is None else [weight, bias]
-        if not all(isinstance(values, nn.Parameter) and is_plain(values) for values in parameters):
-            return None
-        if torch.is_grad_enabled() and any(values.requires_grad for values in parameters):
-            return None
-        if given.get("groups", 1) > 1 or isinstance(given.get("padding"), str) or not kernels_apply(input):
-            return None
-        kernel = weight.detach().transpose(0, 1) if is_transposed else weight.detach()
-        if input.dim() != kernel.dim() or input.shape[1] != kernel.shape[1]:
-            return None
-
-        defaults = {"stride": 1, "padding": 0, "dilation": 1, "output_padding": 0}
-        settings = [_per_axis(given.get(name, default), kernel.dim() - 2) for name, default in defaults.items()]
-        stride, padding, dilation, extra = settings
-        size = _output_size(input.shape[2:], kernel.shape[2:], stride, padding, dilation, extra, is_transposed)
-        if min(size) < 1:
-            return None
-
-        key = (id(weight), is_transposed, *settings)
-        instructions = convolution_backend()
-        state = _state(instructions, weight, bias)
-        if key not in self._frozen or self._frozen[key][0] != state:
-            bias = None if bias is None else bias.detach()
-            frozen = FrozenConvolution(kernel, bias, stride, padding, dilation, is_transposed, instructions)
-            self._frozen[key] = (state, frozen)
-        return self._frozen[key][1](input, size)
-
-
-def _per_axis(value: Any, axes: int) -> tuple[int, ...]:
-    """A setting of a convolution, which may be one number for all axes."""
-    values = tuple(value) if isinstance(value, list | tuple) else (value,)
-    return values * axes if len(values) == 1 else values

@@ -37,6 +37,7 @@ class Convolution3d(CompiledConvolution, nn.Conv3d):
 
     def _by_pytorch_with(self, volume: Tensor, weight: Tensor, bias: Tensor | None) -> Tensor:
         """Convolve with a weight and a bias by PyTorch's operators."""
+        volume, weight = _arranged(self._order_for(volume, weight), volume, weight)
         return _convolve(F.conv3d, volume, weight, bias, self.stride, self.padding, self.dilation, self.groups)
 
 
@@ -46,7 +47,13 @@ class TransposedConvolution3d(CompiledConvolution, nn.ConvTranspose3d):  # type:
     def by_pytorch(self, volume: Tensor) -> Tensor:
         """Convolve N×C×D×H×W."""
         settings = (self.stride, self.padding, self.output_padding, self.groups, self.dilation)
-        return _convolve(F.conv_transpose3d, volume, self.weight, self.bias, *settings)
+        volume, weight = _arranged(self._order_for(volume, self.weight), volume, self.weight)
+        return _convolve(F.conv_transpose3d, volume, weight, self.bias, *settings)
+
+
+def _arranged(order: torch.memory_format | None, *tensors: Tensor) -> list[Tensor]:
+    """The tensors in a layout, if there is one."""
+    return [tensor if order is None else tensor.contiguous(memory_format=order) for tensor in tensors]
 
 
 def aten_convolution(volume: Tensor, weight: Tensor, bias: Tensor | None, *settings: Any) -> Tensor:

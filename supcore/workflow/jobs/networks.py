@@ -7,6 +7,7 @@ import torch
 from supcore.earlier.adapters import renamed_arguments
 from supcore.imports import make_own_code_importable
 from supcore.networks import StereoNetwork, build_network, load_weights
+from supcore.networks._surroundings import building_on
 from supcore.networks.acceleration import accelerate
 
 
@@ -18,7 +19,8 @@ def new_network(description: dict[str, Any], device: str | torch.device) -> Ster
         device: the device to put it on.
     """
     make_own_code_importable()
-    network: StereoNetwork = build_network(description["architecture"], **description["options"]).to(device)
+    with building_on(device):
+        network: StereoNetwork = build_network(description["architecture"], **description["options"]).to(device)
     network.precision = description["precision"]
     return network
 

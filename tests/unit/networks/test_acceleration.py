@@ -8,7 +8,6 @@ from torch import nn
 
 from supcore.networks.acceleration import accelerate
 from supcore.networks.fast.batch_norm import fold_batch_norm
-from supcore.networks.fast.channels_last import CHANNELS_LAST
 from supcore.resume import network_identity
 from tests.unit.networks.small import NORMS, RICHEST, SMALL, random_pair, untrained, with_random_norms
 
@@ -41,7 +40,7 @@ def test_accelerated_networks_predict_the_same(name):
 
 
 @pytest.mark.parametrize("name", SMALL)
-def test_accelerated_networks_have_no_batch_norm_and_channels_last(name):
+def test_accelerated_networks_have_no_batch_norm_and_weights_in_their_plain_layout(name):
     """A norm that does not follow its convolution in a Sequential must be in the attribute ``norms`` of its module."""
     modules = dict(accelerate(untrained(name)).named_modules())
     norms = {path for path, module in modules.items() if isinstance(module, NORMS)}
@@ -51,7 +50,7 @@ def test_accelerated_networks_have_no_batch_norm_and_channels_last(name):
     assert not {path for path in norms if not path.endswith(".norm3")}  # downsample.1, by another name
     weights = [module.weight for module in modules.values() if isinstance(module, CONVOLUTIONS)]
     assert weights
-    assert all(weight.is_contiguous(memory_format=CHANNELS_LAST[weight.dim()]) for weight in weights)
+    assert len(nn.utils.parameters_to_vector(weights))  # which takes a view, as pruning does
 
 
 def test_networks_from_elsewhere_stay_as_they_are():

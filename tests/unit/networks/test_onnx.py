@@ -125,16 +125,60 @@ def test_a_gradient_that_no_finite_difference_confirms_is_doubted(matcher, tmp_p
         assert any("as much as its gradient says" in doubt for doubt in doubts) == is_doubted
 
 
-def test_ranges_of_values_that_fit_alike_and_give_other_disparities_are_doubted(tmp_path):
+def test_ranges_of_values_that_fit_alike_and_give_other_errors_are_told(tmp_path, caplog):
     def by_brightness(left, right):
-        top_row = (torch.arange(64) == 0).view(64, 1)  # is wrong in any case
-        return match(left, right) + top_row * (20 + 100 * left.mean().clamp(0, 0.4))
+        top_rows = (torch.arange(64) < 2).view(64, 1)  # are wrong in the photograph in any case
+        return match(left, right) + top_rows * (20 + 100 * left.mean().clamp(0, 0.4))
 
     path = export(by_brightness, [COLOR, COLOR], tmp_path / "model.onnx")
-    for options, count in (({}, 1), ({"values": "0..1"}, 0)):
-        with noting_doubts() as doubts:
-            build_network(path, **options)
-        assert sum("fits about as well as" in doubt for doubt in doubts) == count
+    for options, count in (([], 1), (["--option", "values=0..1"], 0)):
+        caplog.clear()
+        supcore("evaluate", "--network", path, *options, *PAIR, "--corruption", "jpeg", "--image-size", "64x128")
+        assert caplog.text.count("values=imagenet is a guess: against its clean predictions") == count
+
+
+def edited(path, operator, **attributes):
+    model = onnx.load(path)
+    for node in model.graph.node:
+        if node.op_type == operator:
+            kept = [attribute for attribute in node.attribute if attribute.name not in attributes]
+            node.CopyFrom(helper.make_node(operator, node.input, node.output, **attributes))
+            node.attribute.extend(kept)
+    onnx.save(model, path)
+    return path
+
+
+@pytest.mark.parametrize(
+    ("operator", "attributes"),
+    [
+        ("Gather", {"axis": -1}),
+        ("Resize", {"coordinate_transformation_mode": "asymmetric"}),
+        ("Resize", {"mode": "cubic", "cubic_coeff_a": -0.5}),
+        ("Resize", {"mode": "nearest", "nearest_mode": "ceil"}),
+    ],
+)
+def test_every_form_of_an_operator_keeps_its_gradient(operator, attributes, tmp_path):
+    def in_two_scales(*views):
+        coarse = F.avg_pool2d(match(*views), 2).index_select(3, (torch.arange(64) + 1).clamp(max=63))
+        return F.interpolate(coarse, scale_factor=2, mode="bilinear")
+
+    path = edited(export(in_two_scales, [COLOR, COLOR], tmp_path / "model.onnx"), operator, **attributes)
+    network = build_network(path, values="0..1", bgr=False, factor=1.0)
+    left, right = (view[..., -64:, :128] for view in streets(1))
+    torch.testing.assert_close(
+        network(left.requires_grad_(), right).disparity, network.predict(left, right), atol=1e-3, rtol=0
+    )
+    assert not network.target_only
+
+
+def test_the_operator_that_costs_a_file_its_gradients_is_named(tmp_path, caplog):
+    def through_a_volume(*views):
+        coarse = F.avg_pool2d(match(*views), 2)[None]
+        return F.interpolate(coarse, scale_factor=(1, 2, 2), mode="trilinear")[0]
+
+    path = export(through_a_volume, [COLOR, COLOR], tmp_path / "model.onnx")
+    assert build_network(edited(path, "Resize", coordinate_transformation_mode="asymmetric"), values="0..1").target_only
+    assert "at the operator Resize coordinate_transformation_mode=asymmetric" in caplog.text
 
 
 def test_an_iterative_graph_is_doubted_and_keeps_its_gradient_in_float16_with_a_branch(tmp_path):

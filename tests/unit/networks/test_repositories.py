@@ -1,5 +1,6 @@
 """Code with the habits of researchers' repositories runs as it is, by a function that builds it."""
 
+import re
 import shutil
 from pathlib import Path
 
@@ -9,12 +10,16 @@ from safetensors.torch import load_file
 
 from supcore import load_pretrained, read_pair
 from supcore._own_sources import planned_code
+from supcore.data.dataset import StereoDataset, find_pairs
 from supcore.doubts import noting_doubts
 from supcore.errors import SupError
+from supcore.evaluation.guessed_range import cost_of_guess
+from supcore.evaluation.own_pairs import evaluate_pairs
 from supcore.networks import save_weights
 from supcore.networks._own_networks import check_conventions
 from supcore.networks.registry import check_network_options
 from supcore.resume import load_checkpoint, network_identity, save_checkpoint
+from tests.configurations import REPOSITORY
 
 # It takes 0 to 255 and sides of 4, names CUDA in four ways, and returns flows, the finest last; in training, one more.
 MODEL = """
@@ -114,6 +119,65 @@ def test_what_cannot_run_gets_one_line(build, gain, message):
     torch.save({"gain": torch.tensor(gain)}, "given.pth")
     with pytest.raises(SupError, match=message):
         load_pretrained(repository("theirs", build=build), "given.pth").predict(*PAIR)
+
+
+AS_A_DEMO = """
+import os, sys
+{moving}
+sys.path.append("models")
+from net import *
+from settings import *
+
+class Wrapper(torch.nn.Module):
+    def __init__(self):
+        super().__init__()
+        self.model = Net()
+        self.model.load_state_dict(torch.load("theirs.pth", map_location="cuda"))
+
+    def forward(self, left, right, offset=0):
+        return self.model(left, right)["flows"][-1] - torch.cuda.FloatTensor([offset + int(open("offset.txt").read())])
+
+def build():
+    return Wrapper(), dict(values="0..255", output=0, factor=-1, padding_unit=4, offset=2)
+"""
+
+
+@pytest.mark.parametrize("moving", ["", "os.chdir(os.path.dirname(__file__))"])
+def test_a_demo_runs_from_any_folder_with_its_paths_and_its_options(moving):
+    name = repository("theirs", build=AS_A_DEMO.format(moving=moving))
+    shutil.copy("trained.pth", "theirs/theirs.pth")
+    Path("theirs/offset.txt").write_text("1")
+    Path("theirs/models/settings.py").write_text("import torch\nBIAS = 0.0")
+    ours = Path.cwd()
+    check_network_options(name, {"offset": 5})
+    expected = load_pretrained(repository("plain"), "trained.pth", **GIVEN).predict(*PAIR)
+    torch.testing.assert_close(load_pretrained(name).predict(*PAIR), expected + 3)
+    network = load_pretrained(name, "trained.pth", offset=5)
+    torch.testing.assert_close(network.predict(*PAIR), expected + 6)
+    assert Path.cwd() == ours
+    with pytest.raises(SupError, match="unknown option offest; did you mean offset"):
+        load_pretrained(name, offest=5)
+
+    save_weights(network, "tuned.safetensors")
+    assert list(load_file("tuned.safetensors")) == ["gain"]
+    torch.testing.assert_close(load_pretrained(name, "tuned.safetensors").predict(*PAIR), expected + 6)
+
+
+def test_real_pairs_overrule_a_guessed_range_or_tell_what_another_one_gives():
+    """The module gains from contrast, so no range is right. What counts is what is said."""
+    network = load_pretrained(repository("theirs"), "trained.pth", bgr=False)
+    pairs = StereoDataset(
+        find_pairs(*(REPOSITORY / "resources/streets" / part for part in ("left", "right", "disparity")))
+    )
+    network._complete_options()
+    network._use_range("imagenet")
+    network._open_ranges = {"imagenet": 1.0, "0..255": 1.0}
+    clean, better = map(float, re.findall(r"([\d.]+) % with (?:it|0..255)", cost_of_guess(network, pairs)))
+    assert (network.options.values, clean > better + 1) == ("imagenet", True)
+    with noting_doubts() as doubts:
+        records = evaluate_pairs(network, None, pairs.samples)
+    assert (network.options.values, doubts) == ("0..255", [])
+    assert records["d1"].mean() == pytest.approx(better, abs=0.01)
 
 
 def test_a_wrong_option_is_found_without_an_import():

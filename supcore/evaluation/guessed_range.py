@@ -1,0 +1,122 @@
+"""What real pairs say about a range of values that the probe could only guess, and what depends on the guess.
+
+No test proves a range: a network may be a little better with a wrong one. So a range is only ruled out by a clearly
+larger error, and the clean error under each range that remains is told.
+"""
+
+import logging
+from collections.abc import Iterator, Sequence
+from statistics import fmean
+
+import numpy as np
+import torch
+from torch import Tensor
+
+from supcore.data.dataset import StereoDataset, StereoPair
+from supcore.device import forked_random_state
+from supcore.doubts import Doubt, report
+from supcore.metrics import d1_error, valid_pixels
+from supcore.networks import StereoNetwork
+from supcore.networks.exported.probing import RIVAL, KnownPair
+from supcore.networks.modes import evaluation_mode
+from supcore.networks.output_checks import network_name
+
+logger = logging.getLogger(__name__)
+
+JUDGED_PAIRS = 3  # which rule ranges out
+MOST_PAIRS = 50  # on which the remaining ones are measured
+# Of five released networks behind five ranges, the right one had at most 1.06 times the least error.
+PLAUSIBLE = 1.1
+NOTABLE = 1.0  # points of D1
+
+Pairs = StereoDataset | Sequence[StereoPair]
+
+
+def choose_range(network: StereoNetwork, pairs: Pairs) -> None:
+    """Give a network another range of values, if its own is a guess that the ground truth of these pairs rules out."""
+    plausible = _plausible_ranges(network, pairs)
+    if plausible and network.options.values not in plausible:
+        text = "%s: takes values=%s, since %s is clearly worse on these pairs; if you know better, give it as --option"
+        logger.warning(text, network_name(network), plausible[0], network.options.values)
+        network._use_range(plausible[0])
+
+
+def doubt_guess(network: StereoNetwork, pairs: Pairs, most_pairs: int = MOST_PAIRS) -> None:
+    """Report the :func:`cost_of_guess` as a doubt, if there is one."""
+    cost = cost_of_guess(network, pairs, most_pairs)
+    if cost:
+        report(Doubt(f"{network_name(network)}: {cost}"))
+
+
+def cost_of_guess(network: StereoNetwork, pairs: Pairs, most_pairs: int = MOST_PAIRS) -> str:
+    """The clean errors under the ranges that may be right, too, and differ by a point; in a line, or empty if none do.
+
+    Without ground truth, the line has the share of the pixels that each of them moves.
+    """
+    rivals = [values for values in _plausible_ranges(network, pairs) if values != network.options.values]
+    if not rivals:
+        return ""
+    taken = network.options.values
+    measured = _spread(pairs, most_pairs)
+    with_truth = _with_truth(measured)
+    own = list(_predictions(network, taken, with_truth or measured))
+    references = [pair.disparity[None] for pair in with_truth] or own
+    own_d1 = _mean_d1(own, references)
+
+    others = []
+    for values in rivals:
+        d1 = _mean_d1(list(_predictions(network, values, with_truth or measured)), references)
+        if abs(d1 - own_d1) >= NOTABLE:
+            others.append(f"{d1:.2f} % with {values}")
+    if not others:
+        return ""
+    finding = f"the clean D1 of {len(own)} pairs is {own_d1:.2f} % with it, and"
+    if not with_truth:
+        finding = "against its clean predictions, D1 is"
+    return f"values={taken} is a guess: {finding} {', '.join(others)}; give the option values"
+
+
+def _plausible_ranges(network: StereoNetwork, pairs: Pairs) -> list[str]:
+    """Those that neither the probe nor some of these pairs rule out, the best first; none if the range is known."""
+    network._complete_options()
+    errors = dict(network._open_ranges)
+    judged = _with_truth(_spread(pairs, JUDGED_PAIRS)) if errors else []
+    if judged:
+        truths = [torch.where(valid_pixels(pair.disparity), pair.disparity, torch.nan)[None] for pair in judged]
+        known = [KnownPair(*pair.views(), truth) for pair, truth in zip(judged, truths, strict=True)]
+        close = _within(RIVAL, errors)
+        errors = {values: fmean(map(KnownPair.error, known, _predictions(network, values, judged))) for values in close}
+    return _within(PLAUSIBLE, errors)
+
+
+def _within(factor: float, errors: dict[str, float]) -> list[str]:
+    """The ranges whose error is at most this factor above the least one, in the order of their errors."""
+    ranked = sorted(errors, key=errors.__getitem__)
+    return [values for values in ranked if errors[values] <= factor * errors[ranked[0]]]
+
+
+def _predictions(network: StereoNetwork, values: str, pairs: Sequence[StereoPair]) -> Iterator[Tensor]:
+    """1×1×H×W on the CPU for each pair, with one range. The network keeps its own."""
+    taken = network.options.values
+    for pair in pairs:
+        network._use_range(values)
+        try:
+            with evaluation_mode(network), forked_random_state(network.device):
+                torch.manual_seed(0)
+                disparity = network.predict(*pair.views(network.device))
+        finally:
+            network._use_range(taken)
+        yield disparity.cpu()
+
+
+def _mean_d1(disparities: Sequence[Tensor], references: Sequence[Tensor]) -> float:
+    return fmean(float(d1_error(*maps)) for maps in zip(disparities, references, strict=True))
+
+
+def _spread(pairs: Pairs, count: int) -> list[StereoPair]:
+    """Up to so many pairs, spread evenly over all."""
+    return [pairs[int(index)] for index in np.unique(np.linspace(0, len(pairs) - 1, count).round())]
+
+
+def _with_truth(pairs: Sequence[StereoPair]) -> list[StereoPair]:
+    return [pair for pair in pairs if valid_pixels(pair.disparity).any()]
