@@ -221,8 +221,8 @@ def claims_table(paper: pd.DataFrame, ours: pd.DataFrame, *, in_common: bool = T
 def printed_claims(claims: pd.DataFrame) -> pd.DataFrame:
     """The table of :func:`claims_table` as text, in the order of the claims' numbers. Every page shows this one."""
     printed = []
-    complete = claims.reindex(columns=[*CLAIM_COLUMNS, *FURTHER_COLUMNS])
-    for row in complete.fillna(dict.fromkeys(["reason", *FURTHER_COLUMNS], "")).to_dict("records"):
+    for row in claims.to_dict("records"):
+        row |= {column: "" for column in ("reason", *FURTHER_COLUMNS) if pd.isna(row.get(column))}
         ours = _effect(row["ours"], row["unit"])
         if pd.notna(row["ours_ci_low"]):
             ours += f" ({row['ours_ci_low']:.1f} to {row['ours_ci_high']:.1f})"

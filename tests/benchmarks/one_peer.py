@@ -84,7 +84,7 @@ def named_network(name: str, left, right, folder: str):
     if name in WEIGHTS and name.endswith(".onnx"):
         return load_pretrained(name, WEIGHTS[name])
     if ":" in name:
-        return build_network(name, **conventions, channel=0, padding_unit=32)
+        return build_network(name, **conventions, channel=0, padding_unit=64)
     return build_network(name)
 
 

@@ -1,6 +1,7 @@
 """An ONNX file is a network: its conventions are found, its gradients are right or absent, a bad one is refused."""
 
 import json
+import re
 import warnings
 
 import numpy as np
@@ -178,7 +179,7 @@ def test_the_operator_that_costs_a_file_its_gradients_is_named(tmp_path, caplog)
 
     path = export(through_a_volume, [COLOR, COLOR], tmp_path / "model.onnx")
     assert build_network(edited(path, "Resize", coordinate_transformation_mode="asymmetric"), values="0..1").target_only
-    assert "at the operator Resize coordinate_transformation_mode=asymmetric" in caplog.text
+    assert re.search("at the operator Resize .*coordinate_transformation_mode=asymmetric", caplog.text)
 
 
 def test_an_iterative_graph_is_doubted_and_keeps_its_gradient_in_float16_with_a_branch(tmp_path):

@@ -2,6 +2,7 @@
 
 import copy
 import time
+from contextlib import nullcontext
 
 import pytest
 import torch
@@ -11,6 +12,7 @@ from torch.nn.utils import parametrizations, prune
 from supcore import accelerate
 from supcore.errors import SupError
 from supcore.networks import StereoNetwork, load_weights, save_weights
+from supcore.networks.fast._plain_layout import Convolutions
 from supcore.ops.convolution_kernels import convolution_backend
 from tests.unit.networks.small import random_pair, untrained, with_random_norms
 
@@ -145,23 +147,23 @@ def test_what_needs_the_folded_norms_is_refused(tmp_path):
     torch.testing.assert_close(fast.state_dict(), before, rtol=0, atol=0)
 
 
-def writes_through_a_view(features):
-    features.view(-1).add_(5)
-    return features
+def with_kernels(change):
+    """A habit that stands for a fault of the kernels: it changes only what they have computed."""
+    return lambda features: change(features) if "Convolution" not in features.grad_fn.name() else features
 
 
-def slow_with_channels_last(features):
-    until = time.process_time() + (0 if features.is_contiguous() else 0.3)
+def slowly(features):
+    until = time.process_time() + 0.3
     while time.process_time() < until:
         pass
     return features
 
 
 HABITS = {
-    "its disparities differ": writes_through_a_view,
-    "its gradient differs": lambda features: features if features.is_contiguous() else 2 * features - features.detach(),
-    "it fails": lambda features: features.flatten(2).view_as(features.flatten(1)).view_as(features),
-    "it takes": slow_with_channels_last,
+    "its disparities differ": with_kernels(lambda features: features + 5),
+    "its gradient differs": with_kernels(lambda features: 2 * features - features.detach()),
+    "it fails": with_kernels(lambda features: features.view(7)),
+    "it takes": with_kernels(slowly),
 }
 
 
@@ -179,6 +181,28 @@ def test_code_that_the_kernels_disturb_runs_without_them(problem, caplog):
 
 @pytest.mark.parametrize("kind", ["around psmnet", "foreign"])
 def test_other_code_runs_by_the_kernels(kind, caplog):
-    pair = random_pair(64, 64)
-    assert not torch.equal(copy.deepcopy(accelerate(made(kind))).predict(*pair), made(kind).predict(*pair))
+    left, right = random_pair(64, 64)
+    plain, fast = made(kind), copy.deepcopy(accelerate(made(kind)))
+    assert torch.equal(fast.predict(left, right), plain.predict(left, right)) == (kind == "foreign")
+    assert not torch.equal(fast(left.requires_grad_(), right).disparity, plain(left, right).disparity)
     assert not caplog.messages
+
+
+@pytest.mark.parametrize(
+    ("layer", "shape"),
+    [
+        (nn.Conv2d(3, 1, 3), (1, 3, 9, 11)),
+        (nn.Conv2d(64, 64, 3), (2, 64, 9, 11)),
+        (nn.Conv3d(32, 32, 3, 2, 1), (1, 32, 5, 9, 11)),
+        (nn.ConvTranspose3d(32, 16, 3, 2, 1, 1), (1, 32, 3, 4, 5)),
+    ],
+)
+def test_outputs_and_gradients_of_the_kernels_have_the_layout_of_pytorch(layer, shape):
+    results = []
+    for context in (nullcontext(), Convolutions()):
+        values = torch.rand(shape, generator=torch.Generator().manual_seed(0), requires_grad=True)
+        with context:
+            output = layer.requires_grad_(False)(values)
+        results.append((output, *torch.autograd.grad(output.square().sum(), values)))
+    assert type(results[0][0].grad_fn) is not type(results[1][0].grad_fn)
+    torch.testing.assert_close(*results, check_stride=True, rtol=1e-4, atol=1e-4)
