@@ -76,12 +76,9 @@ class ProbedCode:
         except Exception as error:  # of any class, in a user's code
             if type(error) is SupError or lack_of_memory(error):
                 raise
-            advice = "if it needs multiples of a number as sides, give the option padding_unit"
-            if isinstance(error, TypeError | AttributeError | IndexError):
-                advice = "build a module that takes the left and the right view, and give further arguments as options"
             raise CallError(
                 f"{self.path}: {place_of(error)} fails on two images of {tuple(tensors[0].shape)} "
-                f"({sanitized(error, 200)}); {advice}"
+                f"({sanitized(error, 200)}); {_advice(error)}"
             ) from error
 
     @cached_property
@@ -176,6 +173,15 @@ class ProbedCode:
         outputs = self.run(feeding.tensors(INPUTS, left, right))
         disparity = reading.disparity(outputs, left.shape[2:])[..., : self.size[0], : self.size[1]]
         return pair.error(disparity), outputs[reading.output].numel() / left[0, 0].numel()
+
+
+def _advice(error: Exception) -> str:
+    """What to do about an error of a module that was called with two images."""
+    if "to have 1 channels" in str(error):
+        return "it takes gray images, so build a module around it that converts the two views"
+    if isinstance(error, TypeError | AttributeError | IndexError):
+        return "build a module that takes the left and the right view, and give further arguments as options"
+    return "if its sides must be multiples of a number, give that as the option padding_unit"
 
 
 def tensors_in(result: Any) -> Iterator[Tensor]:
