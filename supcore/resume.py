@@ -83,6 +83,8 @@ def _decisive_options(options: Any) -> dict[str, Any]:
         value = getattr(options, option.name)
         if not option.metadata.get("only if set") or value != option.default:
             values[option.name] = _plain(value)
+    if "reference_width" in values and values["reference_width"] == abs(values.get("factor") or 0):
+        del values["reference_width"]  # in earlier checkpoints, such a factor alone means a share of the width
     return values
 
 

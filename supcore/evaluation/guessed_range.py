@@ -35,7 +35,7 @@ Pairs = StereoDataset | Sequence[StereoPair]
 def choose_range(network: StereoNetwork, pairs: Pairs) -> None:
     """Give a network another range of values, if its own is a guess that the ground truth of these pairs rules out."""
     plausible = _plausible_ranges(network, pairs)
-    if plausible and network.options.values not in plausible:
+    if plausible and network.options.values not in plausible and _with_truth(_spread(pairs, JUDGED_PAIRS)):
         text = "%s: takes values=%s, since %s is clearly worse on these pairs; if you know better, give it as --option"
         logger.warning(text, network_name(network), plausible[0], network.options.values)
         network._use_range(plausible[0])

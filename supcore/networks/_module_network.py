@@ -2,6 +2,7 @@
 
 import logging
 from collections.abc import Collection, Mapping
+from contextlib import nullcontext
 from dataclasses import asdict, replace
 from typing import Any
 
@@ -12,11 +13,11 @@ from supcore.device import is_exporting
 from supcore.errors import SupError
 from supcore.networks._cuda import AsOnGpu
 from supcore.networks._declared_options import MODULE_OPTIONS, ModuleOptions
-from supcore.networks._module_probe import INPUTS, ProbedCode, tensors_in
+from supcore.networks._module_probe import INPUTS, UNITS, ProbedCode, tensors_in
 from supcore.networks.base import StereoNetwork, StereoOutput
 from supcore.networks.exported._findings import findings
 from supcore.networks.exported.conventions import Feeding, Reading, maps_in
-from supcore.networks.exported.probing import is_reference_open, is_relative, known_pairs, probe
+from supcore.networks.exported.probing import is_relative, known_pairs, probe
 from supcore.networks.layers.losses import masked_smooth_l1
 from supcore.networks.modes import evaluation_mode
 from supcore.networks.options import OnnxNetworkOptions
@@ -117,8 +118,10 @@ class ModuleNetwork(StereoNetwork):
         """The module for the probe."""
 
         def call(left: Tensor, right: Tensor) -> Any:
-            with evaluation_mode(self), self._surrounded():
-                return self._at_home(lambda: self._outputs(left, right))
+            dtype = self._mean.dtype  # after `double()` or `half()`
+            precision = nullcontext() if dtype == torch.float32 else self._autocast(self.device)
+            with evaluation_mode(self), precision, self._surrounded():
+                return self._at_home(lambda: self._outputs(left.to(dtype), right.to(dtype)))
 
         return ProbedCode(network_name(self), call, self.device, self.options.padding_unit)
 
@@ -146,9 +149,9 @@ class ModuleNetwork(StereoNetwork):
             return
         header = vars(self).get("_weights_header", {})
         if _is_same_network(str(header.get("architecture")), str(self.architecture)):
-            if self.options.values is None:
-                self._open_ranges = header.get("open_ranges", {})
             self._fill(header.get("options", {}))
+            if self.options.values == header.get("options", {}).get("values"):
+                self._open_ranges = header.get("open_ranges", {})
         self._probe()
         self.padding_unit = self.options.padding_unit
         self._is_complete = True
@@ -159,7 +162,8 @@ class ModuleNetwork(StereoNetwork):
     def _follow_names(self, names: Collection[str]) -> None:
         """A wrapper around the authors' network adds to all of its names what their files lack."""
         endings = {name.split(".", skipped)[-1] for name in names for skipped in range(name.count(".") + 1)}
-        path, entries = ["net"], list(self.net.state_dict())
+        path = ["net"]
+        entries = [entry for entry in self.net.state_dict() if not entry.endswith("num_batches_tracked")]  # optional
         while entries and not endings.issuperset(entries):
             firsts = {entry.partition(".")[0] for entry in entries}
             if len(firsts) > 1 or not all("." in entry for entry in entries):
@@ -194,18 +198,19 @@ class ModuleNetwork(StereoNetwork):
         found = probe(code, options, has_open_width=True)
         self._fill(asdict(found.feeding) | asdict(found.reading))
         self._fill({"padding_unit": unit or code.padding_unit(found.feeding, found.reading)})
-        self._open_ranges = found.open_ranges
+        self._open_ranges = found.open_ranges or self._open_ranges
+        self._try_share(code)
         settings = {name: getattr(self.options, name) for name in _CONVENTIONS}
         stated = [name for name, value in {**given, "padding_unit": unit}.items() if value is not None]
         logger.warning("\n".join([f"{code.path}:", *findings(settings, stated, ("values", "bgr"), found)]))
 
     def _try_share(self, code: ProbedCode) -> None:
         """Earlier releases printed and stored the probe's width as the factor of a share, without a reference."""
-        width = code.size[1]
-        if is_reference_open(self.options, width) and is_relative(
-            code, *self._conventions(), known_pairs(code.size)[0]
-        ):
-            self.options = replace(self.options, reference_width=width)
+        width = abs(self.options.factor)
+        if self.options.reference_width is not None or width not in [width for _, width in UNITS]:
+            return
+        if is_relative(code, *self._conventions(), known_pairs(code.size)[0]):
+            self.options = replace(self.options, reference_width=int(width))
             logger.warning("%s: returns shares of the width, so it takes reference_width=%d", code.path, width)
 
     def _number_of_output(self, code: ProbedCode) -> int:

@@ -127,19 +127,27 @@ def _around_module(
         stated.pop("reference_width", None)
     given = {key: value for key, value in options.items() if value is not None or key not in MODULE_OPTIONS}
     settings, _ = _divided(name, stated | given)
-    _, for_forward = _divided(name, stated)
-    arguments = for_forward | arguments
-
     network = ModuleNetwork(module, replace(settings, arguments=arguments)).eval()
-    network._forward_arguments = {
-        key: arguments[key] for key in arguments if key in for_forward or key not in for_builder
-    }
-    of_forward = list(inspect.signature(network.net.forward).parameters)[2:] if network._forward_arguments else []
-    check_options(f"network {name}", dict.fromkeys([*MODULE_OPTIONS, *types, *of_forward]), network._forward_arguments)
+
+    # A builder that takes any argument may ignore those of `forward`.
+    _, for_forward = _divided(name, stated)
+    of_forward = _arguments_after_images(network.net) if arguments or for_forward else []
+    for key, value in arguments.items():
+        if key in for_forward or key not in for_builder or (key not in types and key in of_forward):
+            for_forward[key] = value
+    check_options(f"network {name}", dict.fromkeys([*MODULE_OPTIONS, *types, *of_forward]), for_forward)
+    network._forward_arguments = for_forward
     if isinstance(module, StereoNetwork):  # whose conventions are known
         network._fill({"values": "0..1", "output": 0, "factor": 1.0, "padding_unit": 1})
     network.architecture = name
     return network
+
+
+def _arguments_after_images(module: nn.Module) -> list[str]:
+    try:
+        return list(inspect.signature(module.forward).parameters)[2:]
+    except ValueError:  # of compiled code
+        return []
 
 
 def _divided(name: str, options: Mapping[str, Any]) -> tuple[ModuleOptions, dict[str, Any]]:

@@ -65,7 +65,7 @@ class Repository:
     def at_home(self, function: Callable[[], Result], *, builds: bool = False) -> Result:
         """Call its code, whose relative paths may begin in our working directory or in its own. Ours stays ours.
 
-        The second of these is tried if a file or a module is not found in the first. Calls that only compute start in
+        The second of these is tried if it fails in the first. Calls that only compute start in
         ours, since other threads may be reading images by relative paths.
         """
         ours = Path.cwd()
@@ -73,8 +73,8 @@ class Repository:
         first, second = (theirs, ours) if builds and self._working else (ours, theirs)
         try:
             return self._within(first, ours, function)
-        except (FileNotFoundError, ImportError):
-            if first == second:
+        except Exception as error:  # a builder may also assert that a file is there
+            if first == second or not (builds or isinstance(error, FileNotFoundError | ImportError)):
                 raise
         return self._within(second, ours, function)
 

@@ -197,11 +197,12 @@ def _from_file(name: str, path: Path, options: dict[str, Any], key: str | None, 
         raise SupError(
             f"{path}: contains weights of {sanitized(architecture)}, not of {name}; check the network's name"
         )
-    if _is_own(name) and {"arguments", "padding_unit"} <= stored.keys() and path.suffix == ".safetensors":
-        # A module takes these from the file itself, unless they are given: it must tell a guess from what is given.
-        stored = {option: stored[option] for option in stored.keys() - {"values", "factor", "reference_width"}}
+    if "factor" in options:  # the stored width belongs to the stored factor
+        stored = {option: value for option, value in stored.items() if option != "reference_width"}
     network: StereoNetwork = build_network(name, **{**stored, **options})
     load_weights(network, path, key=key, prefix=prefix)
+    if "values" in options:  # which is then no guess
+        vars(network)["_weights_header"].pop("open_ranges", None)
     return network
 
 

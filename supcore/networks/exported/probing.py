@@ -112,7 +112,9 @@ def probe(file: Probed, options: OnnxNetworkOptions, *, has_open_width: bool = F
     rivals = [candidate for candidate, error in errors.items() if candidate != best and error <= RIVAL * errors[best]]
     reading = prober.last_of_equal_outputs(best, reading)
     pair = prober.pairs(best.packing)[0]
-    has_open_reference = has_open_width and is_reference_open(options, pair.truth.shape[3])
+    # A given factor is taken literally, unless it is the probe's own width, which earlier releases printed for a share.
+    may_grow = options.factor is None or abs(options.factor) == pair.truth.shape[3]
+    has_open_reference = has_open_width and may_grow and options.reference_width is None
     is_of_width = has_open_reference and is_relative(file, best, reading, pair)
     prober.may_be_share = is_of_width or not has_open_width
     _, reading = prober.best_reading(best, only=reading)
@@ -126,11 +128,6 @@ def probe(file: Probed, options: OnnxNetworkOptions, *, has_open_width: bool = F
         prober.check_colors(best, reading)
     open_ranges = {str(feeding.values): error for feeding, error in on_photograph.items() if len(candidates) > 1}
     return Conventions(best, reading, errors[best], rivals, pair, open_ranges)
-
-
-def is_reference_open(options: Any, width: int) -> bool:
-    """Whether to try if the factor grows with the width: if it is not given, or is the probe's width."""
-    return options.reference_width is None and (options.factor is None or abs(options.factor) == width)
 
 
 def is_relative(file: Probed, feeding: Feeding, reading: Reading, pair: KnownPair) -> bool:

@@ -79,8 +79,11 @@ def test_a_module_that_resizes_its_images_is_found_out_by_the_probe_or_at_the_si
     assert "on images of 128x256, its disparities are 1.5" in doubts[0]
 
 
-def test_the_factor_that_earlier_releases_stored_for_a_share_of_the_width_keeps_its_meaning(tmp_path):
-    options = GIVEN | {"factor": 384.0, "arguments": {"unit": "share"}}
+@pytest.mark.parametrize(
+    "conventions", [GIVEN | {"factor": 480.0}, {"factor": 384.0, "values": "0..1", "padding_unit": 2}]
+)
+def test_the_factor_that_earlier_releases_stored_for_a_share_of_the_width_keeps_its_meaning(conventions, tmp_path):
+    options = conventions | {"bgr": False, "arguments": {"unit": "share"}}
     write_tensors(tmp_path / "earlier.safetensors", Matcher().state_dict(), {"architecture": NAME, "options": options})
     views = pairs(1, 64, 96)
     torch.testing.assert_close(

@@ -142,7 +142,7 @@ def build():
 """
 
 
-@pytest.mark.parametrize("moving", ["", "os.chdir(os.path.dirname(__file__))"])
+@pytest.mark.parametrize("moving", ["assert os.path.isdir('models')", "os.chdir(os.path.dirname(__file__))"])
 def test_a_demo_runs_from_any_folder_with_its_paths_and_its_options(moving):
     name = repository("theirs", build=AS_A_DEMO.format(moving=moving))
     shutil.copy("trained.pth", "theirs/theirs.pth")
@@ -152,15 +152,15 @@ def test_a_demo_runs_from_any_folder_with_its_paths_and_its_options(moving):
     check_network_options(name, {"offset": 5})
     expected = load_pretrained(repository("plain"), "trained.pth", **GIVEN).predict(*PAIR)
     torch.testing.assert_close(load_pretrained(name).predict(*PAIR), expected + 3)
-    network = load_pretrained(name, "trained.pth", offset=5)
-    torch.testing.assert_close(network.predict(*PAIR), expected + 6)
+    network = load_pretrained(name, "trained.pth", offset=5, factor=-2)
+    torch.testing.assert_close(network.predict(*PAIR), 2 * (expected + 6))
     assert Path.cwd() == ours
     with pytest.raises(SupError, match="unknown option offest; did you mean offset"):
         load_pretrained(name, offest=5)
 
     save_weights(network, "tuned.safetensors")
     assert list(load_file("tuned.safetensors")) == ["gain"]
-    torch.testing.assert_close(load_pretrained(name, "tuned.safetensors").predict(*PAIR), expected + 6)
+    torch.testing.assert_close(load_pretrained(name, "tuned.safetensors").predict(*PAIR), 2 * (expected + 6))
 
 
 def test_real_pairs_overrule_a_guessed_range_or_tell_what_another_one_gives():
