@@ -18,6 +18,7 @@ _DATASETS = {
     "middeval3": "MiddEval3",
     "middlebury2005": "Middlebury 2005",
     "middlebury2006": "Middlebury 2006",
+    "driving_stereo": "DrivingStereo",
 }
 # The networks in the paper's order, then newer ones, then data sets. Their variants keep these names: see `label`.
 _NAMES = {
