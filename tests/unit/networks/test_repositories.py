@@ -155,8 +155,8 @@ def test_a_demo_runs_from_any_folder_with_its_paths_and_its_options(moving):
     network = load_pretrained(name, "trained.pth", offset=5, factor=-2)
     torch.testing.assert_close(network.predict(*PAIR), 2 * (expected + 6))
     assert Path.cwd() == ours
-    with pytest.raises(SupError, match="unknown option offest; did you mean offset"):
-        load_pretrained(name, offest=5)
+    with pytest.raises(SupError, match="unknown option offzet; did you mean offset"):
+        load_pretrained(name, offzet=5)
 
     save_weights(network, "tuned.safetensors")
     assert list(load_file("tuned.safetensors")) == ["gain"]
