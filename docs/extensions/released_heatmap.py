@@ -11,7 +11,7 @@ def draw(folder: str, dataset: str, picture: str, left_out: tuple[str, ...] = ()
     """Draw one data set of a folder of ``reference_results/`` into ``docs/images/``, without some networks."""
     plan = plan_of(*RUNS[folder])
     print_run(plan.names)
-    print_names(plan.config["names"])
+    print_names(plan.config.get("names", {}))
     table = read_table(STORED / folder / "transfer.csv")
     table = table.drop(columns="published_d1")  # which is for PSMNet with another up-sampling
     table = table[(table["dataset"] == dataset) & ~table["target"].isin(left_out)]
@@ -20,5 +20,5 @@ def draw(folder: str, dataset: str, picture: str, left_out: tuple[str, ...] = ()
 
 if __name__ == "__main__":
     STYLE["savefig.dpi"] = 150
-    draw("released", "kitti2015", "released_transfer.png")
+    draw("claims/transfer", "kitti2015", "released_transfer.png")
     draw("released_eth3d", "eth3d", "released_eth3d.png", left_out=("hitnet_int8",))  # as `make released` has it

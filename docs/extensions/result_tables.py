@@ -117,6 +117,7 @@ MAKERS = {
     "crops": crops,
     "published": paper_tables.table,
     "claims": claim_table.table,
+    "transfer": study_tables.transfer,
     "tiles": study_tables.tiles,
     "paired": study_tables.paired,
     "design": study_tables.design,

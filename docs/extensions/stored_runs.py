@@ -22,7 +22,7 @@ RUNS = {
     "demo": ("config.yaml", "overlays/demo/studies.yaml"),
     "stripes": ("config.yaml", "overlays/demo/stripes.yaml"),
     "full_depth": ("robust_design.yaml", "overlays/robust_design/full_depth.yaml"),
-    "claims/transfer": ("claims.yaml",),
+    "claims/transfer": ("claims.yaml", "overlays/claims/transfer.yaml"),
     "claims/tiles": ("claims.yaml", "overlays/claims/tiles.yaml"),
     "claims/finetuning": ("claims.yaml", "overlays/claims/finetuning.yaml"),
     "claims/design_nvresnet2d": (*_DESIGN, "overlays/claims/design_nvresnet2d.yaml"),

@@ -1,5 +1,6 @@
-"""The evidence for the claims on tile sizes and on the design, for the marks of ``result_tables.py``.
+"""The evidence for the claims on transfer, tile sizes and the design, for the marks of ``result_tables.py``.
 
+- ``<!-- transfer: FOLDER -->`` has the errors of each network under its own SUPs and those of the others, by data set.
 - ``<!-- tiles: FOLDER -->`` has the errors under tiles and under SUPs for the whole image, and their difference.
 - ``<!-- paired: FOLDER … -->`` has learned and fixed offsets against plain convolutions, and against each other.
 - ``<!-- design: FOLDER -->`` has the errors of every training of each design.
@@ -9,8 +10,8 @@ import pandas as pd
 from scipy import stats
 
 from docs.extensions.stored_runs import STORED
-from supcore.evaluation.columns import NO_CORRUPTION
-from supcore.evaluation.labels import label
+from supcore.evaluation.columns import CLEAN, NO_CORRUPTION, NOISE
+from supcore.evaluation.labels import label, ordered
 
 PLACES = {
     "the same data set": "other frames of KITTI",
@@ -29,6 +30,24 @@ def _errors(folder: str, study: str) -> pd.DataFrame:
     """The rows of a stored table against ground truth."""
     table = pd.read_csv(STORED / folder / f"{study}.csv")
     return table[table["reference"] == "ground_truth"]
+
+
+def transfer(folder: str) -> str:
+    """The table for the mark ``transfer``: mean D1 on clean images, under noise, others' SUPs and its own."""
+    errors = _errors(folder, "transfer")
+    kinds = errors["source"].map({CLEAN: "clean", NOISE: "noise"}).fillna("others")
+    errors = errors.assign(kind=kinds.mask(errors["source"] == errors["target"], "own"))
+    means = errors.groupby(["target", "dataset", "kind"])["d1_mean"].mean().unstack()
+    means = means[["clean", "noise", "others", "own"]]
+    rows = {label(network): means.loc[network] for network in ordered(errors["target"])}
+    rows["*mean*"] = means.groupby("dataset").mean()
+    printed = []
+    for name, of_network in rows.items():
+        cells = {"network": name}
+        for dataset in ordered(errors["dataset"]):
+            cells[label(dataset)] = " / ".join(f"{d1:.1f}" for d1 in of_network.loc[dataset])
+        printed.append(cells)
+    return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))
 
 
 def tiles(folder: str) -> str:

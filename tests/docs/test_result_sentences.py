@@ -54,3 +54,11 @@ def test_a_run_that_is_to_test_a_claim_has_what_the_claim_needs(folder):
     else:
         assert [len(plan.sups(source)) for source in plan.sources] == 3 * [5 * 3]
         assert set(plan.evaluated) - set(claimed_names(plan)["seen"]) == {"eth3d"}
+
+
+@pytest.mark.parametrize("folder", ["claims/transfer"])
+def test_the_manual_has_the_table_of_claims_that_the_run_wrote(folder):
+    of_run = pd.read_csv(STORED / folder / "claims.csv", keep_default_na=False, na_values={"ours": ""})
+    ours = claim_table.claims_of(folder)
+    assert of_run[["verdict", "reason"]].to_numpy().tolist() == ours[["verdict", "reason"]].to_numpy().tolist()
+    np.testing.assert_allclose(of_run["ours"], ours["ours"], atol=1e-5)
