@@ -7,7 +7,7 @@ from torch import nn
 from supcore.networks.base import StereoNetwork
 from supcore.networks.fast._foreign_kernels import ForeignKernels
 from supcore.networks.fast.batch_norm import CONVOLUTIONS, fold_batch_norm
-from supcore.networks.fast.compiled_convolution import compile_convolution
+from supcore.networks.fast.compiled_convolution import CompiledConvolution, compile_convolution
 from supcore.networks.fast.fusion import FusedSequential
 from supcore.networks.fast.instance_norm import InstanceNorm2d
 from supcore.networks.output_checks import network_name
@@ -72,6 +72,8 @@ def _compile(network: StereoNetwork) -> None:
     for module in network.modules():
         if isinstance(module, CONVOLUTIONS):
             compile_convolution(module, has_few_channels=network._has_few_channels)
+            if isinstance(module, CompiledConvolution):
+                module._prefers_channels_last = True
         elif type(module) is nn.Sequential:
             module.__class__ = FusedSequential
         elif type(module) is nn.InstanceNorm2d and not (module.affine or module.track_running_stats):

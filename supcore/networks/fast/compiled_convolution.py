@@ -31,6 +31,7 @@ class CompiledConvolution(nn.modules.conv._ConvNd):
 
     is_accelerated = False
     _is_planar = False  # whether it has so few channels that these stay first
+    _prefers_channels_last = False  # where PyTorch convolves; otherwise it gives the bytes of a plain layer
     # The convolution for the kernels, and what it was made of.
     _frozen: tuple[tuple[Any, ...], FrozenConvolution] | None = None
 
@@ -57,8 +58,9 @@ class CompiledConvolution(nn.modules.conv._ConvNd):
         """
         if not (self.is_accelerated and input.is_cpu and input.dim() == weight.dim()):
             return None
-        is_trained = torch.is_grad_enabled() and weight.requires_grad
-        return torch.contiguous_format if is_trained else CHANNELS_LAST[weight.dim()]
+        if torch.is_grad_enabled() and weight.requires_grad:
+            return torch.contiguous_format
+        return CHANNELS_LAST[weight.dim()] if self._prefers_channels_last else None
 
     def by_kernels(
         self, input: Tensor, shortcut: Tensor | None = None, activation: Activation | None = None
