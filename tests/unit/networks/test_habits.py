@@ -91,7 +91,7 @@ def test_the_factor_that_earlier_releases_stored_for_a_share_of_the_width_keeps_
     )
 
 
-@pytest.mark.skipif(convolution_backend() == "torch", reason="needs the compiled kernels")
+@pytest.mark.skipif(convolution_backend() == "torch", reason="no C++ compiler")
 def test_a_fault_in_the_kernels_can_only_weaken_a_search(caplog):
     """The hook stands for such a fault: it acts under some conditions, on outputs that PyTorch has not computed."""
     network = accelerate(load_pretrained(NAME, **GIVEN))
