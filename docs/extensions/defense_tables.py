@@ -50,20 +50,22 @@ def chosen_waves() -> dict[str, dict[str, str]]:
 
 
 def finetuning(folder: str) -> str:
-    """The table for the mark ``finetuning``: D1 with its interval over images; of several SUPs the strongest counts."""
-    errors = _errors(f"{folder}/transfer.csv").sort_values("d1_mean").groupby(["target", "source"]).last()
+    """The table for the mark ``finetuning``: D1 of each training, as the mean over SUPs and images."""
+    errors = _errors(f"{folder}/transfer.csv").groupby(["target", "source"])["d1_mean"].mean()
+    worst = {row["target"]: row["worst"] for row in read_json(STORED / folder / "leaderboard.json")}
     printed = []
     for released, other in (("anynet", "rtstereonet"), ("rtstereonet", "anynet")):
-        for network in (released, f"{released}_on_sups"):
-            sources = {"clean": CLEAN, "SUP of the released weights": released, "that of the other network": other}
-            if network != released:
-                sources["new SUP"] = network
-            cells = {"network": _name(network)}
-            for heading, source in sources.items():
-                mean, low, high = errors.loc[network].loc[source, ["d1_mean", "d1_ci_low", "d1_ci_high"]]
-                cells[heading] = f"{mean:.1f} ({low:.0f} to {high:.0f})"
-            printed.append(cells)
-    return str(pd.DataFrame(printed).fillna("").to_markdown(index=False, disable_numparse=True))
+        for networks in ([released], [name for name in sorted(worst) if name.startswith(f"{released}_on_sups")]):
+            columns = {
+                "clean": [errors[network, CLEAN] for network in networks],
+                "SUPs of the released weights": [errors[network, released] for network in networks],
+                "those of the other network": [errors[network, other] for network in networks],
+                "new SUPs": [errors[network, network] for network in networks if network != released],
+                "worst error of the benchmark": [worst[network] for network in networks],
+            }
+            cells = {title: " / ".join(f"{d1:.1f}" for d1 in values) for title, values in columns.items()}
+            printed.append({"network": _name(networks[0]), **cells})
+    return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))
 
 
 def _benchmarks(folder: str) -> pd.DataFrame:

@@ -56,7 +56,7 @@ def test_a_run_that_is_to_test_a_claim_has_what_the_claim_needs(folder):
         assert set(plan.evaluated) - set(claimed_names(plan)["seen"]) == {"eth3d"}
 
 
-@pytest.mark.parametrize("folder", ["claims/transfer"])
+@pytest.mark.parametrize("folder", ["claims/transfer", "claims/finetuning"])
 def test_the_manual_has_the_table_of_claims_that_the_run_wrote(folder):
     of_run = pd.read_csv(STORED / folder / "claims.csv", keep_default_na=False, na_values={"ours": ""})
     ours = claim_table.claims_of(folder)
