@@ -161,7 +161,10 @@ class ModuleNetwork(StereoNetwork):
 
     def _follow_names(self, names: Collection[str]) -> None:
         """A wrapper around the authors' network adds to all of its names what their files lack."""
-        endings = {name.split(".", skipped)[-1] for name in names for skipped in range(name.count(".") + 1)}
+        endings: set[str] = set()  # of a.b.c: a.b.c, b.c and c
+        for name in names:
+            parts = name.split(".")
+            endings.update(".".join(parts[start:]) for start in range(len(parts)))
         path = ["net"]
         entries = [entry for entry in self.net.state_dict() if not entry.endswith("num_batches_tracked")]  # optional
         while entries and not endings.issuperset(entries):
