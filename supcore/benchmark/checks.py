@@ -250,7 +250,7 @@ def evenness(network: StereoNetwork, left: Tensor, right: Tensor, gradients: Ten
     In each of :data:`BANDS`, a finite difference on the first pair is divided by the slope that the gradient claims.
     The result is the least of these ratios divided by the largest. A decoy, which leaves a filter out of the gradient,
     claims a slope where the filter allows none. The ratios themselves need not be 1: RAFT cuts the gradient between
-    its iterations, which changes all bands alike.
+    its iterations, which changes all bands about alike.
 
     A band counts only if both :data:`SLOPE_STEPS` agree. They do not where rounding or jumps hide the slope.
 

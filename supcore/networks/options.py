@@ -399,9 +399,12 @@ class RAFTSmallOptions:
 
     Attributes:
         iterations: number of corrections of the flow.
+        detach_flow: stop gradients at the flow between iterations, as published. Without that, they are the true
+            derivative of the same predictions.
     """
 
     iterations: int = 12
+    detach_flow: bool = field(default=True, metadata=ONLY_IF_SET)
 
     def __post_init__(self) -> None:
         check_positive(self, "iterations")

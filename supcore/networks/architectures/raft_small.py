@@ -75,13 +75,14 @@ class RAFTSmall(StereoNetwork):
         state = torch.tanh(encoded[:, :HIDDEN_CHANNELS])
         context = F.relu(encoded[:, HIDDEN_CHANNELS:])
 
-        # The iterations. Gradients pass between them through the hidden state, not through the flow.
+        # The iterations. As published, gradients pass between them through the hidden state alone.
         positions = _positions(left_features)
         order = memory_format(encoded)  # one for all, or every concatenation and convolution would reorder its input
         flow = torch.zeros_like(positions, memory_format=order)
         flows = []
         for _ in range(self.options.iterations):
-            flow = flow.detach()
+            if self.options.detach_flow:
+                flow = flow.detach()
             with full_precision(left):
                 costs = correlations.index_pyramid(positions + flow).contiguous(memory_format=order)
             state, change = self.update_block(state, context, costs, flow)

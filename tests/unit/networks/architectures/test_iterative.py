@@ -1,9 +1,10 @@
-"""Iterations, cost lookup, frozen batch norm and weights of RAFT-Stereo and IGEV-Stereo."""
+"""Iterations, cost lookup, frozen batch norm and weights of RAFT-Stereo and IGEV-Stereo; the gradient of RAFT small."""
 
 import pytest
 import torch
 
 from supcore.networks import build_network, load_weights, save_weights
+from supcore.networks.finite_differences import slope_ratio
 from supcore.networks.layers.cost_lookup import CostPyramid
 from tests.unit.networks.small import random_pair, untrained
 
@@ -58,3 +59,17 @@ def test_a_network_that_diverges_gives_nan_and_no_error(position):
     costs = CostPyramid(torch.ones(1, 3, 4, 2, 11), levels=1, radius=2)
     window = costs.window(torch.full((1, 1, 3, 4), position), level=0)
     assert window.isnan().all()
+
+
+def test_small_raft_has_a_true_gradient_of_the_same_predictions_if_its_flow_is_not_detached():
+    torch.manual_seed(0)
+    published = build_network("raft_small", iterations=3).eval().requires_grad_(False).double()
+    undetached = build_network("raft_small", iterations=3, detach_flow=False).eval().requires_grad_(False).double()
+    undetached.load_state_dict(published.state_dict())
+    views = torch.rand(2, 1, 3, 128, 128, dtype=torch.float64, requires_grad=True)
+
+    maps = [network(*views).disparity for network in (published, undetached)]
+    cut, true = (torch.autograd.grad(disparity.mean(), views)[0] for disparity in maps)
+    assert torch.equal(*maps)
+    assert slope_ratio(undetached.predict, views, true, true - cut, 1e-8) == pytest.approx(1, abs=1e-3)
+    assert slope_ratio(published.predict, views, cut, true - cut, 1e-8) != pytest.approx(1, abs=0.1)
