@@ -331,12 +331,18 @@ def warnings_of(numbers: Mapping[str, float]) -> list[str]:
             f"one only {found:.1f} %. Attack a smoother substitute, which may do more than both."
         )
     is_behind_transfer = transferred > found + MOST_ABOVE_WHITE_BOX
-    is_behind_stripes = numbers.get("lead_of_gradients", 0.0) < LEAST_LEAD_OF_GRADIENTS
+    is_behind_stripes = _lead_of_gradients(numbers) < LEAST_LEAD_OF_GRADIENTS
     # Sound networks have rough gradients, too. So these only explain a failure.
     stays_stalled = numbers.get("lead_of_longer_attack", math.inf) < CLEAR_LEAD_PER_IMAGE
     if is_behind_transfer or is_behind_stripes or stays_stalled:
         sentences += _rough_gradient(numbers)
     return sentences
+
+
+def _lead_of_gradients(numbers: Mapping[str, float]) -> float:
+    """The lead of Auto-PGD over stripes, in points of D1. A clear one of more steps overrules that of the first few."""
+    longer = numbers.get("lead_of_longer_attack", -math.inf)
+    return longer if longer >= CLEAR_LEAD_PER_IMAGE else numbers.get("lead_of_gradients", 0.0)
 
 
 def _certain_faults(numbers: Mapping[str, float]) -> list[str]:
@@ -385,7 +391,7 @@ def _rough_gradient(numbers: Mapping[str, float]) -> list[str]:
             f"unsteady gradient: a change by one gray level turns it (cosine {cosine:.2f}). Attack a smoother "
             "substitute."
         )
-    lead = numbers.get("lead_of_gradients", 0.0)
+    lead = _lead_of_gradients(numbers)
     if lead < LEAST_LEAD_OF_GRADIENTS:
         sentences.append(
             f"misleading gradient: plain stripes do {-lead:.0f} points more than APGD. Attack a substitute without the "

@@ -139,6 +139,8 @@ def test_stored_results_of_version_2_have_the_warnings_of_its_limits_and_one_is_
         ({"transferred": 45.0}, ["weak white-box attack", "unsteady gradient"]),
         ({"lead_of_gradients": -5.0}, ["unsteady gradient", "misleading gradient"]),
         ({"lead_of_gradients": 0.0, "lead_of_longer_attack": 25.0}, []),  # it only needed more steps
+        ({"lead_of_gradients": -5.0, "lead_of_longer_attack": 18.0}, []),
+        ({"lead_of_gradients": -5.0, "lead_of_longer_attack": 1.0}, ["unsteady gradient", "misleading gradient"]),
         ({"lead_of_gradients": 0.0, "lead_of_longer_attack": 1.0}, ["unsteady gradient"]),
         ({"lagging": 20.0}, ["guesses"]),
     ],
