@@ -47,9 +47,25 @@ def ranking(name: str) -> str:
 
 
 def trials(name: str) -> str:
-    """What runs find by themselves with other seeds and more effort, for the mark ``<!-- trials: NAME -->``."""
-    runs = pd.DataFrame([*rows_of(name), *map(read_json, sorted(FOLDER.glob(f"trials/{name}-*.json")))])
-    runs["network"] = [matcher_name(row) for row in runs.to_dict("records")]
-    runs["run"] = [f"effort {row.effort:g}, seed {row.seed}" for row in runs.itertuples()]
-    table = runs.pivot(index="network", columns="run", values="found").dropna(thresh=2)
-    return str(table.map("{:.1f}".format, na_action="ignore").fillna("").to_markdown(disable_numparse=True))
+    """What runs find by themselves with other seeds and more effort, for the mark ``<!-- trials: NAME -->``.
+
+    A cell lists the trainings of a recipe.
+    """
+    tried = [read_json(file) for file in FOLDER.glob(f"trials/{name}-*.json")]
+    runs = sorted([*rows_of(name), *tried], key=lambda row: str(row["weights"]))
+    cells = pd.DataFrame(
+        {
+            "network": [_tried_name(row) for row in runs],
+            "run": [f"effort {row['effort']:g}, seed {row['seed']}" for row in runs],
+            "found": [f"{row['found']:.1f}" for row in runs],
+        }
+    )
+    cells = cells[cells["network"].isin(map(_tried_name, tried))]
+    table = cells.pivot_table(index="network", columns="run", values="found", aggfunc=" / ".join, fill_value="")
+    return str(table.to_markdown(disable_numparse=True))
+
+
+def _tried_name(row: Row) -> str:
+    """The name that all trainings of a recipe share, with the gradient if that is not the published one."""
+    name = matcher_name(row).rstrip("0123456789") if "recipe" in row else matcher_name(row)
+    return name if row["options"].get("detach_flow", True) else f"{name}, true gradient"

@@ -1,5 +1,5 @@
-# Changes config/defense.yaml to what its trainings cost on clean images: on ETH3D, and on KITTI, for which the networks
-# were released. Make the files that `networks` names first, with config/defense.yaml alone.
+# Changes config/defense.yaml to what its trainings cost on clean images: on ETH3D, and on KITTI, for which all networks
+# but RAFT small were released. Make the files that `networks` names first, with config/defense.yaml alone.
 #   snakemake --cores all results/defended/cost/tables/transfer.csv --configfile config/defense.yaml config/overlays/defense/cost.yaml
 
 pathvars:
@@ -21,17 +21,21 @@ datasets:
       ]
 
 networks:
-  raft_small: null
   anynet_defended0: {architecture: anynet, weights: {tuned: {bundled: results/defended/weights/anynet/defended.safetensors}}}
   anynet_defended1: {architecture: anynet, weights: {tuned: {bundled: results/defended/weights/anynet/defended1.safetensors}}}
   anynet_defended2: {architecture: anynet, weights: {tuned: {bundled: results/defended/weights/anynet/defended2.safetensors}}}
   rtstereonet_defended0: {architecture: rtstereonet, weights: {tuned: {bundled: results/defended/weights/rtstereonet/defended.safetensors}}}
   rtstereonet_defended1: {architecture: rtstereonet, weights: {tuned: {bundled: results/defended/weights/rtstereonet/defended1.safetensors}}}
   rtstereonet_defended2: {architecture: rtstereonet, weights: {tuned: {bundled: results/defended/weights/rtstereonet/defended2.safetensors}}}
-  nvresnet2d_defended0:
+  nvresnet2d_defended0: &nvresnet2d
     architecture: nvresnet2d
     options: {disparity_factor: 605}  # as the released weights have it
     weights: {tuned: {bundled: results/defended/weights/nvresnet2d/defended.safetensors}}
+  nvresnet2d_defended1: {<<: *nvresnet2d, weights: {tuned: {bundled: results/defended/weights/nvresnet2d/defended1.safetensors}}}
+  nvresnet2d_defended2: {<<: *nvresnet2d, weights: {tuned: {bundled: results/defended/weights/nvresnet2d/defended2.safetensors}}}
+  raft_small_defended0: {architecture: raft_small, weights: {tuned: {bundled: results/defended/weights/raft_small/defended.safetensors}}}
+  raft_small_defended1: {architecture: raft_small, weights: {tuned: {bundled: results/defended/weights/raft_small/defended1.safetensors}}}
+  raft_small_defended2: {architecture: raft_small, weights: {tuned: {bundled: results/defended/weights/raft_small/defended2.safetensors}}}
 
 sups:  # a run needs one
   sources: {each_network: null, anynet: {}}
