@@ -35,7 +35,6 @@ def ranking(name: str) -> str:
         limits = training_range(row)
         cells["range of trainings"] = f"{limits[0]:.1f} to {limits[1]:.1f}" if limits else None
         cells |= error_cells(row, ["worst_bad1", "noise", "found", "waves", "white_box"])
-        cells["strongest attack"] = row["worst_attack"]
         cells["pool"] = pool_cell(row)
         cells["trained on"] = row.get("trained_on")
         cells["caveat"] = in_words(", ".join(caveats(row))) or None

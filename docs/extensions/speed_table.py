@@ -28,4 +28,5 @@ def table(file: str) -> str:
         if any(key in ratios for key in COLUMNS):
             printed.append(cells)
     measured = pd.DataFrame(printed).dropna(axis="columns", how="all").fillna("–")
-    return str(measured.to_markdown(index=False, disable_numparse=True))
+    varying = measured.loc[:, measured.nunique() > 1]  # the text states what all rows share
+    return str(varying.to_markdown(index=False, disable_numparse=True))

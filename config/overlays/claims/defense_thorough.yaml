@@ -1,5 +1,5 @@
-# Changes defense.yaml to three trainings of RTStereoNet as by `supcore defend --thorough`, and measures their cost on
-# another data set, too.
+# Changes defense.yaml to three trainings of AnyNet and of RTStereoNet as by `supcore defend --thorough`, and measures
+# their cost on another data set, too.
 #   snakemake --cores all results/claims/defense_thorough/tables/transfer.csv --configfile config/claims.yaml config/overlays/claims/defense.yaml config/overlays/claims/defense_thorough.yaml
 
 pathvars:
@@ -19,19 +19,25 @@ datasets:
       ]
 
 networks:
-  anynet: null  # and with it all that starts from it
+  anynet_cleaner: null
+  anynet_on_sups: null
+  anynet_on_stripes: null
   rtstereonet_learned: null
   rtstereonet_fixed: null
   rtstereonet_on_sups: null
   rtstereonet_on_stripes: null
 
 finetuning:
-  rtstereonet:
+  anynet: &thorough
     steps: 8400
     universal: {stripe_share: 0.5}
+  rtstereonet: *thorough
 
 sups:
   sources:
+    anynet_seen: null
+    anynet_defended0: {epsilons: [0.02]}
+    anynet: {epsilons: [0.02]}
     rtstereonet_seen: null
     rtstereonet_defended0: {epsilons: [0.02]}
     rtstereonet: {epsilons: [0.02]}
