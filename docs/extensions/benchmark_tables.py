@@ -65,6 +65,7 @@ def trials(name: str) -> str:
 
 
 def _tried_name(row: Row) -> str:
-    """The name that all trainings of a recipe share, with the gradient if that is not the published one."""
+    """The name that all trainings of a recipe share, with the gradient if that is not the one of the ranked row."""
     name = matcher_name(row).rstrip("0123456789") if "recipe" in row else matcher_name(row)
-    return name if row["options"].get("detach_flow", True) else f"{name}, true gradient"
+    is_cut = row["target"] == "raft_small" and row["options"].get("detach_flow", True)
+    return f"{name}, cut gradient" if is_cut else name
