@@ -11,7 +11,6 @@ from typing import Any
 import pandas as pd
 import torch
 
-from supcore import __version__
 from supcore.attack.attacked_networks import frozen
 from supcore.benchmark import checks
 from supcore.benchmark.attacks import EPSILON
@@ -30,7 +29,7 @@ from supcore.benchmark.pool import given_entries
 from supcore.benchmark.progress import Progress, Work, _counting_passes
 from supcore.benchmark.run import Run
 from supcore.benchmark.universal import UniversalAttacks
-from supcore.benchmark.version import PROTOCOLS
+from supcore.benchmark.version import _STEPS_SINCE, PROTOCOLS
 from supcore.benchmark.version import VERSION as VERSION
 from supcore.checking.doubts import Doubt, noting_doubts, report
 from supcore.data.dataset import StereoDataset, StereoPair, stack_pairs
@@ -234,7 +233,7 @@ def _job(
 ) -> dict[str, Any]:
     """What the results of the attacks depend on; ``identity`` is that of the network."""
     return {
-        "benchmark": [PROTOCOLS[protocol], __version__],
+        "benchmark": [PROTOCOLS[protocol], _STEPS_SINCE],
         "network": identity,
         "device": network.device.type,
         "target_only": network.target_only,
