@@ -25,7 +25,7 @@ def named_folder(variable, content):
 
 
 def frames_folder():
-    return named_folder("SUPCORE_TEST_FRAMES", "kitti2015, kitti2012 and flyingthings3d")
+    return named_folder("SUPCORE_TEST_FRAMES", "kitti2015, kitti2012, flyingthings3d, eth3d and MiddEval3")
 
 
 def weights_folder():

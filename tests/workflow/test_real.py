@@ -87,6 +87,24 @@ def test_the_paper_s_numbers_of_psmnet_are_measured_on_real_frames(workspace, do
 
 
 @pytest.mark.real
+def test_the_template_measures_a_user_s_network_on_photographs(workspace, frames):
+    """Only on ETH3D, with SUPs of one step from MiddEval3."""
+    short = {
+        "datasets": {"middeval3": {"root": str(frames / "MiddEval3")}, "eth3d": {"root": str(frames / "eth3d")}},
+        "image_size": [128, 256],
+        "sups": {"steps": 1},
+    }
+    (workspace.folder / "short.yaml").write_text(yaml.safe_dump(short))
+    table = "results/own_photographs/tables/transfer.csv"
+    files = ("config/config.yaml", "examples/own_network.yaml", "config/overlays/demo/own_photographs.yaml")
+    workspace.make(table, config=[*(REPOSITORY / file for file in files), "short.yaml"])
+    rows = csv.DictReader(workspace.read(table).decode().splitlines())
+    assert {(row["dataset"], row["target"], row["source"]) for row in rows} == {
+        ("eth3d", target, source) for target in ("psmnet", "mine") for source in ("none", "noise", "psmnet", "mine")
+    }
+
+
+@pytest.mark.real
 @pytest.mark.parametrize(("asked", "align_corners"), [((), True), (("--as-published",), False)])
 def test_the_command_takes_the_paper_s_up_sampling_only_if_asked(asked, align_corners, downloads, tmp_path):
     """What it took stands in the SUP's file."""
