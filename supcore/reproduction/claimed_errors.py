@@ -6,12 +6,11 @@ from typing import Any
 
 import numpy as np
 import pandas as pd
-from scipy.special import stdtrit
 
 from supcore.evaluation.columns import CLEAN, NOISE, OWN
 from supcore.evaluation.labels import size_key
 from supcore.evaluation.miniatures import find_miniature
-from supcore.reporting.statistics.intervals import FEWEST_IMAGES
+from supcore.reporting.statistics.intervals import FEWEST_IMAGES, student_margin
 from supcore.reporting.statistics.resampling import FEWEST_TRAININGS
 from supcore.reporting.tabular.selection import by_best_reference, choose_size
 from supcore.reproduction.contrasts import unequal_arms
@@ -134,7 +133,8 @@ def _mean_of(images: np.ndarray, is_sequence: bool) -> dict[str, Any]:
     count = images.shape[1]
     margin = np.nan
     if count >= FEWEST_IMAGES and not is_sequence:
-        margin = stdtrit(count - 1, 0.975) * images.mean(axis=0).std() / (count - 1) ** 0.5
+        standard_error = images.mean(axis=0).std() / (count - 1) ** 0.5
+        margin = float(student_margin(standard_error, count - 1))
     mean = images.mean()
     return {
         "ours": mean,
@@ -210,9 +210,9 @@ def errors_by_design(
 
     rows = rows.astype({"mean": "float64", "low": "float64", "high": "float64"})
     designs = rows.groupby([*ERROR_KEY, "networks", "reference"], sort=False)
-    student = stdtrit(designs["mean"].count() - 1, 0.975)
+    margins = student_margin(designs["mean"].sem(), designs["mean"].count() - 1)
     has_images = "images" in rows
-    rows = designs.agg(_OVER_NETWORKS).assign(margin_of_trainings=student * designs["mean"].sem()).reset_index()
+    rows = designs.agg(_OVER_NETWORKS).assign(margin_of_trainings=margins).reset_index()
     rows["few_trainings"] = rows["is_ours"] & (designs.size().to_numpy() < FEWEST_TRAININGS)
     if has_images:
         rows["images"] = pd.Series([_over_trainings(list(each)) for _, each in designs["images"]], dtype=object)

@@ -5,11 +5,10 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 
 import pandas as pd
-from scipy.special import stdtrit
 
 from supcore.evaluation.columns import CLEAN
 from supcore.evaluation.published.paper_frames import FRAMES
-from supcore.reporting.statistics.intervals import FEWEST_IMAGES
+from supcore.reporting.statistics.intervals import FEWEST_IMAGES, margin_of_sum, student_margin
 from supcore.reproduction.missing_numbers import cell_beginnings, missing_reason
 from supcore.reproduction.published import KEY, PublishedResults, published_rows
 
@@ -147,15 +146,7 @@ def _margin(row: Row) -> float:
     if row["n_seeds"] > 1 and pd.notna(row["seed_std"]):
         variance = row["seed_std"] ** 2 * (1 + 1 / row["n_seeds"])  # of the paper's SUP, and of the mean over ours
         parts.append((variance, row["n_seeds"] - 1))
-
-    parts = [(variance, freedom) for variance, freedom in parts if variance != 0]
-    if not parts:
-        return 0.0
-
-    # The degrees of freedom of a sum, by Welch and Satterthwaite.
-    total = sum(variance for variance, _ in parts)
-    freedom_of_total = total**2 / sum(variance**2 / freedom for variance, freedom in parts)
-    return float(stdtrit(freedom_of_total, 0.95) * total**0.5)
+    return margin_of_sum(parts, level=0.9)
 
 
 def _variances_over_images(row: Row) -> list[tuple[float, float]]:
@@ -163,7 +154,7 @@ def _variances_over_images(row: Row) -> list[tuple[float, float]]:
     images: int = row["n_images"]
     frames = FRAMES.get(row["dataset"], images)
     half_width = (row["ours_ci_high"] - row["ours_ci_low"]) / 2
-    ours = (half_width / stdtrit(images - 1, 0.975)) ** 2
+    ours = float(half_width / student_margin(1.0, images - 1)) ** 2
     theirs = row["published_std"] ** 2 / (frames - 1)
     if pd.isna(theirs):  # the paper has no deviation, so its images are taken to vary as ours do
         theirs = ours * images / frames

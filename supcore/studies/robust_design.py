@@ -4,11 +4,11 @@ from collections.abc import Iterator, Mapping, Sequence
 
 import pandas as pd
 from matplotlib.figure import Figure
-from scipy.stats import t as student
 
 from supcore import reporting
 from supcore.earlier.adapters import renamed_arguments
 from supcore.evaluation.columns import CLEAN, GRID, NOISE
+from supcore.reporting.statistics.intervals import student_margin
 from supcore.studies.base import DerivedStudy
 from supcore.studies.plans.robust_design import RobustDesignPlan
 from supcore.sup_names import epsilon_text
@@ -33,11 +33,10 @@ class RobustDesign(RobustDesignPlan, DerivedStudy):
         designs = networks.groupby(_CONDITION, sort=False)
         table = designs.agg(n_networks=("target", "size"), n_images=("n_images", "min"))
 
-        quantile = student.ppf(0.975, table["n_networks"] - 1)
         for column in _means(networks):
             metric = column.removesuffix("_mean")
             mean = designs[column].mean()
-            half_width = quantile * designs[column].sem()
+            half_width = student_margin(designs[column].sem(), table["n_networks"] - 1)
             table[f"{metric}_mean"] = mean
             table[f"{metric}_std"] = designs[column].std(ddof=0)
             table[f"{metric}_ci_low"] = mean - half_width

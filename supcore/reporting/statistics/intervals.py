@@ -3,14 +3,50 @@
 ``tests/benchmarks/intervals.py`` measures how often these intervals contain the true mean.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
 import numpy as np
 import pandas as pd
+from numpy.typing import ArrayLike
 from scipy.special import stdtrit
 
 # Means over fewer images have no interval, no rank of their own, and no verdict.
 FEWEST_IMAGES = 10
+
+
+def student_margin(standard_error: ArrayLike, freedom: ArrayLike, level: float = 0.95) -> np.ndarray:
+    """Half the width of Student's two-sided interval, in the unit of the standard error.
+
+    Args:
+        standard_error: of one estimate or of several, from 0 up.
+        freedom: their degrees of freedom. The margin is NaN for 0, as for the mean of a single value.
+        level: how often the interval contains the true value, between 0 and 1.
+
+    Examples:
+        >>> student_margin(1.0, [0, 2, 1000]).round(2)
+        array([ nan, 4.3 , 1.96])
+    """
+    quantile = stdtrit(np.asarray(freedom, np.float64), (1 + level) / 2)
+    return np.asarray(quantile * np.asarray(standard_error, np.float64))
+
+
+def margin_of_sum(variances: Iterable[tuple[float, float]], level: float = 0.95) -> float:
+    """The :func:`student_margin` of a sum of independent estimates, with Satterthwaite's degrees of freedom.
+
+    Args:
+        variances: the squared standard error of each estimate, with its degrees of freedom.
+        level: as for :func:`student_margin`.
+
+    Examples:
+        >>> round(margin_of_sum([(0.5, 1), (0.5, 1)]), 2)
+        4.3
+    """
+    parts = [(variance, freedom) for variance, freedom in variances if variance != 0]
+    if not parts:
+        return 0.0
+    total = sum(variance for variance, _ in parts)
+    freedom_of_total = total**2 / sum(variance**2 / freedom for variance, freedom in parts)
+    return float(student_margin(total**0.5, freedom_of_total, level))
 
 
 def mean_interval(
@@ -42,7 +78,7 @@ def mean_interval(
     error = std / (count - 1) ** 0.5
     share = mean / highest
     with np.errstate(divide="ignore", invalid="ignore"):  # where all images have the value 0 or the highest one
-        factor = np.exp(stdtrit(count - 1, 0.975) * error / (mean * (1 - share)))
+        factor = np.exp(student_margin(error, count - 1) / (mean * (1 - share)))
         limits = mean / (share + (1 - share) * np.stack([factor, 1 / factor]))
     return np.where(error == 0, mean, limits)
 

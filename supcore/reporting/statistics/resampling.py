@@ -12,7 +12,8 @@ from functools import cached_property, partial
 from typing import Literal, NamedTuple
 
 import numpy as np
-from scipy import stats
+
+from supcore.reporting.statistics.intervals import margin_of_sum
 
 FEWEST_NETWORKS = 5  # that are resampled
 FEWEST_TRAININGS = 3  # behind a verdict on a way to train
@@ -173,11 +174,7 @@ def _mean(comparison: Comparison, errors: np.ndarray, factor: Factor | None, wei
 
 def _margin(variances: Mapping[Factor, float]) -> float:
     """Half of Student's 95 % interval for the sum of these variances, with Satterthwaite's degrees of freedom."""
-    total = sum(variances.values())
-    if not total > 0:
-        return 0.0
-    freedom = total**2 / sum(variance**2 / (count - 1) for (_, _, count), variance in variances.items())
-    return float(stats.t.ppf(0.975, freedom) * total**0.5)
+    return margin_of_sum((variance, count - 1) for (_, _, count), variance in variances.items())
 
 
 def _variance(statistic: Callable[..., np.ndarray], count: int) -> float:
