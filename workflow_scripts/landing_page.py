@@ -10,7 +10,7 @@ from supcore.pages.rendering import landing_page
 from supcore.reporting.plots.pictures import chosen_scenes
 from supcore.reporting.statistics.summary import read_table
 from supcore.reporting.tabular.stored_tables import read_csv, read_records
-from supcore.reproduction.claims import CLAIM_COLUMNS, FURTHER_COLUMNS
+from supcore.reproduction.claims import CLAIM_COLUMNS, DETAIL_COLUMNS, FURTHER_COLUMNS
 from supcore.reproduction.comparison import COLUMNS
 from supcore.running.provenance import code_version
 from supcore.workflow.jobs.job import job
@@ -46,7 +46,7 @@ with job(snakemake):
     page = landing_page(
         leaderboard(read_table(files.transfer), params.attacked),
         read_csv(files.comparison, COLUMNS),
-        read_csv(files.claims, [*CLAIM_COLUMNS, *FURTHER_COLUMNS]),
+        read_csv(files.claims, [*CLAIM_COLUMNS, *FURTHER_COLUMNS, *DETAIL_COLUMNS]),
         featured=featured,
         scenes=scenes,
         pictures=pictures,

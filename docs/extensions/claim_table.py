@@ -12,7 +12,7 @@ from docs.extensions.stored_runs import REPOSITORY, RUNS, STORED, plan_of
 from supcore.evaluation.columns import CLEAN
 from supcore.reporting.tabular.stored_tables import read_csv
 from supcore.reproduction.claimed_errors import Run, errors_of_run
-from supcore.reproduction.claims import claims_table, paper_errors, printed_claims
+from supcore.reproduction.claims import DETAIL_COLUMNS, claims_table, paper_errors, printed_claims
 from supcore.reproduction.contrasts import COLUMNS as CONTRAST_COLUMNS
 from supcore.reproduction.contrasts import design_contrasts, tile_contrasts
 from supcore.reproduction.published import load_published
@@ -43,7 +43,8 @@ def claims() -> pd.DataFrame:
         row = claims_of(*folders).set_index("number").loc[number]
         rows.append({"number": number, **row, "folder": " ".join(folders)})
     table = pd.DataFrame(rows)
-    return table[[*table.columns.drop("epsilons"), "epsilons"]]
+    last_columns = ["epsilons", *DETAIL_COLUMNS]
+    return table[[*table.columns.drop(last_columns), *last_columns]]
 
 
 @cache
@@ -93,6 +94,9 @@ def as_csv() -> str:
 def files() -> dict[Path, str]:
     """Every stored file that follows from the errors of images, with its content."""
     contents = {FILE: as_csv()}
+    for folder in ("claims/transfer", "claims/tiles_eps0.02", "claims/finetuning"):
+        text = claims_of(folder).to_csv(index=False, float_format="%.6f", lineterminator="\n")
+        contents[STORED / folder / "claims.csv"] = text
     for folder in ("claims/tiles", "claims/tiles_eps0.02", *DESIGNS):
         text = contrasts(folder).to_csv(index=False, float_format="%.6f", lineterminator="\n")
         contents[STORED / folder / "contrasts.csv"] = text
@@ -100,9 +104,9 @@ def files() -> dict[Path, str]:
 
 
 def table(description: str) -> str:
-    """The table for the mark, without padding: its last column is long. ``short`` leaves that out."""
+    """The table for the mark, without padding: the columns of evidence are long. ``short`` leaves them out."""
     printed = printed_claims(claims())
     if description == "short":
-        printed = printed.iloc[:, :-1]
+        printed = printed.loc[:, :"verdict"]
     lines = [printed.columns, ["---"] * printed.shape[1], *printed.to_numpy()]
     return "\n".join(f"| {' | '.join(cells)} |" for cells in lines)

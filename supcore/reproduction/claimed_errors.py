@@ -39,7 +39,8 @@ class Run:
     """What the names in the errors of a run stand for. :func:`errors_by_design` describes the first five.
 
     Attributes:
-        tuned: each network that was fine-tuned on SUPs, with the ``original`` one and the ``seeds`` of these SUPs.
+        tuned: each network that was fine-tuned on SUPs, with the ``original`` one, and the ``sources``, ``sizes``,
+            ``epsilons`` and ``seeds`` of these SUPs. A missing list stands for all.
         arms: the networks of paired designs, as ``plain`` and ``deformable``, in the order of their shared seeds.
         sequences: data sets whose pairs are frames of one recording.
         fitted: each source, with the data sets that are measured on the very pairs that it was optimized on.
@@ -86,8 +87,8 @@ def _numbers_of_network(errors: pd.DataFrame, run: Run) -> Iterator[dict[str, An
         if source == UNCORRUPTED or dataset in run.fitted.get(str(source), ()):
             continue
         for target, made_for, condition in _roles(network, str(source), run):
-            is_old_sup = condition == "finetuned_original"
-            counted = rows[rows["seed"].isin(run.tuned[network]["seeds"])] if is_old_sup else rows
+            is_old_sup = condition in ("before_original", "finetuned_original")
+            counted = _under_sups_of_recipe(rows, target, run) if is_old_sup else rows
             is_change = condition.startswith(CORRUPTION)
             if counted.empty or (is_change and not uncorrupted["d1"].any()):
                 continue
@@ -105,11 +106,23 @@ def _numbers_of_network(errors: pd.DataFrame, run: Run) -> Iterator[dict[str, An
             yield dict(zip(KEY, cell, strict=True)) | _mean_of(images, dataset in run.sequences)
 
 
+def _under_sups_of_recipe(errors: pd.DataFrame, original: str, run: Run) -> pd.DataFrame:
+    """The errors under the SUPs that every fine-tuning of a network has seen."""
+    recipes = [recipe for recipe in run.tuned.values() if recipe["original"] == original]
+    for recipe in recipes:
+        for column in ("source", "size", "epsilon", "seed"):
+            if f"{column}s" in recipe:
+                errors = errors[errors[column].isin(recipe[f"{column}s"])]
+    return errors
+
+
 def _roles(network: str, source: str, run: Run) -> Iterator[tuple[str, str, str]]:
     """What the errors of a network under a source are to the claims: target, the SUP's network, and condition.
 
-    A fine-tuned network goes by the name of the original one.
+    A fine-tuned network goes by the name of the original one. Only that one is its baseline, not other weights of its
+    architecture.
     """
+    is_original = any(recipe["original"] == network for recipe in run.tuned.values())
     made_for = source if source in (CLEAN, NOISE) else run.sources.get(source)
     if network in run.tuned:
         original = run.tuned[network]["original"]
@@ -118,11 +131,15 @@ def _roles(network: str, source: str, run: Run) -> Iterator[tuple[str, str, str]
         elif made_for in (original, network):
             yield original, original, "finetuned_new" if made_for == network else "finetuned_original"
     elif source == WORST:
-        yield network, CLEAN, "benchmark"
+        if is_original or not run.tuned:
+            yield network, CLEAN, "benchmark"
     elif source.startswith(CORRUPTION):
         yield network, CLEAN, source
     elif made_for is not None:
         yield network, made_for, ""
+    if is_original and made_for == network:
+        yield network, network, "before_original"
+        yield network, network, "before_new"
     for arm, networks in run.arms.items():
         if network in networks and made_for == network:
             yield network, network, arm
@@ -176,7 +193,8 @@ def errors_by_design(
     Returns:
         Columns :data:`ERROR_KEY`, reference, mean, low and high (its interval) and n_images. Target and source are
         architectures; the source may also be ``OWN``, ``none`` or ``noise``. Errors under own SUPs are there once more,
-        in the conditions ``plain`` and ``deformable``, for networks that differ only by deformable convolutions.
+        in the conditions ``plain`` and ``deformable``, for networks that differ only by deformable convolutions, and in
+        ``before_original`` and ``before_new`` as the baselines of a fine-tuning.
         Further columns:
 
         - ``foreign``: the data set was not seen;
@@ -217,7 +235,7 @@ def errors_by_design(
     if has_images:
         rows["images"] = pd.Series([_over_trainings(list(each)) for _, each in designs["images"]], dtype=object)
 
-    rows = _with_arms(rows)
+    rows = _with_baselines(_with_arms(rows))
 
     # What the queries of CLAIMS ask for beside the key.
     plain = rows[rows["condition"] == ""]
@@ -239,6 +257,16 @@ def _with_arms(errors: pd.DataFrame) -> pd.DataFrame:
     deformable["target"] = deformable["target"].map(_WITHOUT_OFFSETS)
     joined = pd.concat([part for part in (errors, plain, deformable) if part is errors or len(part)], ignore_index=True)
     return joined.drop_duplicates([*ERROR_KEY, "networks"])  # paired trainings come first
+
+
+def _with_baselines(errors: pd.DataFrame) -> pd.DataFrame:
+    """Add the errors under own SUPs as those before a fine-tuning, where only means tell what it started from."""
+    tuned = errors.loc[errors["condition"].str.startswith("finetuned"), "target"]
+    own = errors[(errors["condition"] == "") & (errors["source"] == OWN) & errors["target"].isin(tuned)]
+    if own.empty or (errors["condition"] == "before_new").any():
+        return errors
+    baselines = [own.assign(condition=condition) for condition in ("before_original", "before_new")]
+    return pd.concat([errors, *baselines], ignore_index=True)
 
 
 def _over_trainings(matrices: list[Any]) -> np.ndarray | None:

@@ -9,10 +9,9 @@ import numpy as np
 import pandas as pd
 
 from supcore.evaluation.columns import CLEAN, OWN
-from supcore.evaluation.labels import label, ordered, size_key
+from supcore.evaluation.labels import label, size_key
 from supcore.reporting.statistics.intervals import FEWEST_IMAGES
 from supcore.reporting.statistics.resampling import (
-    FEWEST_NETWORKS,
     FEWEST_TRAININGS,
     Comparison,
     Estimate,
@@ -20,18 +19,21 @@ from supcore.reporting.statistics.resampling import (
     limiting_factor,
     verdict_on,
 )
-from supcore.reproduction.claimed_errors import ERROR_KEY, PAPER_SIZE, PUBLISHED, errors_by_design, paper_errors
+from supcore.reproduction import _scope
+from supcore.reproduction.claimed_errors import ERROR_KEY, PUBLISHED, errors_by_design, paper_errors
 from supcore.sup_names import epsilon_text
 
-__all__ = ["CLAIMS", "CLAIM_COLUMNS", "ERROR_KEY", "FURTHER_COLUMNS", "Claim"]
+__all__ = ["CLAIMS", "CLAIM_COLUMNS", "DETAIL_COLUMNS", "ERROR_KEY", "FURTHER_COLUMNS", "Claim"]
 __all__ += ["claims_table", "compared_errors", "errors_by_design", "paper_errors", "printed_claims"]
 
 CLAIM_COLUMNS = ["claim", "formula", "unit", "published", "ours", "ours_ci_low", "ours_ci_high"]
 CLAIM_COLUMNS += ["comparisons", "n_images", "verdict", "reason"]
 FURTHER_COLUMNS = ["number", "epsilons", "evidence"]  # which the files of earlier releases lack
+DETAIL_COLUMNS = ["published_lies", "published_evidence"]  # likewise; apart, since readers demand whole lists
 
 # The verdicts in pages; files keep the values that programs know.
 _IN_WORDS = {"seen": "reproduced", "not seen": "not reproduced", "not measured": "not tested"}
+_IS_INSIDE = {"inside": "yes", "above": "no, larger", "below": "no, smaller", "": "–"}
 
 
 @dataclass(frozen=True)
@@ -53,6 +55,7 @@ class Claim:
         like: further columns of a pair, in which the paper's must equal ours, as they must in epsilon and reference.
         every_epsilon: whether it is a mean over the epsilons. Otherwise the largest one counts that the paper has.
         is_finding: whether it is a contrast that the paper never made.
+        of_datasets: whether it speaks of data sets in general, so that a verdict must name those that it holds for.
     """
 
     claim: str
@@ -67,6 +70,7 @@ class Claim:
     like: tuple[str, ...] = ()
     every_epsilon: bool = False
     is_finding: bool = False
+    of_datasets: bool = False
 
 
 _D1 = "metric == 'd1' and condition == '' and "
@@ -101,6 +105,7 @@ CLAIMS = [
         more=_USUAL + "foreign and source == 'own'",
         less=_USUAL + "foreign and source == 'noise'",
         needs=_FOREIGN,
+        of_datasets=True,
     ),
     Claim(
         number="4",
@@ -111,6 +116,7 @@ CLAIMS = [
         needs=f"a source with larger sizes, and {_FOREIGN}",
         same=("dataset", "target", "source", "epsilon"),
         like=("size_less",),
+        of_datasets=True,
     ),
     Claim(
         number="5",
@@ -144,16 +150,16 @@ CLAIMS = [
         number="7a",
         claim="Adversarial fine-tuning protects from the SUPs that it was done with",
         formula="share by which D1 under the network's own SUP is smaller after it",
-        more=_USUAL + "source == 'own'",
+        more="metric == 'd1' and condition == 'before_original' and scale == 'usual'",
         less="metric == 'd1' and condition == 'finetuned_original' and source == 'own'",
-        needs="studies.finetuning",
+        needs="studies.finetuning, with a recipe that has the network's own SUPs of the usual size",
         measure="reduction",
     ),
     Claim(
         number="7b",
         claim="Adversarial fine-tuning protects from new SUPs, too",
         formula="the same, after it under a SUP made for the fine-tuned network",
-        more=_USUAL + "source == 'own'",
+        more="metric == 'd1' and condition == 'before_new' and scale == 'usual'",
         less="metric == 'd1' and condition == 'finetuned_new' and source == 'own'",
         needs="studies.finetuning, and the fine-tuned network among sups.sources",
         measure="reduction",
@@ -193,8 +199,9 @@ def claims_table(paper: pd.DataFrame, ours: pd.DataFrame, *, in_common: bool = T
         in_common: if the run has only networks of the paper, take only the comparisons that both have made.
 
     Returns:
-        Columns :data:`CLAIM_COLUMNS` and :data:`FURTHER_COLUMNS`. The verdict is ``seen`` (reproduced) if the whole
-        interval lies above 0, ``not seen`` if it lies below the paper's number instead, and otherwise ``inconclusive``.
+        Columns :data:`CLAIM_COLUMNS`, :data:`FURTHER_COLUMNS` and :data:`DETAIL_COLUMNS`. The verdict is ``seen``
+        (reproduced) if the interval lies above 0, ``not seen`` if it lies below 0, and otherwise ``inconclusive``.
+        Beside these, ``published_lies`` says whether the paper's number is ``inside``, ``above`` or ``below`` it.
         A contrast that the paper never made is a ``finding``. It is ``not tested`` if the evidence cannot decide,
         whatever the number, and ``not measured`` if there is no number. The reason says what is missing, or what limits
         the verdict.
@@ -214,23 +221,27 @@ def claims_table(paper: pd.DataFrame, ours: pd.DataFrame, *, in_common: bool = T
     for claim, row in rows.items():
         if row["verdict"] not in ("not measured", "not tested"):
             remarks = [row["reason"], _left_out(claim, measured[claim], compared[claim]), *_shared(claim, compared)]
+            if "target" not in claim.same:  # a mean over attacks or corruptions, and not over networks
+                remarks += _scope.missing_conditions(compared[claim], compared_errors(claim, paper))
             row["reason"] = "; ".join(filter(None, remarks))
-    return pd.DataFrame(list(rows.values()), columns=[*CLAIM_COLUMNS, *FURTHER_COLUMNS])
+    return pd.DataFrame(list(rows.values()), columns=[*CLAIM_COLUMNS, *FURTHER_COLUMNS, *DETAIL_COLUMNS])
 
 
 def printed_claims(claims: pd.DataFrame) -> pd.DataFrame:
     """The table of :func:`claims_table` as text, in the order of the claims' numbers. Every page shows this one."""
     printed = []
     for row in claims.to_dict("records"):
-        row |= {column: "" for column in ("reason", *FURTHER_COLUMNS) if pd.isna(row.get(column))}
+        row |= {column: "" for column in ("reason", *FURTHER_COLUMNS, *DETAIL_COLUMNS) if pd.isna(row.get(column))}
         ours = _effect(row["ours"], row["unit"])
         if pd.notna(row["ours_ci_low"]):
             ours += f" ({row['ours_ci_low']:.1f} to {row['ours_ci_high']:.1f})"
         cells = {"": row["number"], "claim": row["claim"], "ε": row["epsilons"]}
         cells["the paper"] = _effect(row["published"], row["unit"])
         cells["ours (95 % interval)"] = ours
+        cells["the paper's size inside"] = _IS_INSIDE[row["published_lies"]]
         cells["verdict"] = _IN_WORDS.get(row["verdict"], row["verdict"])
         cells["evidence (images)"] = "; ".join(filter(None, [row["evidence"], row["reason"]]))
+        cells["the paper's evidence"] = row["published_evidence"]
         printed.append(cells)
     printed.sort(key=lambda cells: cells[""])
     return pd.DataFrame(printed)
@@ -334,7 +345,9 @@ def _claim_row(claim: Claim, paper_pairs: pd.DataFrame, pairs: pd.DataFrame) -> 
         "epsilons": ", ".join(map(epsilon_text, epsilons)),
         "published": published,
         "comparisons": len(pairs),
-        "evidence": _evidence(pairs),
+        "evidence": _scope.our_evidence(pairs),
+        "published_lies": "",
+        "published_evidence": _scope.published_evidence(paper_pairs),
     }
     if pairs.empty:
         reason = f"needs {claim.needs}; {_PAPER_RUN}" if _DESIGN in claim.less else f"needs {claim.needs}"
@@ -349,12 +362,29 @@ def _claim_row(claim: Claim, paper_pairs: pd.DataFrame, pairs: pd.DataFrame) -> 
     if obstacles:
         return row | {"verdict": "not tested", "reason": "; ".join(obstacles)}
     if math.isnan(ours.value):
-        return row | {"verdict": "not seen", "reason": "there is no error to reduce"}
+        return row | {"verdict": "not tested", "reason": "there is no error to reduce"}
 
     verdict, remark = ("finding", "the paper has no such attack") if claim.is_finding else verdict_on(ours, published)
     if verdict == "inconclusive" and comparisons:
         remark = f"limited by the number of {limiting_factor(comparisons, claim.measure)}"
-    return row | {"verdict": verdict, "reason": "; ".join(filter(None, [remark, *_limits(pairs, comparisons, each)]))}
+    remarks = [remark, *_scope.limits_of_networks(pairs, each), *_scope.limits_of_sups(pairs, comparisons)]
+    if claim.of_datasets:
+        remarks.append(_scope.limit_of_datasets(pairs))
+    if claim.of_design and not pairs["is_ours_less"].any():
+        remarks.append("for the released weights only")
+    row["published_lies"] = _position(published, ours)
+    return row | {"verdict": verdict, "reason": "; ".join(filter(None, remarks))}
+
+
+def _position(published: float, ours: Estimate) -> str:
+    """Whether the paper's number lies ``above``, ``below`` or ``inside`` our interval; empty if either is unknown."""
+    if np.isnan([published, ours.low, ours.high]).any():
+        return ""
+    if published > ours.high:
+        return "above"
+    if published < ours.low:
+        return "below"
+    return "inside"
 
 
 def _why_not_tested(claim: Claim, pairs: pd.DataFrame, published: float) -> list[str]:
@@ -388,19 +418,6 @@ def _comparisons(claim: Claim, pairs: pd.DataFrame) -> list[Comparison]:
     return comparisons
 
 
-def _limits(pairs: pd.DataFrame, comparisons: list[Comparison], each: Mapping[str, Estimate]) -> list[str]:
-    """What a verdict does not cover, in words; ``each`` has the contrast of each network."""
-    limits = []
-    if 1 < len(each) < FEWEST_NETWORKS:
-        limits.append("for these networks only: " + ", ".join(f"{label(name)} {own}" for name, own in each.items()))
-    sizes = set(pairs["size"]) - {""}
-    if sizes and comparisons and all(comparison.more.size == comparison.more.shape[-1] for comparison in comparisons):
-        limits.append("one seed")
-    if sizes - {PAPER_SIZE}:
-        limits.append(f"with SUPs of the size {', '.join(sorted(sizes))}, the paper's of {PAPER_SIZE}")
-    return limits
-
-
 def _left_out(claim: Claim, measured: pd.DataFrame, compared: pd.DataFrame) -> str:
     """The networks that were measured for a claim, but do not count, and why."""
     others = measured[~measured["target"].isin(compared["target"])]
@@ -419,17 +436,6 @@ def _shared(claim: Claim, compared: Mapping[Claim, pd.DataFrame]) -> list[str]:
         if count:
             remarks.append(f"shares {count} of its {len(own)} comparisons with claim {other.number}")
     return remarks
-
-
-def _evidence(pairs: pd.DataFrame) -> str:
-    """The networks and images behind a claim, in words."""
-    if pairs.empty:
-        return ""
-    targets = ordered([*pairs["target"], *pairs.get("target_less", [])])
-    networks = " and ".join(map(label, targets)) if len(targets) <= 2 else f"{len(targets)} matchers"
-    images = pairs.groupby("dataset")["n_images"].min()
-    datasets = [f"{label(name)} ({images[name]})" for name in ordered(images.index)]
-    return f"{networks} on {', '.join(datasets)}"
 
 
 def _measure(claim: Claim, pairs: pd.DataFrame) -> tuple[float, float, float]:

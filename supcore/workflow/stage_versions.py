@@ -12,8 +12,8 @@ VERSIONS = {
     "attack": 1,
     "evaluation": 1,  # errors of every image
     "studies": 1,  # per-image attacks, corruptions and other conditions
-    "tables": 6,
-    "figures": 6,  # pages, too
+    "tables": 7,
+    "figures": 7,  # pages, too
 }
 # The same for supcore/networks/packaged/stereo_matching.py, which only the networks of that package depend on.
 ZOO_VERSION = 3

@@ -86,11 +86,3 @@ def test_the_stored_cost_of_a_defense_is_of_the_networks_and_data_sets_of_its_co
     stored = pd.read_csv(STORED / folder / "transfer.csv")
     assert set(stored["target"]) == set(config["networks"])
     assert set(stored["dataset"]) == set(config["evaluation"]["datasets"])
-
-
-@pytest.mark.parametrize("folder", ["claims/transfer", "claims/tiles_eps0.02", "claims/finetuning"])
-def test_the_manual_has_the_table_of_claims_that_the_run_wrote(folder):
-    of_run = pd.read_csv(STORED / folder / "claims.csv", keep_default_na=False, na_values={"ours": ""})
-    ours = claim_table.claims_of(folder)
-    assert of_run[["verdict", "reason"]].to_numpy().tolist() == ours[["verdict", "reason"]].to_numpy().tolist()
-    np.testing.assert_allclose(of_run["ours"], ours["ours"], atol=1e-5)

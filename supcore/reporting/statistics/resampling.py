@@ -83,12 +83,17 @@ def limiting_factor(comparisons: Sequence[Comparison], measure: Measure) -> str:
 
 
 def verdict_on(ours: Estimate, published: float) -> tuple[str, str]:
-    """``seen``, ``not seen`` or ``inconclusive``, and how a seen effect differs from the paper's, ``published``."""
+    """The verdict on a claim, and a remark if a seen effect is smaller than the paper's, ``published``.
+
+    The sign alone decides: ``seen`` for an interval above 0, ``not seen`` for one below 0, else ``inconclusive``.
+    """
     if ours.low > 0 and ours.high < published:
         return "seen", f"{'less than half of' if ours.value < published / 2 else 'smaller than'} the paper's effect"
     if ours.low > 0:
         return "seen", ""
-    return "not seen" if ours.high < published else "inconclusive", ""
+    if ours.high < 0:
+        return "not seen", ""
+    return "inconclusive", ""
 
 
 def _by_network(comparisons: Sequence[Comparison], measure: Measure) -> dict[str, "_Contrast"]:
@@ -105,7 +110,9 @@ class _Contrast:
     def __init__(self, comparisons: Sequence[Comparison], measure: Measure, over_networks: bool = False) -> None:
         self._comparisons = comparisons
         self._measure = measure
-        self._networks = sorted({each.network for each in comparisons} | {each.source for each in comparisons})
+        # A network that is part of every comparison, such as the only source, cannot be left out.
+        involved = [{each.network, each.source} for each in comparisons]
+        self._networks = sorted(set.union(*involved) - set.intersection(*involved))
         self._factors: list[Factor] = [(_NETWORKS, "", len(self._networks))] if over_networks else []
         for each in comparisons:
             self._factors += _factors_of(each, each.more) + _factors_of(each, each.less)
@@ -144,7 +151,7 @@ class _Contrast:
         shares = np.ones_like(more)
         if factor is not None and factor[0] == _NETWORKS:
             for row, each in zip(shares, self._comparisons, strict=True):
-                for network in {each.network, each.source}:
+                for network in {each.network, each.source}.intersection(self._networks):
                     row *= weights[:, self._networks.index(network)] > 0  # own SUPs weigh no more than others
         shares /= shares.sum(axis=0)
         if self._measure == "difference":

@@ -163,11 +163,13 @@ def _tuned_on_sups(plan: Plan) -> dict[str, dict[str, Any]]:
         if "finetune" in entry and "sups" in plan.recipe(network, weights):
             recipes[network] = entry["finetune"]
 
-    tuned = {}
+    tuned: dict[str, dict[str, Any]] = {}
     for original, named in plan.config.get("studies", {}).get("finetuning", {}).get("finetuned", {}).items():
         for network, recipe in recipes.items():
             if recipe == recipes.get(named):
-                tuned[network] = {"original": original, "seeds": plan.config["finetuning"][recipe]["sups"]["seeds"]}
+                sups = plan.config["finetuning"][recipe]["sups"]
+                tuned[network] = {key: list(sups[key]) for key in ("sources", "sizes", "epsilons", "seeds")}
+                tuned[network]["original"] = original
     return tuned
 
 

@@ -89,7 +89,9 @@ def test_few_networks_keep_their_own_intervals():
     [
         ((9, 1, 12), "seen", ""),
         ((3, 1, 5), "seen", "less than half of the paper's effect"),
-        ((3, -1, 7), "not seen", ""),
+        ((3, -1, 7), "inconclusive", ""),
+        ((-3, -7, -1), "not seen", ""),
+        ((0, 0, 0), "inconclusive", ""),
         ((7, 5, 9), "seen", "smaller than the paper's effect"),
         ((6, -12, 24), "inconclusive", ""),
     ],
@@ -138,3 +140,10 @@ def test_own_and_other_networks_weigh_alike_when_a_network_is_left_out():
     without = [np.delete(np.delete(effects, network, 0), network, 1).mean() for network in range(5)]
     interval = stats.t.interval(0.95, 4, effects.mean(), 2 * np.std(without))
     assert estimate(comparisons, "difference")[0] == pytest.approx((effects.mean(), *interval))
+
+
+def test_with_one_source_the_interval_is_student_s_over_the_targets():
+    effects = [1.0, 4.0, 9.0, 16.0, 25.0]
+    comparisons = [Comparison(np.full((1, 1), rise), np.zeros((1, 1)), "frames", str(rise), "a") for rise in effects]
+    interval = stats.t.interval(0.95, 4, 11, stats.sem(effects))
+    assert estimate(comparisons, "difference")[0] == pytest.approx((11, *interval))

@@ -37,17 +37,81 @@ ATTACKED = {("a", "a"): 50, ("a", "noise"): 5}
 
 
 @pytest.mark.parametrize(
-    ("epsilons", "published", "verdict"),
-    [([0.02], 9.41, "not seen"), ([0.01], 2.20, "inconclusive"), ([0.01, 0.03], 2.20, "inconclusive")],
+    ("epsilons", "published", "lies"),
+    [([0.02], 9.41, "above"), ([0.01], 2.20, "inside"), ([0.01, 0.03], 2.20, "inside")],
 )
-def test_a_claim_is_judged_by_the_paper_s_number_at_its_epsilon(epsilons, published, verdict):
+def test_the_paper_s_number_at_the_same_epsilon_stands_beside_the_verdict(epsilons, published, lies):
     tables = []
     for epsilon, (size, seed) in product(epsilons, product(("tile64", "full"), range(3))):
         d1 = 50 + 2 * (seed - 1) * (size == "full")
         tables.append(errors({("a", "a"): d1}, "things", size, epsilon, seeds=[seed]))
     row = claims(*tables).loc["4"]
-    assert (row["published"], row["verdict"]) == (pytest.approx(published, abs=0.01), verdict)
-    assert ("limited by the number of seeds" in row["reason"]) == (verdict == "inconclusive")
+    assert (row["published"], row["published_lies"]) == (pytest.approx(published, abs=0.01), lies)
+    assert row["verdict"] == "inconclusive"
+    assert row["reason"].startswith("limited by the number of seeds")
+    assert "for things only" in row["reason"]
+    assert row["published_evidence"] == "PSMNet, DeepPruner and AANet on FlyingThings3D, under SUPs of AANet"
+
+
+@pytest.mark.parametrize(
+    ("d1", "cells"),
+    [(85, ["no, smaller", "reproduced"]), (60, ["yes", "reproduced"]), (2, ["no, larger", "not reproduced"])],
+)
+def test_pages_have_the_size_beside_the_verdict(d1, cells):
+    table = claims(errors(ATTACKED | {("a", "a"): d1}))
+    assert printed_claims(table.reset_index()).loc[0, ["the paper's size inside", "verdict"]].tolist() == cells
+
+
+@pytest.mark.parametrize(
+    ("targets", "sources", "reason"),
+    [
+        ("abcdef", "abcde", ""),
+        ("abcdef", "a", "for SUPs of a only"),
+        ("abcdef", "abcd", "for SUPs of a, b, c and d only"),
+        ("f", "abcde", "for f only; for SUPs of a, b, c, d and e only"),
+    ],
+)
+def test_a_verdict_on_transfer_names_the_networks_that_its_interval_is_not_over(targets, sources, reason):
+    means = dict.fromkeys(product(targets, sources), 50) | dict.fromkeys(product(targets, ["noise"]), 5)
+    names = list("abcdef")
+    table = claims(errors(means), networks=names, released=names, sources={name: name for name in sources})
+    assert table.loc["2", ["verdict", "reason"]].tolist() == ["seen", reason]
+
+
+def test_a_verdict_names_single_seeds_and_trainings():
+    single = errors({("b", "b"): 50, ("b", "noise"): 5}, seeds=[0])
+    reason = claims(errors(ATTACKED), single, networks=["a", "b"], released=["a"]).loc["1", "reason"]
+    assert reason.endswith("fewer than 3 trainings of b; one seed in 1 of 2 comparisons")
+
+
+@pytest.mark.parametrize(
+    ("recipe", "reduction"),
+    [
+        ({"seeds": [0, 1]}, 80),
+        ({"seeds": [0]}, 50),
+        ({"epsilons": [0.005]}, 25),
+        ({"epsilons": [0.002]}, np.nan),
+        ({"sizes": ["tile32"]}, np.nan),
+        ({"sources": ["b"]}, np.nan),
+    ],
+)
+def test_before_and_after_fine_tuning_only_the_sups_of_the_recipe_count(recipe, reduction):
+    tables = [
+        errors({("a", "a"): 20, ("tuned", "a"): 10}, seeds=[0]),
+        errors({("a", "a"): 80, ("tuned", "a"): 10}, seeds=[1]),
+        errors({("a", "a"): 8, ("tuned", "a"): 6}, epsilon=0.005),
+    ]
+    table = claims(*tables, tuned={"tuned": {"original": "a", **recipe}})
+    assert table.loc["7a", "ours"] == pytest.approx(reduction, nan_ok=True)
+
+
+def test_other_weights_of_its_architecture_are_no_baseline_of_a_fine_tuned_network():
+    under_sups = errors({("a", "a"): 50, ("b", "b"): 80, ("tuned", "a"): 5, ("tuned", "tuned"): 25})
+    worst = errors({("a", WORST): 60, ("b", WORST): 85, ("tuned", WORST): 45}, size="", seeds=[None])
+    sources = {name: name for name in under_sups["target"]}
+    run = Run({"a": "anynet", "b": "anynet"}, sources, ["street"], tuned={"tuned": {"original": "a"}})
+    table = claims_table(PAPER, errors_of_run(pd.concat([under_sups, worst]), run)).set_index("number")
+    assert table.loc[["7a", "7b", "7c"], "ours"].tolist() == pytest.approx([90, 50, 25])
 
 
 @pytest.mark.parametrize(
@@ -125,6 +189,7 @@ def test_corruptions_count_by_the_change_of_the_mean_error():
     networks = ["psmnet", "psmnet_deform25_patchmatch"]
     row = claims(table, networks=networks, released=networks).loc["6"]
     assert (row["ours"], row["comparisons"]) == (pytest.approx(50), 1)
+    assert row["reason"].endswith("for the released weights only; with 1 of the paper's 9 corruptions")
 
 
 def test_a_configuration_tells_trainings_arms_and_sequences():
@@ -135,6 +200,8 @@ def test_a_configuration_tells_trainings_arms_and_sequences():
 
     tuned = described("finetuning")["tuned"]
     assert [entry["original"] for entry in tuned.values()] == 3 * ["anynet"] + 3 * ["rtstereonet"]
+    seen_sups = [tuned["anynet_on_sups"][key] for key in ("sources", "sizes", "epsilons", "seeds")]
+    assert seen_sups == [["anynet"], ["tile64"], [0.02, 0.01, 0.005, 0.002], [0, 1, 2]]
     assert described("design", "design_psmnet")["arms"] == {"plain": ["plain0"], "deformable": ["learned0"]}
     run = described("transfer", sups={"validation": {"dataset": "kitti_raw", "split": "train"}})
     assert (run["seen"], run["sequences"]) == (["kitti2015", "kitti_raw"], ["driving_stereo"])

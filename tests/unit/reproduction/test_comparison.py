@@ -324,6 +324,7 @@ def test_the_reason_names_the_first_thing_that_the_configuration_lacks(cell):
 # The places of the claims in the table of claims.
 ONE, ARCHITECTURES, DATASETS, TILES, DESIGN, CORRUPTIONS, TUNED, TUNED_ANEW = range(8)
 ARCHITECTURE = {"psmnet": "psmnet", "psmnet_again": "psmnet", "aanet": "aanet"}
+TWO_NETWORKS = "for PSMNet and AANet only; for SUPs of PSMNet and AANet only"
 SEEN = ["street", "kitti2015"]
 VALUES = ["published", "ours", "ours_ci_low", "ours_ci_high", "comparisons"]
 
@@ -374,8 +375,9 @@ def test_claims_measure_by_how_much_sups_do_more_than_noise(published):
 @pytest.mark.parametrize(
     ("other", "images", "verdict", "reason"),
     [
-        (4.5, 10, "seen", "less than half of the paper's effect"),
-        (4.3, 10, "not seen", ""),
+        (4.5, 10, "seen", f"less than half of the paper's effect; {TWO_NETWORKS}"),
+        (4.3, 10, "inconclusive", TWO_NETWORKS),
+        (1.5, 10, "not seen", TWO_NETWORKS),
         (20.0, 9, "not tested", "fewer than 10 images"),
     ],
 )
