@@ -313,6 +313,11 @@ properties:
         uniqueItems: true
         items: {registry: metrics}
         default: []
+      paired_seeds:
+        description: >-
+          measure weights that have a `seed` only under the noise and the SUPs of that seed, besides their own SUPs and
+          released ones
+        type: boolean
       held_out:
         description: >-
           measure no SUP on the split that it was optimized on. Then several data sets can each serve to make SUPs and to
@@ -345,7 +350,7 @@ properties:
               default: false
 
   training:
-    description: recipes to train networks on pairs with ground truth, from scratch or from existing weights
+    description: recipes to train networks on ground truth or a teacher's labels, from scratch or from existing weights
     type: object
     propertyNames: {$ref: "#/$defs/name"}
     additionalProperties:
@@ -367,6 +372,42 @@ properties:
           properties:
             network: {description: "its name in `networks`; by default the trained network", $ref: "#/$defs/name"}
             weights: {description: name of its weights, $ref: "#/$defs/name"}
+        teacher:
+          description: >-
+            a network that labels the pairs without ground truth, once for all of its students. The training is then a
+            distillation, with crops, a start and a loss that are made for few steps. It needs `crop_size`
+          type: object
+          additionalProperties: false
+          required: [network, weights]
+          properties:
+            network: {description: its name in `networks`, $ref: "#/$defs/name"}
+            weights: {description: name of its weights, $ref: "#/$defs/name"}
+            pairs:
+              description: it labels at most so many pairs, spread evenly; the others are left out
+              $ref: "#/$defs/count"
+              default: 400
+        features:
+          description: >-
+            in place of `start`, copy the feature extractor alone. That of PSMNet fits DeepPruner and the deformable
+            versions of both, whose offsets then start at zero
+          type: object
+          additionalProperties: false
+          required: [network, weights]
+          properties:
+            network: {description: its name in `networks`, $ref: "#/$defs/name"}
+            weights: {description: name of its weights, $ref: "#/$defs/name"}
+        feature_rate:
+          description: >-
+            with a `teacher`, the factor of the learning rate in such a feature extractor, whose batch norms then keep
+            their statistics; 0 freezes it
+          type: number
+          minimum: 0
+        offset_rate:
+          description: >-
+            with a `teacher`, the factor for the offsets of deformable convolutions, also in frozen features; by default 1
+          type: number
+          minimum: 0
+      dependentRequired: {teacher: [crop_size], feature_rate: [teacher], offset_rate: [teacher]}
 
   finetuning:
     description: recipes for adversarial fine-tuning, against SUPs or against random stripes

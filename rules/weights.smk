@@ -89,6 +89,8 @@ rule train_stereo:
         validation=validation_manifests,
         images=training_images,
         start=starting_weights,
+        teacher=lambda wc: weights_in_recipe(wc, "teacher"),
+        features=lambda wc: weights_in_recipe(wc, "features"),
     output:
         weights="<shared>/weights/{network}/{weights}.safetensors",
         history="<shared>/weights/{network}/{weights}.csv",

@@ -20,11 +20,14 @@ def main():
 
         # The errors on pairs that the network was not trained on, by data set.
         max_target = snakemake.params.training.get("max_target", math.inf)
+        # A student's range of disparities need only cover the size that it was taught at.
+        recipe = snakemake.params.training
+        image_size = tuple(recipe["image_size"]) if "teacher" in recipe and "image_size" in recipe else None
         held_out = {}
         for path in snakemake.input.validation:
             dataset = Path(path).parent.name
             try:
-                errors = validate(network, StereoDataset(read_manifest(path)), max_target=max_target)
+                errors = validate(network, StereoDataset(read_manifest(path), image_size), max_target=max_target)
             except SupError as error:  # the trained weights are worth keeping
                 running.log.warning("held-out %s: %s", dataset, error)
                 continue

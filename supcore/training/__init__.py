@@ -2,7 +2,7 @@
 
 Begin with ``stereo``, the loop, which takes its ``options`` and ``batches``. A ``finetuning`` extends it by
 perturbations: the paper's ``sup_finetuning``, ``stripe_finetuning``, or the universal one of ``supcore defend``, whose
-``labels`` need no ground truth.
+``labels`` need no ground truth. In a ``distillation``, they are those of another network.
 """
 
 from supcore.training._universal_finetuning import UniversalFinetuning

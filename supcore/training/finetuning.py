@@ -16,13 +16,24 @@ from supcore.training.processes import Shard
 
 
 class _Supervised:
-    """The parts of a training that a fine-tuning may replace; here those of one on ground truth."""
+    """The parts of a training that a fine-tuning or a distillation may replace; here those of one on ground truth."""
 
     _needs_truth: ClassVar[bool] = True
 
     def _training_pairs(self, network: StereoNetwork, pairs: StereoDataset) -> AbstractContextManager[StereoDataset]:
         """The pairs to train on, for the time of the training. The network has its initial weights."""
         return nullcontext(pairs)
+
+    def _adapting(self, network: StereoNetwork) -> AbstractContextManager[None]:
+        """Adapt the network of one process, for the time of its steps."""
+        return nullcontext()
+
+    def _rate_factor(self, name: str, weight: Tensor) -> float:
+        """The learning rate of a parameter, as a share of the schedule's."""
+        return 1.0
+
+    def _before_forward(self, network: StereoNetwork, target: Tensor) -> None:
+        """Get ready for a step with this N×1×h×w target. The network is in training mode."""
 
     def _batch(self, pairs: StereoDataset, options: TrainingOptions, step: int, shard: Shard) -> Batch:
         """See :func:`~supcore.training.batches.draw_batch`."""

@@ -68,15 +68,20 @@ class LabeledPairs(StereoDataset):
             share += float((pair.disparity > 0).float().mean()) / len(chosen)
             if progress:
                 progress(number + 1)
-        if share < LEAST_LABELED:
-            text = (
-                f"{network_name(network)}: its predictions for the two views agree on only {share:.0%} of the pixels, "
-                "too few to learn from; check the order of the views, or resize them to fit its range"
-            )
-            report(Doubt(text, is_strong=True))
+        _check_labeled_share(network, share)
 
     def __getitem__(self, index: int) -> StereoPair:
         return StereoPair(**load_file(self._folder / str(range(len(self))[index])))
+
+
+def _check_labeled_share(network: StereoNetwork, share: float) -> None:
+    """Doubt a network that has labeled only this share of the pixels, in [0, 1], if it is too small."""
+    if share < LEAST_LABELED:
+        text = (
+            f"{network_name(network)}: its predictions for the two views agree on only {share:.0%} of the pixels, "
+            "too few to learn from; check the order of the views, or resize them to fit its range"
+        )
+        report(Doubt(text, is_strong=True))
 
 
 def labeled(network: StereoNetwork, pair: StereoPair, *, uses_truth: bool = True) -> StereoPair:

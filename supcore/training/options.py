@@ -24,7 +24,8 @@ class OneCycle:
     def scheduler(self, optimizer: torch.optim.Optimizer, steps: int, unit: int) -> LRScheduler:
         """Set the optimizer's rate before each of ``steps`` steps; ``unit`` is not used."""
         warm_up = max(0.1, 2 / max(steps, 3))
-        return OneCycleLR(optimizer, self.learning_rate, total_steps=steps, pct_start=warm_up, cycle_momentum=False)
+        peaks = [self.learning_rate * group.get("rate_factor", 1.0) for group in optimizer.param_groups]
+        return OneCycleLR(optimizer, peaks, total_steps=steps, pct_start=warm_up, cycle_momentum=False)
 
 
 @dataclass(frozen=True)
@@ -58,7 +59,7 @@ class Piecewise:
     def scheduler(self, optimizer: torch.optim.Optimizer, steps: int, unit: int) -> LRScheduler:
         """Set the optimizer's rate before each step; an epoch has ``unit`` steps."""
         for group in optimizer.param_groups:
-            group["lr"] = group["initial_lr"] = 1.0  # LambdaLR multiplies this
+            group["lr"] = group["initial_lr"] = group.get("rate_factor", 1.0)  # LambdaLR multiplies this
         changes = [unit * change for change in self.change_at]
         return LambdaLR(optimizer, lambda step: self.learning_rates[bisect_right(changes, step)])
 

@@ -16,7 +16,7 @@ from supcore.networks.registry import NETWORKS, is_network
 from supcore.sup_names import check_tile, tile_size
 from supcore.workflow.planning.plan import Plan
 from supcore.workflow.planning.planned_studies import PlannedStudies
-from supcore.workflow.planning.recipes import SECTIONS, WEIGHT_KINDS, lineage, start_of
+from supcore.workflow.planning.recipes import SECTIONS, WEIGHT_KINDS, lineage, origins
 from supcore.workflow.planning.sources import CONTROLS, GRADIENT_KEYS, Source, source_networks
 
 
@@ -130,14 +130,15 @@ def check_trained_weights(config: Mapping[str, Any], network: str, weights: str,
         raise SupError(f"{key}: {recipe} does not exist")
     _check_rates(f"config key {recipe}", config[section][recipe_name])
 
-    start = start_of(config, network, weights)
-    if start is None:
-        return
-    first_network, first_weights = start
-    if first_weights not in config["networks"].get(first_network, {}).get("weights", {}):
-        raise SupError(
-            f"{key}: {recipe} starts from weights {first_weights!r} of {first_network!r}, which do not exist"
-        )
+    places = origins(config, network, weights)
+    for role, (origin, its_weights) in places.items():
+        if its_weights not in config["networks"].get(origin, {}).get("weights", {}):
+            use = "starts" if role == "start" else f"takes its {role}"
+            raise SupError(f"{key}: {recipe} {use} from weights {its_weights!r} of {origin!r}, which do not exist")
+    if "start" in places and "features" in places:
+        raise SupError(f"config key {recipe}.features: would replace those of its start; leave out one of the two")
+
+    first_network, _ = places.get("start", (network, weights))
     architecture = config["networks"][network].get("architecture", network)
     first_architecture = config["networks"][first_network].get("architecture", first_network)
     if architecture != first_architecture:

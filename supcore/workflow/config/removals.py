@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from supcore.errors import SupError
-from supcore.workflow.planning.recipes import SECTIONS, start_of
+from supcore.workflow.planning.recipes import SECTIONS, origins
 from supcore.workflow.planning.sources import EACH_NETWORK, named_sources, source_networks
 
 # These keys of studies have words of the library, such as `stripes`, which may also be the name of a source.
@@ -98,13 +98,14 @@ def remove_dependents(config: dict[str, Any], removed: Removed) -> None:
 
 
 def _remove_weights(config: dict[str, Any], removed: Removed) -> None:
-    """Remove the weights that a removed recipe makes, or that start from removed ones."""
+    """Remove the weights that a removed recipe makes, or that are made from removed ones."""
     count = None
     while count != len(removed.weights):
         count = len(removed.weights)
         for network, entry in config["networks"].items():
             for name, weights in list(entry["weights"].items()):
-                if _has_lost_recipe(weights, removed) or start_of(config, network, name) in removed.weights:
+                has_lost_origin = not removed.weights.isdisjoint(origins(config, network, name).values())
+                if has_lost_origin or _has_lost_recipe(weights, removed):
                     del entry["weights"][name]
                     removed.weights.add((network, name))
     remove_networks_without_weights(config, removed)
@@ -174,12 +175,12 @@ def _remove_recipes(config: dict[str, Any], removed: Removed) -> None:
 
 
 def _needs_removed(recipe: Mapping[str, Any], removed: Removed) -> bool:
-    """Whether a recipe starts from a removed network, or takes removed pairs or SUPs."""
+    """Whether a recipe needs a removed network, or takes removed pairs or SUPs."""
     validation = recipe["validation"]
     splits = [*recipe["datasets"], *(validation if isinstance(validation, list) else [validation])]
     if any(split["dataset"] in removed.datasets for split in splits):
         return True
-    if recipe.get("start", {}).get("network") in removed.networks:
+    if any(recipe.get(key, {}).get("network") in removed.networks for key in ("start", "teacher", "features")):
         return True
     return not removed.sources.isdisjoint(recipe.get("sups", {}).get("sources", []))
 

@@ -15,9 +15,11 @@ from supcore.networks.layers.deformed import deform
 from supcore.running.progress import StepProgress
 from supcore.running.seeding import derived_seed
 from supcore.training import TrainingOptions, train_stereo
+from supcore.training.distillation import Distillation, copy_features
 from supcore.training.finetuning import Finetuning
 from supcore.training.stereo import Row
 from supcore.training.trainable import freeze_all_but
+from supcore.workflow.jobs._teacher import taught_pairs
 from supcore.workflow.jobs.job import Job, job_identity
 from supcore.workflow.jobs.networks import new_network
 
@@ -25,6 +27,10 @@ from supcore.workflow.jobs.networks import new_network
 def job_seed(snakemake: Any) -> int:
     """Seed of everything random in this training."""
     recipe = snakemake.params.training
+    if "shared_seed" in recipe and "teacher" in recipe:
+        # A student that continues under the same seed must not see its first batches again.
+        start = recipe.get("start", {}).get("weights", "")
+        return derived_seed(snakemake.params.settings["seed"], "student", recipe["shared_seed"], start)
     if "shared_seed" in recipe:
         return derived_seed(snakemake.params.settings["seed"], "shared seed", recipe["shared_seed"])
     return derived_seed(snakemake.params.settings["seed"], snakemake.wildcards.network, snakemake.wildcards.weights)
@@ -36,6 +42,12 @@ def starting_network(snakemake: Any, device: torch.device) -> StereoNetwork:
     network = new_network(snakemake.params.network, device)
     if snakemake.input.start:
         load_weights(network, snakemake.input.start)
+    elif "teacher" in snakemake.params.training:
+        Distillation().initialize(network)
+    if "features" in snakemake.params.training:
+        source = new_network(snakemake.params.training["features"]["built"], device)
+        load_weights(source, snakemake.input.features)
+        copy_features(source, network)
     if "deformable" in snakemake.params.training:
         deform(network, **snakemake.params.training["deformable"])
     if "trainable" in snakemake.params.training:
@@ -56,6 +68,11 @@ def train(snakemake: Any, running: Job, network: StereoNetwork, extension: Finet
         hashes.update(known_contents(manifest))
     image_size = tuple(recipe["image_size"]) if "image_size" in recipe else None
     pairs = StereoDataset(samples, image_size, keep_in_memory=snakemake.config["keep_in_memory"], known=hashes)
+
+    method: Finetuning | Distillation | None = extension
+    if "teacher" in recipe:
+        pairs = taught_pairs(snakemake, running, pairs, network.device)
+        method = Distillation(recipe.get("feature_rate"), recipe.get("offset_rate", 1.0))
 
     options = TrainingOptions.of_recipe(recipe, seed=job_seed(snakemake), workers=snakemake.config["workers"])
     progress = StepProgress(
@@ -80,7 +97,7 @@ def train(snakemake: Any, running: Job, network: StereoNetwork, extension: Finet
         checkpoint=params.checkpoint,
         identity=job_identity(snakemake),
         progress=report,
-        extension=extension,
+        extension=method,
         on_start=progress.begin,
     )
 

@@ -18,7 +18,8 @@ from supcore.studies import StudyPlan
 from supcore.sup_names import tile_size
 from supcore.workflow.planning.plan import Plan
 from supcore.workflow.planning.planned_studies import PlannedStudies
-from supcore.workflow.planning.sources import CONTROLS, Source
+from supcore.workflow.planning.recipes import _ancestry
+from supcore.workflow.planning.sources import Source
 
 # For each network, one step of optimizing a SUP was timed: on this number of pairs, of this height and width.
 STEP_PAIRS = 2
@@ -88,13 +89,10 @@ class CostEstimate:
     # ---- the stages of a run ---------------------------------------------------------------------------------------
 
     def _trainings(self) -> Iterator[Cost]:
-        """The trainings of all weights that are evaluated or attacked, and of the weights that these start from."""
-        trained = []  # networks with their weights
+        """The trainings of all weights that are evaluated or attacked, and of the weights that these are made from."""
+        trained: list[tuple[str, str]] = []  # networks with their weights
         for used in self.plan.used_weights:
-            place: tuple[str, str] | None = used
-            while place is not None:
-                trained.append(place)
-                place = self.plan.start(*place)
+            trained += _ancestry(self.plan.config, used)
         for network, weights in dict.fromkeys(trained):  # each of them once
             entry = self.plan.config["networks"][network]["weights"][weights]
             for kind, stage in STAGES.items():
@@ -173,8 +171,7 @@ class CostEstimate:
                 conditions = 1  # clean images
                 if not entry.get("studies_only"):
                     jobs += 1  # it evaluates all perturbations
-                    for source in [*self.plan.attacking(dataset, network), *CONTROLS]:
-                        conditions += len(self.plan.sup_names(source))
+                    conditions += len(self.plan.perturbations(dataset, network))
                 predictions = conditions * self.pairs(dataset, entry["split"])
                 size = self.plan.image_size(dataset)
                 yield self._predictions(f"evaluating on {dataset}", network, jobs, predictions, size)

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping, Sequence
 
 from supcore.workflow.planning.plan import Plan
-from supcore.workflow.planning.recipes import lineage
+from supcore.workflow.planning.recipes import _ancestry, lineage, origins
 
 # The role of training pairs with ``evaluation.held_out``. They are no overlap with their own split.
 FOR_OTHER_SPLITS = "optimizing SUPs for other splits"
@@ -79,6 +79,19 @@ def _released_files(plan: Plan, dataset: str) -> Iterator[tuple[str, Mapping[str
         if "registry" in plan.config["networks"][network]["weights"][weights]:
             released = plan.released_weights(network, weights)
             yield f"training released weights ({network}/{weights})", released.trained_on
+    for network, weights in _released_teachers(plan, dataset):
+        yield f"training a teacher ({network}/{weights})", plan.released_weights(network, weights).trained_on
     for name in plan.sources_made_by("release"):
         collection = plan.registry.collection(str(plan.source(name).released))
         yield f"choosing released SUPs ({name})", collection.chosen_on
+
+
+def _released_teachers(plan: Plan, dataset: str) -> list[tuple[str, str]]:
+    """The released networks and weights whose labels or features are behind the results of a data set."""
+    teachers = set()
+    for target in plan.targets(dataset):
+        for ancestor in _ancestry(plan.config, (target, plan.evaluation_weights(dataset, target))):
+            for key, (network, weights) in origins(plan.config, *ancestor).items():
+                if key != "start" and "registry" in plan.config["networks"][network]["weights"][weights]:
+                    teachers.add((network, weights))
+    return sorted(teachers)

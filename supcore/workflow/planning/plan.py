@@ -272,6 +272,10 @@ class Plan:
             recipe = {"selection": self.default_selection} | self.config["finetuning"][entry["finetune"]]
         if "seed" in entry:
             recipe["shared_seed"] = entry["seed"]
+        for key in ("teacher", "features"):
+            if key in recipe:  # other options of these networks make another student
+                built = self.built(recipe[key]["network"], recipe[key]["weights"])
+                recipe[key] = {**recipe[key], "built": built}
         return recipe
 
     @cached_property
@@ -503,7 +507,17 @@ class Plan:
             transfers = source.transfer and entry.get("transfer", True)
             if name in listed and (is_white_box or transfers) and not self._is_held_back(source, dataset):
                 sources.append(name)
-        return sources
+        return [name for name in sources if self._applied_sups(name, dataset, network)]
+
+    def _applied_sups(self, source: str, dataset: str, network: str | None) -> list[SupName]:
+        """The sorted SUPs of a source; with ``evaluation.paired_seeds``, only those of a network's seed."""
+        names = self.sorted_sups(source)
+        if network is None or not self.config["evaluation"].get("paired_seeds"):
+            return names
+        if source not in CONTROLS and (self.source(source).released or network in self.source(source).networks):
+            return names
+        seed = self.config["networks"][network]["weights"][self.evaluation_weights(dataset, network)].get("seed")
+        return [name for name in names if seed in (None, name.seed)]
 
     def _is_held_back(self, source: Source, dataset: str) -> bool:
         """Whether ``evaluation.held_out`` keeps the SUPs of a source from the split that they were made on."""
@@ -539,7 +553,7 @@ class Plan:
         """
         perturbations = []
         for source in [*self.attacking(dataset, network), *CONTROLS]:
-            for size, epsilon, seed in self.sorted_sups(source):
+            for size, epsilon, seed in self._applied_sups(source, dataset, network):
                 perturbations.append([source, size, epsilon, seed])
         return perturbations
 

@@ -46,22 +46,44 @@ def start_of(config: Config, network: str, weights: str) -> tuple[str, str] | No
     return None
 
 
+def origins(config: Config, network: str, weights: str) -> dict[str, tuple[str, str]]:
+    """Network and weights that a network's weights are made from, by the keys ``start``, ``teacher``, ``features``."""
+    places = {}
+    start = start_of(config, network, weights)
+    if start is not None:
+        places["start"] = start
+    name = config["networks"][network]["weights"][weights].get("train")
+    recipe = config.get("training", {}).get(name, {})
+    for key in ("teacher", "features"):
+        if key in recipe:
+            places[key] = (recipe[key]["network"], recipe[key]["weights"])
+    return places
+
+
+def _ancestry(config: Config, *path: tuple[str, str]) -> Iterator[tuple[str, str]]:
+    """The last network and weights of a path through :func:`origins`, and all that they are made from, newest first."""
+    network, weights = path[-1]
+    if weights not in config["networks"].get(network, {}).get("weights", {}):
+        return  # the check of the recipe that names them says so
+    yield network, weights
+    for key, origin in origins(config, network, weights).items():
+        if origin in path:
+            first_network, first_weights = path[0]
+            raise SupError(
+                f"config key networks.{first_network}.weights.{first_weights}: starts from itself; change the {key} "
+                "of a recipe"
+            )
+        yield from _ancestry(config, *path, origin)
+
+
 def lineage(config: Config, network: str, weights: str) -> Iterator[tuple[str, str]]:
     """Section and name of every recipe behind a network's weights, newest first.
 
     Raises:
         SupError: the weights start from themselves.
     """
-    seen: list[tuple[str, str]] = []
-    place: tuple[str, str] | None = (network, weights)
-    while place is not None:
-        if place in seen:
-            raise SupError(
-                f"config key networks.{network}.weights.{weights}: starts from itself; change the start of a recipe"
-            )
-        seen.append(place)
-        entry = config["networks"][place[0]]["weights"][place[1]]
+    for ancestor, its_weights in _ancestry(config, (network, weights)):
+        entry = config["networks"][ancestor]["weights"][its_weights]
         for kind, section in SECTIONS.items():
             if kind in entry:
                 yield section, entry[kind]
-        place = start_of(config, *place)

@@ -1,0 +1,131 @@
+"""AANet as a student. No released features fit it, and from its published start, its loss stalls on small batches."""
+
+from contextlib import ExitStack
+from typing import Any
+
+import torch
+import torch.nn.functional as F
+from torch import Tensor, nn
+
+from supcore.networks import StereoOutput
+from supcore.networks.fast.correlation_volume import correlation_volume
+from supcore.networks.layers.blocks import DeformableConvolution
+from supcore.networks.layers.losses import masked_smooth_l1
+from supcore.training._students import Student, cross_entropy
+from supcore.training.processes import freeze_batch_norm
+
+SCALE = 3  # pixels of a cell of the finest volume
+WEIGHT_OF_MAPS = 0.3  # of each, beside the cross-entropy
+# Each candidate has its own kernels, and a crop has few candidates. At the full rate, they would forget the others.
+AGGREGATION_RATE = 0.05
+CHANCE_CORRELATION = 0.6  # of the initial features at a wrong match
+
+
+class AANetStudent(Student):
+    """AANet, which starts as a block matcher: it correlates clipped edges, and blurs the costs."""
+
+    def initialize(self) -> None:
+        _start_with_clipped_edges(self.network.feature_extractor)
+        for lateral in self.network.fpn.lateral_convs[1:]:  # coarse features would blur the finest ones
+            lateral.weight.mul_(0.1)
+        for _, norm, _ in self.network.fpn.fpn_convs:
+            norm.weight.fill_(2)
+        _start_with_blur(self.network.aggregation)
+        for refinement in self.network.refinement:
+            _zero(refinement.final_conv)
+
+    def attach(self, undo: ExitStack) -> None:
+        aggregation = self.network.aggregation
+        undo.enter_context(aggregation.register_forward_pre_hook(self._note_pyramids))
+        undo.enter_context(aggregation.fusions.register_forward_pre_hook(self._add_wrong_matches))
+        undo.enter_context(aggregation.register_forward_hook(self._note_logits))
+
+    def prepare(self, target: Tensor) -> None:
+        # The channels of the aggregation are disparities. So the mean of a small batch is the very signal.
+        freeze_batch_norm(self.network.aggregation)
+        has_match = target <= torch.arange(target.shape[3], device=target.device)
+        self._is_inner_crop = has_match.flatten(1).all(dim=1).view(-1, 1, 1, 1)
+
+    def rate_factor(self, name: str, weight: Tensor) -> float:
+        return AGGREGATION_RATE if name.startswith("aggregation.") and weight.dim() == 4 else 1.0
+
+    def loss(self, output: StereoOutput, target: Tensor) -> Tensor:
+        """A cross-entropy of the candidates, and the errors of all maps; the network's own loss has the finest one."""
+        target = torch.where(target < self.network.max_disparity, target, 0)
+        labels = self.labels_of_cells(target, SCALE)
+        candidates = torch.arange(self._logits.shape[1], device=target.device).view(-1, 1, 1)
+        probabilities = (1 - (candidates - labels).abs()).clamp(min=0)  # of the two candidates around a label
+        loss = cross_entropy(self._logits, probabilities, labels > 0)
+        for disparity, scale in zip((output.disparity, *output.auxiliary), (1, SCALE, 2), strict=True):
+            enlarged = scale * F.interpolate(disparity, target.shape[2:], mode="bilinear")
+            loss = loss + WEIGHT_OF_MAPS * masked_smooth_l1(enlarged, target, target > 0)
+        return loss
+
+    def _note_pyramids(self, aggregation: nn.Module, pyramids: tuple[list[Tensor], list[Tensor]]) -> None:
+        self._pyramids = pyramids
+
+    def _note_logits(self, aggregation: nn.Module, pyramids: object, logits: Tensor) -> None:
+        self._logits = logits
+
+    def _add_wrong_matches(self, fusions: nn.Module, inputs: tuple[list[Tensor]]) -> tuple[list[Tensor]]:
+        """Match the candidates left of a crop with its upside-down right view, except at the border of an image.
+
+        With zeros there, the kernels of large disparities are never trained, and take over on whole images.
+        """
+        volumes = []
+        for volume, left, right in zip(inputs[0], *self._pyramids, strict=True):
+            count = volume.shape[1]
+            width = volume.shape[3]
+            unrelated = right.detach().flip(2)[..., torch.arange(count, device=right.device) % width]
+            outside = correlation_volume(F.pad(left, (count, 0)), F.pad(unrelated, (0, width)), count)
+            volumes.append(volume + self._is_inner_crop * outside[..., count:])
+        return (volumes,)
+
+
+def _start_with_clipped_edges(features: Any) -> None:
+    """Let the features be mixtures of clipped edges. Unclipped, a correlation prefers strong edges to matches."""
+    convolution, norm, _ = features.conv1
+    smooth = F.avg_pool2d(convolution.weight.mean(dim=1, keepdim=True), 3, stride=1, padding=1, divisor_override=1)
+    convolution.weight.copy_(smooth - smooth.mean(dim=(2, 3), keepdim=True))  # blind to color and brightness
+
+    # relu(10 x + 1) - relu(10 x - 1) clips x. The shortcut of the first block takes this difference.
+    half = convolution.out_channels // 2
+    added = slice(half)
+    subtracted = slice(half, 2 * half)
+    convolution.weight[subtracted] = convolution.weight[added]
+    norm.weight.fill_(10)
+    norm.bias[added] = 1
+    norm.bias[subtracted] = -1
+    shortcut = features.layer1[0].downsample[0]
+    shortcut.weight[:, subtracted] = -shortcut.weight[:, added]
+
+    # Deformable blocks start as their shortcuts, as the others do.
+    for block in features.layer3:
+        if isinstance(block.conv2, DeformableConvolution):
+            _zero(block.bn3)
+            _zero(block.conv2.offset_conv)
+
+
+def _start_with_blur(aggregation: Any) -> None:
+    """Let each module add a blur of every candidate's correlations, and exchange nothing between the scales."""
+    for module in aggregation.fusions:
+        for (block,) in module.branches:
+            nn.init.dirac_(block.conv1.weight)
+            nn.init.dirac_(block.conv3.weight)
+            block.bn1.running_mean.fill_(CHANCE_CORRELATION)
+            kernels = getattr(block.conv2, "deform_conv", block.conv2).weight
+            kernels.copy_(torch.eye(len(kernels))[..., None, None] / 9)
+        for exchanges in module.fuse_layers:
+            for exchange in exchanges:
+                *_, last_layer = exchange.modules()
+                _zero(last_layer)
+
+    (head,) = aggregation.final_conv
+    nn.init.dirac_(head.weight)
+    head.bias.copy_(-torch.arange(len(head.bias)) / 16)  # of equal matches, the farthest one wins
+
+
+def _zero(layer: nn.Module) -> None:
+    """Set all parameters of a layer to zero."""
+    for parameter in layer.parameters():
+        parameter.zero_()

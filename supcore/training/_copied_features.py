@@ -1,0 +1,39 @@
+"""Copy the features of one network into another one, which may have another architecture."""
+
+import torch
+
+from supcore.errors import SupError
+from supcore.networks import StereoNetwork
+from supcore.networks.layers.residual_features import ResidualFeatures
+from supcore.networks.output_checks import network_name
+
+
+@torch.no_grad()
+def copy_features(source: StereoNetwork, target: StereoNetwork) -> None:
+    """Give the target the source's feature extractor. Offsets that the source lacks become zero, which changes nothing.
+
+    Raises:
+        SupError: the two do not have the same layers.
+    """
+    originals = features_of(source, key="features").state_dict()
+    copies = features_of(target, key="features").state_dict()
+    new_offsets = [name for name in copies if "offset_conv" in name and name not in originals]
+    # PSMNet and DeepPruner have other names for their layers, but the same order.
+    shared = [tensor for name, tensor in copies.items() if name not in new_offsets]
+    if [tensor.shape for tensor in shared] != [tensor.shape for tensor in originals.values()]:
+        raise SupError(
+            f"features: those of {network_name(source)} do not fit {network_name(target)}; give both the same "
+            "base_channels and block_counts, or leave out this key"
+        )
+    for copy, original in zip(shared, originals.values(), strict=True):
+        copy.copy_(original)
+    for name in new_offsets:
+        copies[name].zero_()
+
+
+def features_of(network: StereoNetwork, *, key: str) -> ResidualFeatures:
+    """The feature extractor of PSMNet's kind, which this key of a recipe needs."""
+    features = getattr(network, "feature_extraction", None)
+    if not isinstance(features, ResidualFeatures):
+        raise SupError(f"{key}: {network_name(network)} does not have PSMNet's feature extractor; leave out this key")
+    return features

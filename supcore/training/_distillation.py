@@ -1,0 +1,100 @@
+"""How a distillation differs from a training on ground truth: its start, crops, loss and learning rates."""
+
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from dataclasses import asdict, dataclass
+from typing import Any
+
+import torch
+from torch import Tensor
+
+from supcore.data.augmentation import shrink_and_pad
+from supcore.data.dataset import StereoDataset
+from supcore.errors import SupError
+from supcore.networks import StereoNetwork, StereoOutput
+from supcore.networks.architectures.aanet import AANet
+from supcore.networks.architectures.deeppruner import DeepPruner
+from supcore.networks.architectures.psmnet import PSMNet
+from supcore.running.seeding import numpy_generator
+from supcore.training._aanet_student import AANetStudent
+from supcore.training._copied_features import features_of
+from supcore.training._student_crops import student_crop
+from supcore.training._students import DeepPrunerStudent, PSMNetStudent, Student
+from supcore.training.batches import Batch, pass_indices
+from supcore.training.finetuning import _Supervised
+from supcore.training.options import TrainingOptions
+from supcore.training.processes import Shard, freeze_batch_norm
+from supcore.training.trainable import _compile_frozen
+
+STUDENTS: dict[type, type[Student]] = {PSMNet: PSMNetStudent, DeepPruner: DeepPrunerStudent, AANet: AANetStudent}
+
+
+@dataclass
+class Distillation(_Supervised):
+    """An extension of :func:`~supcore.training.train_stereo` for a short training on small crops of few scenes.
+
+    Attributes:
+        feature_rate: the learning rate of PSMNet's feature extractor, as a share of that of the other layers; 0 freezes
+            it. Its batch norms then keep their statistics. With None, it learns as all layers do.
+        offset_rate: likewise for the offsets and masks of deformable convolutions, also within frozen features.
+    """
+
+    feature_rate: float | None = None
+    offset_rate: float = 1.0
+
+    @torch.no_grad()
+    def initialize(self, network: StereoNetwork) -> None:
+        """Change the random weights of PSMNet, DeepPruner or AANet, so that it compares the views from the start."""
+        _as_student(network).initialize()
+
+    def identity(self) -> dict[str, Any]:
+        """Everything that the result depends on."""
+        return {"distillation": asdict(self)}
+
+    @contextmanager
+    def _adapting(self, network: StereoNetwork) -> Iterator[None]:
+        self._student = _as_student(network)
+        with ExitStack() as undo:
+            undo.callback(delattr, self, "_student")
+            self._student.attach(undo)
+            for name, weight in network.named_parameters():
+                if weight.requires_grad and self._rate_factor(name, weight) == 0:
+                    undo.callback(weight.requires_grad_)
+                    weight.requires_grad_(False)
+            _compile_frozen(network)
+            yield
+
+    def _rate_factor(self, name: str, weight: Tensor) -> float:
+        factor = self._student.rate_factor(name, weight)
+        if ".offset_conv." in name:
+            return factor * self.offset_rate
+        if self.feature_rate is not None and name.startswith("feature_extraction."):
+            return factor * self.feature_rate
+        return factor
+
+    def _batch(self, pairs: StereoDataset, options: TrainingOptions, step: int, shard: Shard) -> Batch:
+        if options.augmentation.crop_size is None:
+            raise SupError("a distillation needs crops; set crop_size")
+        indices = numpy_generator(options.seed, "batch", step).integers(len(pairs), size=options.batch)
+        if options.epochs is not None:
+            indices = pass_indices(len(pairs), options, step)
+        crops = []
+        for place in range(len(indices))[shard.part]:
+            generator = numpy_generator(options.seed, "student's crop", step, place)
+            crops.append(student_crop(pairs[int(indices[place])], options, generator))
+        left, right, label = map(torch.stack, zip(*crops, strict=True))
+        generator = numpy_generator(options.seed, "diversity", step)
+        return shrink_and_pad(left, right, label, options.augmentation, generator)
+
+    def _before_forward(self, network: StereoNetwork, target: Tensor) -> None:
+        self._student.prepare(target)
+        if self.feature_rate is not None:
+            freeze_batch_norm(features_of(network, key="feature_rate"))
+
+    def _loss_of(self, network: StereoNetwork, output: StereoOutput, target: Tensor) -> Tensor:
+        return self._student.loss(output, target)
+
+
+def _as_student(network: StereoNetwork) -> Student:
+    """What its architecture needs. A user's subclass may have other layers, and counts as any network."""
+    return STUDENTS.get(type(network), Student)(network)

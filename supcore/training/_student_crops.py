@@ -1,0 +1,60 @@
+"""A student's crops, with nearer objects and steeper roads than its few scenes have."""
+
+from dataclasses import replace
+
+import numpy as np
+import torch
+import torch.nn.functional as F
+from torch import Tensor
+
+from supcore.data.augmentation import augment
+from supcore.data.dataset import StereoPair
+from supcore.training.options import TrainingOptions
+
+STRETCHED_SHARE = 0.5  # of the crops
+LARGEST_STRETCH = 1.6  # of the width, and so of all disparities
+LARGEST_MOVE = 0.16  # is added to all disparities of a crop, as a share of its width
+# So many crops keep the labels whose match is left of the crop. They stand for the left border of an image, where a
+# network has to continue surfaces. In every crop, such labels would teach it to guess.
+BORDER_SHARE = 0.2
+
+
+def student_crop(
+    pair: StereoPair, options: TrainingOptions, generator: np.random.Generator
+) -> tuple[Tensor, Tensor, Tensor]:
+    """Both views, 3×h×w in [0, 1], and their 1×h×w disparities in pixels, of which 0 does not count."""
+    height, width = options.augmentation.crop_size or pair.left.shape[1:]
+    top = int(generator.integers(max(0, pair.left.shape[1] - height) + 1))
+    rows = slice(top, top + height)
+    band = replace(pair, left=pair.left[:, rows], right=pair.right[:, rows], disparity=pair.disparity[:, rows])
+    if generator.random() < STRETCHED_SHARE:
+        band = _stretched(band, generator.uniform(1, LARGEST_STRETCH))
+
+    # The right window is moved against the left one. Otherwise a student learns the usual disparity of a road or a car.
+    spare = max(0, band.left.shape[2] - width)
+    first = int(generator.integers(spare + 1))
+    label = band.disparity[..., first : first + width]
+    smallest = int(label[label > 0].min()) if (label > 0).any() else 0
+    move = int(generator.integers(-min(first, smallest), min(spare - first, round(LARGEST_MOVE * width)) + 1))
+    window = replace(
+        band,
+        left=band.left[..., first : first + width],
+        right=band.right[..., first + move : first + move + width],
+        disparity=torch.where(label > 0, label + move, 0),
+    )
+
+    left, right, label = augment(window, options.augmentation, generator)
+    is_usable = label < (options.max_target or torch.inf)
+    if generator.random() >= BORDER_SHARE:
+        is_usable &= label <= torch.arange(width)
+    return left, right, torch.where(is_usable, label, 0)
+
+
+def _stretched(pair: StereoPair, factor: float) -> StereoPair:
+    """The pair with ``factor`` times its width and its disparities."""
+    height, width = pair.left.shape[1:]
+    size = (height, round(factor * width))
+    views = torch.stack((pair.left, pair.right)).float()
+    left, right = F.interpolate(views, size, mode="bicubic").round().clamp(0, 255).to(torch.uint8)
+    disparity = F.interpolate(pair.disparity[None], size, mode="nearest-exact")[0] * (size[1] / width)
+    return replace(pair, left=left, right=right, disparity=disparity)

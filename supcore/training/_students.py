@@ -1,0 +1,114 @@
+"""What a network needs to learn in a thousand steps: any network, PSMNet and DeepPruner.
+
+The published starts and losses are made for ten thousand times as many pixels. No layer changes here.
+"""
+
+from contextlib import ExitStack
+from typing import Any
+
+import torch
+import torch.nn.functional as F
+from torch import Tensor, nn
+
+from supcore.networks import StereoOutput
+from supcore.training.processes import freeze_batch_norm
+
+
+class Student:
+    """A network that keeps its own start and loss."""
+
+    def __init__(self, network: Any) -> None:
+        self.network = network
+
+    def initialize(self) -> None:
+        """Change random weights so that the network compares the views from its first step on."""
+
+    def attach(self, undo: ExitStack) -> None:
+        """Adapt the network to the training, until ``undo`` closes."""
+
+    def prepare(self, target: Tensor) -> None:
+        """Get ready for a forward pass in training mode, whose N×1×h×w labels these are."""
+
+    def rate_factor(self, name: str, weight: Tensor) -> float:
+        """The learning rate of a parameter, as a share of the recipe's."""
+        return 1.0
+
+    def loss(self, output: StereoOutput, target: Tensor) -> Tensor:
+        """The loss of the last forward pass, a mean over the N×1×h×w labels that are above 0."""
+        loss: Tensor = self.network.loss(output, target)
+        return loss
+
+    def labels_of_cells(self, target: Tensor, scale: int) -> Tensor:
+        """N×1×h×w labels in pixels, at the cells of a padded map that is ``scale`` times as coarse, and in cells."""
+        padded = F.pad(target, self.network._padding(*target.shape[2:], extra_block=False))
+        return padded[..., scale // 2 :: scale, scale // 2 :: scale] / scale
+
+
+class PSMNetStudent(Student):
+    """PSMNet, on crops that may be smaller than the windows of its pyramid."""
+
+    def initialize(self) -> None:
+        _subtract_views(self.network.dres0[0][0], self.network.options.base_channels)
+
+    def attach(self, undo: ExitStack) -> None:
+        # The published windows need 256 × 256 px, which take four times as long as two small crops. So a window ends
+        # at the border of the crop.
+        features = self.network.feature_extraction
+        undo.callback(setattr, features, "smallest", features.smallest)
+        features.smallest = 0
+        for name in features.branches:
+            pooling = features.get_submodule(name)[0]
+            undo.callback(setattr, pooling, "ceil_mode", pooling.ceil_mode)
+            pooling.ceil_mode = True
+
+    def prepare(self, target: Tensor) -> None:
+        # A branch may have one value for each crop, too few for statistics.
+        features = self.network.feature_extraction
+        for name in features.branches:
+            freeze_batch_norm(features.get_submodule(name))
+
+
+class DeepPrunerStudent(PSMNetStudent):
+    """DeepPruner, whose hourglasses are told which of their samples is right. The error of a mean says it slowly."""
+
+    # Of each hourglass: the distance of its best sample from the label, and the width of the peak there, in cells.
+    peaks = (("min_disparity_predictor", -1, 1.5), ("max_disparity_predictor", 1, 1.5), ("cost_aggregator", 0, 0.4))
+    weight_of_own_loss = 0.1
+
+    def initialize(self) -> None:
+        super().initialize()
+        _subtract_views(self.network.cost_aggregator.dres0[0][0], self.network.options.base_channels)
+        self.network.refinement_net.classif1.weight.zero_()
+
+    def attach(self, undo: ExitStack) -> None:
+        super().attach(undo)
+        self._samples_and_logits: dict[nn.Module, tuple[Tensor, Tensor]] = {}
+        for name, _, _ in self.peaks:
+            undo.enter_context(self.network.get_submodule(name).register_forward_hook(self._note))
+
+    def _note(self, hourglass: nn.Module, inputs: tuple[Tensor, Tensor], outputs: tuple[Tensor, Tensor]) -> None:
+        self._samples_and_logits[hourglass] = (inputs[1], outputs[1])
+
+    def loss(self, output: StereoOutput, target: Tensor) -> Tensor:
+        loss = self.weight_of_own_loss * super().loss(output, target)
+        labels = self.labels_of_cells(target, self.network.options.matching_scale)
+        for name, distance, width in self.peaks:
+            samples, logits = self._samples_and_logits.pop(self.network.get_submodule(name))
+            probabilities = torch.softmax(-(samples - labels - distance).abs() / width, dim=1)
+            loss = loss + cross_entropy(logits, probabilities, labels > 0)
+        return loss
+
+
+def cross_entropy(logits: Tensor, probabilities: Tensor, mask: Tensor) -> Tensor:
+    """The mean cross-entropy of N×S×h×w logits and probabilities over the cells of an N×1×h×w mask."""
+    entropies = -(probabilities * logits.float().log_softmax(dim=1)).sum(dim=1, keepdim=True)
+    return (entropies * mask).sum() / mask.sum().clamp(min=1)
+
+
+def _subtract_views(convolution: nn.Conv3d, channels: int) -> None:
+    """Let the first convolution of a volume begin with the difference of the ``channels`` features of each view."""
+    centers = convolution.weight[..., 1, 1, 1]
+    mixture = centers[:, :channels].clone()
+    convolution.weight.mul_(0.02)
+    centers[:, :channels] = mixture
+    centers[:, channels : 2 * channels] = -mixture

@@ -1,0 +1,94 @@
+"""Training pairs with a teacher's labels, which are computed once for all of its students."""
+
+import hashlib
+from collections.abc import Callable
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+from safetensors import SafetensorError
+from safetensors.torch import load_file, save
+from torch import Tensor
+
+from supcore.attack.predictions import spread
+from supcore.data.dataset import StereoDataset, StereoPair, pairs_digest
+from supcore.errors import SupError
+from supcore.files import atomic_path
+from supcore.networks import StereoNetwork
+from supcore.running.progress import StepProgress
+from supcore.training.labels import MOST_PAIRS, _check_labeled_share, labeled
+
+
+class TaughtPairs(StereoDataset):
+    """All pairs with ground truth, and some of the others with a teacher's disparities that pass a left-right check.
+
+    Args:
+        teacher: any network.
+        pairs: with and without ground truth.
+        folder: keeps the labels of this teacher alone, a file for each pair. Only missing ones are computed.
+        most_pairs: the teacher labels at most so many pairs, spread evenly. The others are left out.
+        log: takes lines about the progress.
+
+    Raises:
+        DoubtError: hardly any pixel has a label.
+    """
+
+    def __init__(
+        self,
+        teacher: StereoNetwork,
+        pairs: StereoDataset,
+        folder: Path,
+        *,
+        most_pairs: int = MOST_PAIRS,
+        log: Callable[[str], object] = lambda line: None,
+    ) -> None:
+        without_truth = [sample for sample in pairs.samples if not sample.disparity]
+        with_truth = [sample for sample in pairs.samples if sample.disparity]
+        taught = [without_truth[index] for index in spread(range(len(without_truth)), most_pairs)]
+        keeps_pairs = pairs._memory is not None
+        super().__init__(taught + with_truth, pairs.image_size, keep_in_memory=keeps_pairs, known=pairs._known)
+
+        # A file is named after the content of its pair, so that recipes with other lists of pairs share it.
+        self._files = []
+        for sample in taught:
+            content = f"{pairs_digest([sample], self._known)} at {self.image_size}"
+            self._files.append(folder / f"{hashlib.sha256(content.encode()).hexdigest()[:32]}.safetensors")
+        self._label_missing(teacher, log)
+
+        digest = hashlib.sha256()
+        share = 0.0
+        for file in self._files:
+            label = _read_label(file)
+            digest.update(label.numpy().tobytes())
+            share += float((label > 0).float().mean()) / len(taught)
+        self._labels_digest = digest.hexdigest()
+        if taught:
+            _check_labeled_share(teacher, share)
+
+    def _label_missing(self, teacher: StereoNetwork, log: Callable[[str], object]) -> None:
+        """Write the labels that have no file yet."""
+        missing = [index for index, file in enumerate(self._files) if not file.is_file()]
+        progress = StepProgress(len(missing), "labeling", log, seconds=20, unit="pair")
+        for count, index in enumerate(missing, start=1):
+            label = labeled(teacher, super().__getitem__(index)).disparity
+            with atomic_path(self._files[index]) as temporary:
+                temporary.write_bytes(save({"disparity": label.contiguous()}))
+            progress(count)
+
+    def __getitem__(self, index: int) -> StereoPair:
+        pair = super().__getitem__(index)
+        if self.samples[index].disparity:
+            return pair
+        return replace(pair, disparity=_read_label(self._files[index % len(self)]))
+
+    def identity(self) -> dict[str, Any]:
+        """That of the pairs and a hash of their labels, so that no training resumes with another teacher."""
+        return super().identity() | {"labels": self._labels_digest}
+
+
+def _read_label(file: Path) -> Tensor:
+    """1×H×W disparities in pixels; 0 does not count."""
+    try:
+        return load_file(file)["disparity"]
+    except (SafetensorError, KeyError):
+        raise SupError(f"{file}: is no file of labels; delete it, and the teacher labels its pair again") from None

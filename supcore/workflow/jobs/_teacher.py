@@ -1,0 +1,32 @@
+"""The pairs of a recipe with a teacher. The first student that needs a label computes it for all others.
+
+As with clean predictions, the labels are no input of a rule. If somebody deletes them, no student is trained again.
+"""
+
+import hashlib
+import json
+from pathlib import Path
+from typing import Any
+
+import torch
+
+from supcore.data.dataset import StereoDataset
+from supcore.files import sha256
+from supcore.training.distillation import TaughtPairs
+from supcore.workflow.jobs.job import Job
+from supcore.workflow.jobs.job_lock import lock_job
+from supcore.workflow.jobs.networks import load_network
+
+
+def taught_pairs(snakemake: Any, running: Job, pairs: StereoDataset, device: torch.device) -> TaughtPairs:
+    """The pairs with the teacher's labels, which are kept in ``<shared>/labels``."""
+    params = snakemake.params
+    teacher = params.training["teacher"]
+    weights = snakemake.input.teacher
+    origin = [teacher["built"], sha256(weights), params.settings, params.versions]
+    digest = hashlib.sha256(json.dumps(origin, sort_keys=True).encode()).hexdigest()
+    folder = Path(weights).parents[2] / "labels" / digest[:16]
+
+    network = load_network(teacher["built"], weights, device)
+    with lock_job(folder, work="labeling pairs by the same teacher"):
+        return TaughtPairs(network, pairs, folder, most_pairs=teacher["pairs"], log=running.log.info)
