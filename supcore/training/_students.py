@@ -4,6 +4,7 @@ The published starts and losses are made for ten thousand times as many pixels. 
 """
 
 from contextlib import ExitStack
+from itertools import accumulate
 from typing import Any
 
 import torch
@@ -44,8 +45,13 @@ class Student:
         return padded[..., scale // 2 :: scale, scale // 2 :: scale] / scale
 
 
-class PSMNetStudent(Student):
-    """PSMNet, on crops that may be smaller than the windows of its pyramid."""
+class PyramidStudent(Student):
+    """A network with PSMNet's features, on crops that may be smaller than the windows of their pyramid.
+
+    A cross-entropy tells each of its hourglasses which disparity is right. The error of their mean says it slowly.
+    """
+
+    weight_of_own_loss = 0.1
 
     def initialize(self) -> None:
         _subtract_views(self.network.dres0[0][0], self.network.options.base_channels)
@@ -68,12 +74,41 @@ class PSMNetStudent(Student):
             freeze_batch_norm(features.get_submodule(name))
 
 
-class DeepPrunerStudent(PSMNetStudent):
-    """DeepPruner, whose hourglasses are told which of their samples is right. The error of a mean says it slowly."""
+class PSMNetStudent(PyramidStudent):
+    """PSMNet, whose hourglasses each correct the logits of the one before."""
+
+    width_of_peak = 0.4  # cells
+
+    def attach(self, undo: ExitStack) -> None:
+        super().attach(undo)
+        self._corrections: list[Tensor] = []
+        for classifier in (self.network.classif1, self.network.classif2, self.network.classif3):
+            undo.enter_context(classifier.register_forward_hook(self._note))
+
+    def _note(self, classifier: nn.Module, inputs: object, correction: Tensor) -> None:
+        self._corrections.append(correction.squeeze(1))
+
+    def loss(self, output: StereoOutput, target: Tensor) -> Tensor:
+        loss = self.weight_of_own_loss * super().loss(output, target)
+        labels = self.labels_of_cells(target, 4)
+
+        # The disparity that the up-sampling makes of each logit, in cells.
+        count = self.network.options.max_disparity // 4
+        margin = 0 if self.network.options.align_corners else 1.5
+        disparities = torch.linspace(margin, 4 * count - 1 - margin, count, device=target.device).view(-1, 1, 1) / 4
+
+        probabilities = torch.softmax(-(disparities - labels).abs() / self.width_of_peak, dim=1)
+        for logits in accumulate(self._corrections):
+            loss = loss + cross_entropy(logits, probabilities, labels > 0)
+        self._corrections.clear()
+        return loss
+
+
+class DeepPrunerStudent(PyramidStudent):
+    """DeepPruner, whose hourglasses choose the ends of a range, and then a sample within it."""
 
     # Of each hourglass: the distance of its best sample from the label, and the width of the peak there, in cells.
     peaks = (("min_disparity_predictor", -1, 1.5), ("max_disparity_predictor", 1, 1.5), ("cost_aggregator", 0, 0.4))
-    weight_of_own_loss = 0.1
 
     def initialize(self) -> None:
         super().initialize()

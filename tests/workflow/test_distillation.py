@@ -4,6 +4,7 @@ import json
 import os
 import signal
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import pytest
 import torch
@@ -15,7 +16,7 @@ from tests.configurations import REPOSITORY
 from tests.conftest import wait_until
 from tests.workflow.conftest import SMOKE, TRAINING
 
-pytestmark = pytest.mark.workflow
+pytestmark = [pytest.mark.workflow, pytest.mark.promise]
 
 TEACHER = {"network": "psmnet", "weights": "demo"}
 RECIPE = {
@@ -40,7 +41,7 @@ def kill_after_first_checkpoint(checkpoint):
 
 def test_a_student_learns_and_ends_the_same_after_an_interruption(workspace):
     rows = write_scenes(workspace.folder / "scenes", "driving", count=6, image_size=(64, 128), seed=5)
-    folders = {view: os.path.relpath(os.path.dirname(rows[0][view]), workspace.folder) for view in ("left", "right")}
+    folders = {view: str(Path(rows[0][view]).parent.relative_to(workspace.folder)) for view in ("left", "right")}
     recipes = {"start": "idle", "whole": "taught", "killed": "taught"}
     weights = yaml.safe_load(SMOKE.read_text())["networks"]["psmnet"]["weights"]
     config = workspace.changed_config(
@@ -51,12 +52,12 @@ def test_a_student_learns_and_ends_the_same_after_an_interruption(workspace):
     start, whole, killed = (f"results/weights/psmnet/{name}.safetensors" for name in recipes)
 
     workspace.make(start, whole, config=config)
-    d1 = {}
+    errors = {}
     for file in (start, whole):
         provenance = json.loads(workspace.read(file.replace("safetensors", "json")))
-        d1[file] = provenance["settings"]["held_out"]["synthetic_driving"]["d1"]
-    print(d1)
-    assert d1[whole] < d1[start] / 2
+        errors[file] = provenance["settings"]["held_out"]["synthetic_driving"]
+    assert errors[whole]["epe"] < 0.7 * errors[start]["epe"]
+    assert errors[whole]["d1"] < errors[start]["d1"]
     name = "feature_extraction.lastconv.2.weight"
     teacher = load_file(REPOSITORY / weights["demo"]["bundled"])
     assert torch.equal(load_file(workspace.folder / whole)[name], teacher[name].float())
