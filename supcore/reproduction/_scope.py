@@ -19,6 +19,11 @@ def our_evidence(pairs: pd.DataFrame) -> str:
         return ""
     targets = _targets(pairs)
     networks = _listed(targets) if len(targets) <= 2 else f"{len(targets)} matchers"
+    students = _targets(pairs[pairs["is_distilled"]])
+    if students == targets:
+        networks += " (distilled)"
+    elif students:
+        networks += f" (distilled: {_listed(students)})"
     images = pairs.groupby("dataset")["n_images"].min()
     datasets = [f"{label(name)} ({images[name]})" for name in ordered(images.index)]
     return f"{networks} on {', '.join(datasets)}"
@@ -79,6 +84,13 @@ def limits_of_sups(pairs: pd.DataFrame, comparisons: Sequence[Comparison]) -> li
 def limit_of_datasets(pairs: pd.DataFrame) -> str:
     """The data sets that a verdict holds for. No interval is over data sets."""
     return f"for {_listed(pairs['dataset'])} only"
+
+
+def limit_of_students(has_effect: bool) -> str:
+    """What a verdict on distilled weights means for the paper, whose networks were trained far longer."""
+    if has_effect:
+        return "on distilled weights, which supports the paper"
+    return "on distilled weights and under this run's optimizer, which does not refute the paper"
 
 
 def missing_conditions(pairs: pd.DataFrame, claimed: pd.DataFrame) -> list[str]:

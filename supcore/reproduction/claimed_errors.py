@@ -13,6 +13,7 @@ from supcore.evaluation.miniatures import find_miniature
 from supcore.reporting.statistics.intervals import FEWEST_IMAGES, student_margin
 from supcore.reporting.statistics.resampling import FEWEST_TRAININGS
 from supcore.reporting.tabular.selection import by_best_reference, choose_size
+from supcore.reproduction._students import drift
 from supcore.reproduction.contrasts import unequal_arms
 from supcore.reproduction.image_errors import CORRUPTION, UNCORRUPTED, WORST, as_matrix, percent_changes
 from supcore.reproduction.published import KEY, PublishedResults, published_rows
@@ -26,6 +27,9 @@ PUBLISHED, NARROW, MINIATURES = _LIKENESS = ["published", "narrow", "miniatures"
 _PAPER_SEEN = ("kitti_raw", "kitti2015")
 # How the errors of several networks of one design become one.
 _OVER_NETWORKS = {"mean": "mean", "low": "mean", "high": "mean", "n_images": "min", "obstacle": "max", "is_ours": "any"}
+_OVER_NETWORKS |= {"clean": "mean", "drift": "max", "schedule": "max"}
+# The columns that describe a distilled student, with their values for any other network.
+_NO_STUDENT: dict[str, Any] = {"is_distilled": False, "clean": np.nan, "drift": np.nan, "schedule": ""}
 # The architectures of the paper that have deformable convolutions, each with the one that differs only by lacking them.
 _WITHOUT_OFFSETS = {
     "psmnet_deform25": "psmnet",
@@ -44,6 +48,8 @@ class Run:
         arms: the networks of paired designs, as ``plain`` and ``deformable``, in the order of their shared seeds.
         sequences: data sets whose pairs are frames of one recording.
         fitted: each source, with the data sets that are measured on the very pairs that it was optimized on.
+        students: each distilled network, with the ``seed`` of its training, the network that has its weights
+            ``halfway`` (or None), and its ``schedule``, a text that is equal for students that were trained alike.
     """
 
     networks: Mapping[str, str]
@@ -55,17 +61,26 @@ class Run:
     arms: Mapping[str, Sequence[str]] = field(default_factory=dict)
     sequences: Collection[str] = ()
     fitted: Mapping[str, Collection[str]] = field(default_factory=dict)
+    students: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
 
 
 # ---- from the errors of every image ----------------------------------------------------------------------------------
 def errors_of_run(errors: pd.DataFrame, run: Run) -> pd.DataFrame:
     """The table of :func:`errors_by_design`, from that of :func:`~supcore.reproduction.image_errors.image_errors`."""
-    place = {name: number for names in run.arms.values() for number, name in enumerate(names)}
+    # Trainings are paired by their order.
+    place = {name: student["seed"] for name, student in run.students.items()}
+    for names in run.arms.values():
+        for number, name in enumerate(names):
+            place[name] = number
     by_place = errors.sort_values("target", key=lambda names: names.map(place), kind="stable")
     numbers: list[dict[str, Any]] = []
     for _, of_network in by_place.groupby(["dataset", "target"], sort=False):
         numbers += _numbers_of_network(of_network, run)
+    students = _described_students(errors, run)
     for row in numbers:
+        row |= students.get((row["dataset"], row["target"]), _NO_STUDENT)
+        if _lacks_trainings(row["target"], run) or _lacks_trainings(row["source"], run):
+            row["obstacle"] = row["obstacle"] or f"fewer than {FEWEST_TRAININGS} trainings"
         if row["condition"] == "deformable":
             row["obstacle"] = row["obstacle"] or unequal_arms(_clean_gap(errors, row["dataset"], run))
 
@@ -79,8 +94,34 @@ def errors_of_run(errors: pd.DataFrame, run: Run) -> pd.DataFrame:
     )
 
 
+def _lacks_trainings(network: str, run: Run) -> bool:
+    """Whether a network is a student with too few trainings to stand for its architecture, as target or as source."""
+    if network not in run.students:
+        return False
+    architectures = [run.networks[student] for student in run.students]
+    return architectures.count(run.networks[network]) < FEWEST_TRAININGS
+
+
+def _described_students(errors: pd.DataFrame, run: Run) -> dict[tuple[str, str], dict[str, Any]]:
+    """The columns of ``_NO_STUDENT`` for each data set and student."""
+    described = {}
+    for dataset, rows in errors.groupby("dataset"):
+        clean_errors = rows[rows["source"] == CLEAN].groupby("target")["d1"].mean()
+        for name, student in run.students.items():
+            described[str(dataset), name] = {
+                "is_distilled": True,
+                "clean": clean_errors.get(name, np.nan),
+                "drift": drift(rows, name, student["halfway"], run.sources),
+                "schedule": student["schedule"],
+            }
+    return described
+
+
 def _numbers_of_network(errors: pd.DataFrame, run: Run) -> Iterator[dict[str, Any]]:
-    """The mean errors of one network on one data set, each with the ``images`` behind it as seeds×images."""
+    """The mean errors of one network on one data set, each with the ``images`` behind it as seeds×images.
+
+    ``points`` has the same in points of D1, also where the images have changes in percent.
+    """
     dataset, network, reference = errors[["dataset", "target", "reference"]].iloc[0]
     uncorrupted = errors[errors["source"] == UNCORRUPTED]
     for (source, size, epsilon), rows in errors.groupby(["source", "size", "epsilon"], sort=False):
@@ -103,7 +144,10 @@ def _numbers_of_network(errors: pd.DataFrame, run: Run) -> Iterator[dict[str, An
                 reference,
                 "percent_change" if is_change else "d1",
             ]
-            yield dict(zip(KEY, cell, strict=True)) | _mean_of(images, dataset in run.sequences)
+            number = dict(zip(KEY, cell, strict=True)) | _mean_of(images, dataset in run.sequences)
+            number["points"] = as_matrix(rows) - as_matrix(uncorrupted) if is_change else images
+            number["training"] = network
+            yield number
 
 
 def _under_sups_of_recipe(errors: pd.DataFrame, original: str, run: Run) -> pd.DataFrame:
@@ -135,7 +179,7 @@ def _roles(network: str, source: str, run: Run) -> Iterator[tuple[str, str, str]
             yield network, CLEAN, "benchmark"
     elif source.startswith(CORRUPTION):
         yield network, CLEAN, source
-    elif made_for is not None:
+    elif made_for == network or (made_for is not None and not _is_only_baseline(made_for, run)):
         yield network, made_for, ""
     if is_original and made_for == network:
         yield network, network, "before_original"
@@ -143,6 +187,12 @@ def _roles(network: str, source: str, run: Run) -> Iterator[tuple[str, str, str]
     for arm, networks in run.arms.items():
         if network in networks and made_for == network:
             yield network, network, arm
+
+
+def _is_only_baseline(network: str, run: Run) -> bool:
+    """Whether a network is a student beside released weights of its architecture, whose SUPs count in its place."""
+    attacked = [name for name in run.released if name in run.sources.values()]
+    return network in run.students and run.networks[network] in map(run.networks.get, attacked)
 
 
 def _mean_of(images: np.ndarray, is_sequence: bool) -> dict[str, Any]:
@@ -204,15 +254,20 @@ def errors_by_design(
           this are not averaged;
         - ``margin_of_trainings``: half of the 95 % interval over the networks of a design; NaN for a single one;
         - ``few_trainings``: the weights are not their authors', and too few to judge the way they were trained;
-        - ``obstacle``: what else keeps the error from being evidence, in words.
+        - ``obstacle``: what else keeps the error from being evidence, in words;
+        - ``is_distilled``: the target has learned from a teacher. Such students are not averaged with other weights,
+          and have their ``clean`` D1, their ``schedule``, and the ``drift`` of D1 under their own SUPs, in points.
     """
     tables = [table for table in measured if len(table)]
     if not tables:
         further = ["margin_of_trainings", "foreign", "strongest", "scale", "largest", "reference", "few_trainings"]
-        return pd.DataFrame(columns=[*ERROR_KEY, "networks", *_OVER_NETWORKS, *further])
+        return pd.DataFrame(columns=[*ERROR_KEY, "networks", "is_distilled", *_OVER_NETWORKS, *further])
     rows = by_best_reference(pd.concat(tables, ignore_index=True))
     rows = rows.rename(columns={"ours": "mean", "ours_ci_low": "low", "ours_ci_high": "high"})
     rows["obstacle"] = rows.get("obstacle", "")
+    rows["training"] = rows.get("training", rows["target"])
+    for column, default in _NO_STUDENT.items():
+        rows[column] = rows.get(column, default)
     rows["is_ours"] = rows["condition"].str.startswith("finetuned")
     if released is not None:
         rows["is_ours"] |= ~rows["target"].isin(list(released))
@@ -227,13 +282,13 @@ def errors_by_design(
     rows = rows[rows["source"] != rows["target"]]  # SUPs of the same design with other weights are no transfer
 
     rows = rows.astype({"mean": "float64", "low": "float64", "high": "float64"})
-    designs = rows.groupby([*ERROR_KEY, "networks", "reference"], sort=False)
+    designs = rows.groupby([*ERROR_KEY, "networks", "is_distilled", "reference"], sort=False)
     margins = student_margin(designs["mean"].sem(), designs["mean"].count() - 1)
-    has_images = "images" in rows
+    matrices = [column for column in ("images", "points") if column in rows]
     rows = designs.agg(_OVER_NETWORKS).assign(margin_of_trainings=margins).reset_index()
-    rows["few_trainings"] = rows["is_ours"] & (designs.size().to_numpy() < FEWEST_TRAININGS)
-    if has_images:
-        rows["images"] = pd.Series([_over_trainings(list(each)) for _, each in designs["images"]], dtype=object)
+    rows["few_trainings"] = rows["is_ours"] & (designs["training"].nunique().to_numpy() < FEWEST_TRAININGS)
+    for column in matrices:
+        rows[column] = pd.Series([_over_trainings(each[column], each["training"]) for _, each in designs], dtype=object)
 
     rows = _with_baselines(_with_arms(rows))
 
@@ -256,7 +311,7 @@ def _with_arms(errors: pd.DataFrame) -> pd.DataFrame:
     deformable = own[own["target"].isin(list(_WITHOUT_OFFSETS))].assign(condition="deformable")
     deformable["target"] = deformable["target"].map(_WITHOUT_OFFSETS)
     joined = pd.concat([part for part in (errors, plain, deformable) if part is errors or len(part)], ignore_index=True)
-    return joined.drop_duplicates([*ERROR_KEY, "networks"])  # paired trainings come first
+    return joined.drop_duplicates([*ERROR_KEY, "networks", "is_distilled"])  # paired trainings come first
 
 
 def _with_baselines(errors: pd.DataFrame) -> pd.DataFrame:
@@ -269,15 +324,19 @@ def _with_baselines(errors: pd.DataFrame) -> pd.DataFrame:
     return pd.concat([errors, *baselines], ignore_index=True)
 
 
-def _over_trainings(matrices: list[Any]) -> np.ndarray | None:
-    """The seeds×images of one network, or trainings×seeds×images of several; None if some are unknown."""
+def _over_trainings(matrices: "pd.Series[Any]", trainings: "pd.Series[str]") -> np.ndarray | None:
+    """The seeds×images of one network, or trainings×seeds×images of several; None if some are unknown.
+
+    SUPs from several networks of one design are further seeds of the measured network, and no further trainings.
+    """
     if not all(isinstance(errors, np.ndarray) for errors in matrices):
         return None
     if len({errors.shape[1] for errors in matrices}) > 1:
         return None
-    if len({errors.shape for errors in matrices}) > 1:
-        return np.stack([errors.mean(axis=0, keepdims=True) for errors in matrices])
-    return matrices[0] if len(matrices) == 1 else np.stack(matrices)
+    joined = [np.concatenate(list(matrices[trainings == name])) for name in trainings.unique()]
+    if len({errors.shape for errors in joined}) > 1:
+        return np.stack([errors.mean(axis=0, keepdims=True) for errors in joined])
+    return joined[0] if len(joined) == 1 else np.stack(joined)
 
 
 def _usual_size(errors: pd.DataFrame) -> str:

@@ -19,7 +19,7 @@ from supcore.reporting.statistics.resampling import (
     limiting_factor,
     verdict_on,
 )
-from supcore.reproduction import _scope
+from supcore.reproduction import _scope, _students
 from supcore.reproduction.claimed_errors import ERROR_KEY, PUBLISHED, errors_by_design, paper_errors
 from supcore.sup_names import epsilon_text
 
@@ -29,7 +29,8 @@ __all__ += ["claims_table", "compared_errors", "errors_by_design", "paper_errors
 CLAIM_COLUMNS = ["claim", "formula", "unit", "published", "ours", "ours_ci_low", "ours_ci_high"]
 CLAIM_COLUMNS += ["comparisons", "n_images", "verdict", "reason"]
 FURTHER_COLUMNS = ["number", "epsilons", "evidence"]  # which the files of earlier releases lack
-DETAIL_COLUMNS = ["published_lies", "published_evidence"]  # likewise; apart, since readers demand whole lists
+_POINTS = ["points", "points_ci_low", "points_ci_high"]
+DETAIL_COLUMNS = ["published_lies", "published_evidence", *_POINTS]  # likewise; apart, since readers demand whole lists
 
 # The verdicts in pages; files keep the values that programs know.
 _IN_WORDS = {"seen": "reproduced", "not seen": "not reproduced", "not measured": "not tested"}
@@ -127,7 +128,7 @@ CLAIMS = [
         ),
         more=_USUAL + "target == 'psmnet' and source in ('own', 'deeppruner')",
         less=_USUAL + f"target == '{_DESIGN}' and source in ('own', 'deeppruner')",
-        needs=f"the networks psmnet and {_DESIGN}, and their SUPs",
+        needs=f"the networks psmnet and {_DESIGN}, both distilled or neither, and their SUPs",
         same=("dataset", "source", "size", "epsilon"),
         measure="reduction",
         of_design=True,
@@ -140,7 +141,7 @@ CLAIMS = [
         formula="share by which the mean increase of that design's D1 under the corruptions is smaller than PSMNet's",
         more="metric == 'percent_change' and target == 'psmnet'",
         less=f"metric == 'percent_change' and target == '{_DESIGN}'",
-        needs=f"studies.corruptions with the networks psmnet and {_DESIGN}",
+        needs=f"studies.corruptions with the networks psmnet and {_DESIGN}, both distilled or neither",
         same=("dataset", "condition"),
         measure="reduction of the mean",
         of_design=True,
@@ -235,6 +236,8 @@ def printed_claims(claims: pd.DataFrame) -> pd.DataFrame:
         ours = _effect(row["ours"], row["unit"])
         if pd.notna(row["ours_ci_low"]):
             ours += f" ({row['ours_ci_low']:.1f} to {row['ours_ci_high']:.1f})"
+        if row["points"] != "":
+            ours += f", or {row['points']:.1f} points"
         cells = {"": row["number"], "claim": row["claim"], "ε": row["epsilons"]}
         cells["the paper"] = _effect(row["published"], row["unit"])
         cells["ours (95 % interval)"] = ours
@@ -273,14 +276,21 @@ def _best_evidence(claim: Claim, pairs: pd.DataFrame, papers: pd.DataFrame | Non
     pairs = _preferring(pairs, ~pairs["foreign"])
     if "size_less" in claim.like:
         pairs = pairs[pairs["size_less"] == max(pairs["size_less"], key=size_key)]
+
+    # A student stands in only for an architecture that has no other weights.
+    has_other_weights = pairs["target"].isin(pairs.loc[~pairs["is_distilled"], "target"])
+    pairs = pairs[~(pairs["is_distilled"] & has_other_weights)]
     if claim.every_epsilon:
         return pairs
     return pairs[pairs["epsilon"] == pairs["epsilon"].max()]
 
 
 def _all_pairs(claim: Claim, errors: pd.DataFrame) -> pd.DataFrame:
-    """Every error of ``more`` beside its partner, whose other columns end in ``_less``."""
-    return errors.query(claim.more).merge(errors.query(claim.less), on=list(claim.same), suffixes=("", "_less"))
+    """Every error of ``more`` beside its partner, whose other columns end in ``_less``. A student's is a student."""
+    same = [*claim.same, "is_distilled"]
+    if "is_distilled" not in errors:  # a table that a program has made or stored itself
+        errors = errors.assign(is_distilled=False)
+    return errors.query(claim.more).merge(errors.query(claim.less), on=same, suffixes=("", "_less"))
 
 
 def _preferring(pairs: pd.DataFrame, is_better: "pd.Series[bool]") -> pd.DataFrame:
@@ -300,7 +310,15 @@ def _obstacles(claim: Claim, pairs: pd.DataFrame) -> "pd.Series[str]":
     if claim.of_design:
         has_few_trainings |= pairs["few_trainings"]
     obstacles = pairs["obstacle_less"].where(pairs["obstacle_less"] != "", pairs["obstacle"])
-    return obstacles.mask(has_few_trainings, f"fewer than {FEWEST_TRAININGS} trainings")
+    obstacles = obstacles.mask(has_few_trainings, f"fewer than {FEWEST_TRAININGS} trainings")
+    if not claim.of_design:
+        return obstacles
+
+    reasons = []
+    for obstacle, pair in zip(obstacles, pairs.to_dict("records"), strict=True):
+        failures = _students.failed_conditions(pair) if pair["is_distilled"] else []
+        reasons.append("; ".join(filter(None, [obstacle, *failures])))
+    return pd.Series(reasons, pairs.index, dtype=str)
 
 
 def _have_like(claim: Claim, pairs: pd.DataFrame, others: pd.DataFrame) -> "pd.Series[bool]":
@@ -355,8 +373,12 @@ def _claim_row(claim: Claim, paper_pairs: pd.DataFrame, pairs: pd.DataFrame) -> 
 
     comparisons = _comparisons(claim, pairs)
     ours, each = estimate(comparisons, claim.measure) if comparisons else (Estimate(*_measure(claim, pairs)), {})
+    if claim.measure == "reduction of the mean" and pairs["mean"].mean() <= 0:
+        ours = Estimate(math.nan, math.nan, math.nan)  # a share of a negative increase would have the wrong sign
     row |= {"ours": ours.value, "ours_ci_low": ours.low, "ours_ci_high": ours.high}
     row["n_images"] = int(pairs["n_images"].min())
+    if claim.measure != "difference":
+        row |= _in_points(claim, pairs)
 
     obstacles = _why_not_tested(claim, pairs, published)
     if obstacles:
@@ -372,8 +394,22 @@ def _claim_row(claim: Claim, paper_pairs: pd.DataFrame, pairs: pd.DataFrame) -> 
         remarks.append(_scope.limit_of_datasets(pairs))
     if claim.of_design and not pairs["is_ours_less"].any():
         remarks.append("for the released weights only")
+    if pairs["is_distilled"].any():
+        remarks.append(_scope.limit_of_students(has_effect=ours.low > 0))
     row["published_lies"] = _position(published, ours)
     return row | {"verdict": verdict, "reason": "; ".join(filter(None, remarks))}
+
+
+def _in_points(claim: Claim, pairs: pd.DataFrame) -> dict[str, float]:
+    """A reduction in points of D1, if the errors of every image give an interval.
+
+    A change in percent of the clean error flatters the less accurate network, and a change in points does not.
+    """
+    comparisons = _comparisons(claim, pairs, "points")
+    if not comparisons:
+        return {}
+    difference, _ = estimate(comparisons, "difference")
+    return dict(zip(_POINTS, difference, strict=True))
 
 
 def _position(published: float, ours: Estimate) -> str:
@@ -403,13 +439,13 @@ def _why_not_tested(claim: Claim, pairs: pd.DataFrame, published: float) -> list
     return [*reasons, "the paper has no such effect at this epsilon and size"]
 
 
-def _comparisons(claim: Claim, pairs: pd.DataFrame) -> list[Comparison]:
+def _comparisons(claim: Claim, pairs: pd.DataFrame, column: str = "images") -> list[Comparison]:
     """The errors of every image in the pairs; none unless all are known, and have an interval over images."""
     if pairs["low"].isna().any() or pairs["n_images"].min() < FEWEST_IMAGES:
         return []
     comparisons = []
     for pair in pairs.to_dict("records"):
-        more, less = pair.get("images"), pair.get("images_less")
+        more, less = pair.get(column), pair.get(f"{column}_less")
         if not (isinstance(more, np.ndarray) and isinstance(less, np.ndarray)):
             return []
         source = pair["target"] if pair["source"] in (OWN, CLEAN) or claim.of_design else pair["source"]

@@ -43,6 +43,7 @@ def compare(
     released: Collection[str] = (),
     against_stripes: Collection[str] = (),
     other_weights: Iterable[Sequence[str]] = (),
+    distilled: Collection[str] = (),
 ) -> pd.DataFrame:
     """One row per published number, in the order of the paper's plots and of its README.
 
@@ -57,6 +58,7 @@ def compare(
         released: sources whose SUPs are the authors' own.
         against_stripes: networks that were fine-tuned against stripes. The paper's were fine-tuned against SUPs.
         other_weights: data set, network and reason, wherever the evaluated weights are not the paper's.
+        distilled: networks that have learned from a teacher. Neither their errors nor their SUPs are the paper's.
 
     Returns:
         Table with the columns :data:`COLUMNS`; ours, difference and verdict are empty if nothing was measured. See
@@ -75,6 +77,8 @@ def compare(
     rows["other_weights"] = ""
     for dataset, network, reason in other_weights:
         rows.loc[(rows["dataset"] == dataset) & (rows["target"] == network), "other_weights"] = reason
+    has_student = rows[["target", "source"]].isin(list(distilled)).any(axis="columns")
+    rows.loc[has_student, "other_weights"] = "other weights than the paper's (distilled)"
     rows["difference"] = rows["ours"] - rows["published"]
     margins = pd.Series([_margin(row) for row in rows.to_dict("records")], rows.index, dtype="float64")
     rows["difference_low"] = rows["difference"] - margins

@@ -112,7 +112,8 @@ class _Contrast:
         self._measure = measure
         # A network that is part of every comparison, such as the only source, cannot be left out.
         involved = [{each.network, each.source} for each in comparisons]
-        self._networks = sorted(set.union(*involved) - set.intersection(*involved))
+        in_all = set.intersection(*involved)
+        self._networks = sorted(set.union(*involved) - in_all)
         self._factors: list[Factor] = [(_NETWORKS, "", len(self._networks))] if over_networks else []
         for each in comparisons:
             self._factors += _factors_of(each, each.more) + _factors_of(each, each.less)

@@ -12,6 +12,7 @@ from supcore.evaluation.miniatures import find_miniature
 from supcore.evaluation.published.paper_frames import FRAMES
 from supcore.files.package_files import resolve_path
 from supcore.reproduction.published import TABLES, read_published
+from supcore.workflow.planning._students import distilled_networks, finished_students
 from supcore.workflow.planning.plan import Plan
 from supcore.workflow.planning.planned_studies import PlannedStudies
 
@@ -75,14 +76,16 @@ def other_weights(plan: Plan) -> list[list[str]]:
 
 
 def _unlike_paper(plan: Plan, dataset: str, network: str) -> str | None:
-    """Why the paper's numbers for this data set and name do not apply: the registry says so, or it is a miniature."""
+    """Why the paper's numbers for this data set and name do not apply: by the registry, as a miniature or student."""
     weights = plan.evaluation_weights(dataset, network)
     if "registry" in plan.config["networks"][network]["weights"][weights]:
         return plan.released_weights(network, weights).unlike_paper
     if dataset not in FRAMES or network != plan.architecture(network):
         return None  # the paper has no numbers under these names
     miniature = find_miniature(network, plan.network_options(network, weights))
-    return miniature.describe(published_label(network)) if miniature else None
+    if miniature:
+        return miniature.describe(published_label(network))
+    return "distilled" if distilled_networks(plan).get(network) == weights else None
 
 
 def miniatures(plan: Plan) -> dict[str, dict[str, Any]]:
@@ -129,14 +132,45 @@ def claimed_names(plan: Plan) -> dict[str, Any]:
 def claimed_run(plan: Plan) -> dict[str, Any]:
     """What the claims must know of a configuration: the fields of :class:`supcore.reproduction.claimed_errors.Run`."""
     kinds = {network: plan.config["networks"][network]["weights"][weights] for network, weights in plan.used_weights}
-    return claimed_names(plan) | {
+    students = finished_students(plan)
+    unfinished = distilled_networks(plan).keys() - students.keys()
+    names = claimed_names(plan)
+    for network in [*unfinished, *_repeated_weights(plan)]:
+        del names["networks"][network]
+    if students:  # Released SUPs are their controls, and may have been optimized on the tested frames.
+        for source in plan.sources_made_by("release"):
+            names["sources"].pop(source, None)
+    return names | {
         "miniatures": miniatures(plan),
         "released": sorted(network for network, entry in kinds.items() if "registry" in entry),
         "tuned": _tuned_on_sups(plan),
         "arms": _arms(plan),
         "sequences": sequence_datasets(plan),
         "fitted": _fitted(plan),
+        "students": students,
     }
+
+
+def _repeated_weights(plan: Plan) -> list[str]:
+    """Networks that run the released weights of an attacked network that is named after their architecture.
+
+    Other options, such as another up-sampling, make no second training, and the mean of both would describe neither.
+    """
+    files: dict[str, set[str | None]] = {}
+    for network, weights in plan.used_weights:
+        entry = plan.config["networks"][network]["weights"][weights]
+        files.setdefault(network, set()).add(entry.get("registry"))
+
+    attacked = _untargeted_sources(plan).values()
+    baselines = {tuned["original"] for tuned in _tuned_on_sups(plan).values()}
+    repeated = []
+    for network, own_files in files.items():
+        namesake = plan.architecture(network)
+        if network == namesake or network in baselines or None in own_files:
+            continue
+        if namesake in attacked and own_files <= files[namesake]:
+            repeated.append(network)
+    return repeated
 
 
 def sequence_datasets(plan: Plan) -> list[str]:

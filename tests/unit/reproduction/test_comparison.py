@@ -92,6 +92,14 @@ def test_verdicts_change_at_the_tolerance(published):
         assert set(same["reason"]) == {reasons.get(verdict, "")}, changes
 
 
+def test_a_distilled_network_agrees_with_no_published_number(published):
+    places = (("psmnet", "psmnet"), ("psmnet", "aanet"), ("aanet", "psmnet"))
+    rows = [transfer(target=target, source=source) for target, source in places]
+    table = compared(published, numbers("transfer", *rows), distilled=["aanet"])
+    refused = table[table["verdict"] == "not comparable"]
+    assert set(zip(refused["target"], refused["source"], strict=True)) == set(places[1:])
+
+
 def test_a_fine_tuning_against_stripes_gets_no_verdict_on_the_paper_s_fine_tuning(published):
     """PSMNet was fine-tuned against stripes, AANet against SUPs."""
     rows = []

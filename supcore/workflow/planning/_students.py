@@ -1,0 +1,65 @@
+"""Which networks of a configuration are distilled students, and which are earlier stages of their trainings?"""
+
+import json
+from typing import Any
+
+from supcore.workflow.planning.plan import Plan
+from supcore.workflow.planning.recipes import start_of
+
+# The keys of a recipe that two students must share, so that only their architectures differ.
+_SCHEDULE = ("teacher", "features", "datasets", "image_size", "crop_size", "batch", "steps", "epochs")
+
+_Weights = tuple[str, str]  # a network, and the name of its weights
+
+
+def distilled_networks(plan: Plan) -> dict[str, str]:
+    """The evaluated or attacked networks that have learned from a teacher, each with the name of these weights."""
+    return {network: weights for network, weights in sorted(plan.used_weights) if _stages(plan, (network, weights))}
+
+
+def finished_students(plan: Plan) -> dict[str, dict[str, Any]]:
+    """The field ``students`` of a ``Run``: the distilled networks whose training no other one continues."""
+    distilled = distilled_networks(plan)
+    network_with = {_identity(plan, place): place[0] for place in distilled.items()}
+    students = {}
+    unfinished = set()
+    for network, weights in distilled.items():
+        stages = _stages(plan, (network, weights))
+        recipes = [plan.recipe(*stage) for stage in stages]
+        steps = [recipe.get("steps") or 0 for recipe in recipes]
+
+        halfway = None
+        for count, stage in enumerate(stages[:-1], start=1):
+            earlier = network_with.get(_identity(plan, stage))
+            if earlier is None or plan.architecture(earlier) != plan.architecture(network):
+                continue
+            unfinished.add(earlier)
+            # Later weights would pass for settled too easily.
+            if 0 < sum(steps[:count]) <= sum(steps) / 2:
+                halfway = earlier
+
+        schedule = [plan.network_options(network, weights).get("max_disparity")]
+        for recipe in recipes:
+            schedule.append({key: recipe.get(key) for key in _SCHEDULE})
+        students[network] = {
+            "seed": recipes[-1].get("shared_seed", 0),
+            "halfway": halfway,
+            "schedule": json.dumps(schedule, sort_keys=True),
+        }
+    return {network: student for network, student in students.items() if network not in unfinished}
+
+
+def _stages(plan: Plan, place: _Weights | None) -> list[_Weights]:
+    """The trainings with a teacher that continue each other and end in these weights, oldest first."""
+    if place is None or not plan.is_trained(*place) or "teacher" not in plan.recipe(*place):
+        return []
+    return [*_stages(plan, start_of(plan.config, *place)), place]
+
+
+def _identity(plan: Plan, place: _Weights) -> str:
+    """A text that is equal for equal weights. With a seed of its own, a training does not depend on its names."""
+    network, _ = place
+    recipes = [plan.recipe(*stage) for stage in _stages(plan, place)]
+    if any("shared_seed" not in recipe for recipe in recipes):
+        return json.dumps(place)
+    return json.dumps([plan.architecture(network), plan.network_options(*place), recipes], sort_keys=True)
