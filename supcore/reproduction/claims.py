@@ -457,6 +457,8 @@ def _comparisons(claim: Claim, pairs: pd.DataFrame, column: str = "images") -> l
 def _left_out(claim: Claim, measured: pd.DataFrame, compared: pd.DataFrame) -> str:
     """The networks that were measured for a claim, but do not count, and why."""
     others = measured[~measured["target"].isin(compared["target"])]
+    # The last obstacle of a network is named, which must be that on the data of the verdict.
+    others = others.sort_values("dataset", key=lambda names: names.isin(compared["dataset"]), kind="stable")
     obstacles = dict(zip(others["target"], _obstacles(claim, others), strict=True))
     return ", ".join(f"without {label(network)} ({obstacle})" for network, obstacle in obstacles.items() if obstacle)
 

@@ -85,6 +85,15 @@ def test_a_student_with_two_trainings_counts_neither_as_a_target_nor_as_a_source
     assert (row["verdict"], row["reason"]) == ("not tested", "fewer than 3 trainings")
 
 
+def test_a_student_is_left_out_for_its_trainings_and_not_for_another_data_set():
+    means = {("a", "a"): 45, ("a", "noise"): 5, ("b", "b"): 45, ("b", "noise"): 5}
+    names = {"a": "a", "b": "b"}
+    students = {"b": {"seed": 0, "halfway": None, "schedule": ""}}
+    run = Run(names, names, ["street"], released=["a"], sequences=["video"], students=students)
+    ours = errors_of_run(pd.concat([errors(means), errors(means, "video")]), run)
+    assert "without b (fewer than 3 trainings)" in claims_table(PAPER, ours).loc[0, "reason"]
+
+
 def test_the_absence_of_a_gain_does_not_refute_the_paper():
     row = claims(share=1.25).loc["5"]
     assert (row["ours"], row["verdict"]) == (pytest.approx(-25), "not seen")
