@@ -12,6 +12,7 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from supcore.networks import StereoOutput
+from supcore.training._matching_start import start_deeppruner, start_psmnet
 from supcore.training.processes import freeze_batch_norm
 
 
@@ -53,9 +54,6 @@ class PyramidStudent(Student):
 
     weight_of_own_loss = 0.1
 
-    def initialize(self) -> None:
-        _subtract_views(self.network.dres0[0][0], self.network.options.base_channels)
-
     def attach(self, undo: ExitStack) -> None:
         # The published windows need 256 × 256 px, which take four times as long as two small crops. So a window ends
         # at the border of the crop.
@@ -78,6 +76,9 @@ class PSMNetStudent(PyramidStudent):
     """PSMNet, whose hourglasses each correct the logits of the one before."""
 
     width_of_peak = 0.4  # cells
+
+    def initialize(self) -> None:
+        start_psmnet(self.network)
 
     def attach(self, undo: ExitStack) -> None:
         super().attach(undo)
@@ -111,9 +112,11 @@ class DeepPrunerStudent(PyramidStudent):
     peaks = (("min_disparity_predictor", -1, 1.5), ("max_disparity_predictor", 1, 1.5), ("cost_aggregator", 0, 0.4))
 
     def initialize(self) -> None:
-        super().initialize()
-        _subtract_views(self.network.cost_aggregator.dres0[0][0], self.network.options.base_channels)
-        self.network.refinement_net.classif1.weight.zero_()
+        start_deeppruner(self.network)
+
+    def rate_factor(self, name: str, weight: Tensor) -> float:
+        # The 25 weights of a smoothing move together. At the full rate, each step scales all disparities by percents.
+        return 0.05 if "_disparity_conv." in name else 1.0
 
     def attach(self, undo: ExitStack) -> None:
         super().attach(undo)
@@ -138,12 +141,3 @@ def cross_entropy(logits: Tensor, probabilities: Tensor, mask: Tensor) -> Tensor
     """The mean cross-entropy of N×S×h×w logits and probabilities over the cells of an N×1×h×w mask."""
     entropies = -(probabilities * logits.float().log_softmax(dim=1)).sum(dim=1, keepdim=True)
     return (entropies * mask).sum() / mask.sum().clamp(min=1)
-
-
-def _subtract_views(convolution: nn.Conv3d, channels: int) -> None:
-    """Let the first convolution of a volume begin with the difference of the ``channels`` features of each view."""
-    centers = convolution.weight[..., 1, 1, 1]
-    mixture = centers[:, :channels].clone()
-    convolution.weight.mul_(0.02)
-    centers[:, :channels] = mixture
-    centers[:, channels : 2 * channels] = -mixture
