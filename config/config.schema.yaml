@@ -344,6 +344,8 @@ properties:
             transfer:
               description: with `false`, measure each network under its own SUPs only
               type: boolean
+            own_sups_only: {description: the same for these networks alone, $ref: "#/$defs/names"}
+            epsilons: {description: "epsilons of the SUPs and the noise to apply; by default all", $ref: "#/$defs/epsilons"}
             studies_only:
               description: use the data set only for the studies that list it, not for the transfer table
               type: boolean

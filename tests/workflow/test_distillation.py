@@ -27,7 +27,7 @@ RECIPE = {
     "validation": TRAINING["validation"],
     "crop_size": [32, 64],  # smaller than the pooling
     "batch": 2,
-    "steps": 40,
+    "steps": 80,
     "learning_rate": 0.01,
     "checkpoint_every": 5,
 }
@@ -68,7 +68,7 @@ def test_a_student_learns_and_ends_the_same_after_an_interruption(workspace):
         pool.submit(kill_after_first_checkpoint, workspace.folder / "results/checkpoints/train_stereo/psmnet/killed.pt")
         assert workspace.snakemake(killed, config=config).returncode != 0
     output = workspace.make(killed, config=config)
-    assert "step 40 of" in output
+    assert "step 80 of" in output
     assert "step 5 of" not in output, "it began anew"
     assert workspace.read(killed) == workspace.read(whole)
     assert labels == {file: file.stat().st_mtime_ns for file in workspace.folder.glob("results/labels/*/*")}

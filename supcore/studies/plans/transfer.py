@@ -61,5 +61,5 @@ class TransferPlan(StudyPlan):
     def paper_cells(self, plan: Plan, dataset: str, network: str) -> Iterable[PaperCell]:
         yield PaperCell(condition="", dataset=dataset, target=network)
         for source in plan.attacking(dataset, network):
-            for name in plan.sup_names(source):
+            for name in plan._applied_sups(source, dataset, network):
                 yield PaperCell("", dataset, network, source, name.size, name.epsilon)

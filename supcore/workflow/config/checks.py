@@ -305,8 +305,19 @@ def _check_evaluation(plan: Plan) -> None:
         _check_split(plan, key, {"dataset": name, "split": entry["split"]})
         check_names(f"{key}.networks", "network", entry.get("networks", []), plan.networks)
         check_names(f"{key}.sources", "source", entry.get("sources", []), plan.sources)
+        check_names(f"{key}.own_sups_only", "network", entry.get("own_sups_only", []), plan.networks)
+        for epsilon in entry.get("epsilons", []):
+            if not any(float(sup["epsilon"]) == epsilon for sup in plan.all_sups):
+                raise SupError(
+                    f"config key {key}.epsilons: no SUP has {epsilon}; add it to sups.epsilons, or remove it"
+                )
         for network in plan.targets(name):
             plan.evaluation_weights(name, network)  # refuses a network without such weights
+            if not plan.perturbations(name, network):
+                raise SupError(
+                    f"config key evaluation.paired_seeds: no SUP on {name} has the seed of {network}; add it to "
+                    "sups.seeds"
+                )
         if name in plan.transfer_datasets:
             _check_fit(plan, name)
     if not plan.transfer_datasets:

@@ -190,6 +190,8 @@ def _remove_evaluations(config: dict[str, Any], removed: Removed) -> None:
     evaluations = config["evaluation"]["datasets"]
     for dataset, entry in list(evaluations.items()):
         _shorten(entry, "sources", removed.sources)
+        if _shorten(entry, "own_sups_only", removed.networks) and not entry["own_sups_only"]:
+            del entry["own_sups_only"]
         unmeasured = _without_weights(config, removed, entry["weights"]) - removed.networks
         if unmeasured:
             entry.setdefault("networks", list(config["networks"]))

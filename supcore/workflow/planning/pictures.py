@@ -10,7 +10,8 @@ def scenes(plan: Plan) -> list[Row]:
     for dataset in plan.transfer_datasets:
         for source in plan.attacking(dataset):
             network = plan.source(source).networks[0]
-            if network in plan.targets(dataset):
+            is_measured = plan.strongest(source) in plan._applied_sups(source, dataset, None)
+            if is_measured and network in plan.targets(dataset):
                 (row,) = plan.evaluations(dataset, [network])
                 rows.append(row | {"source": source})
     return rows

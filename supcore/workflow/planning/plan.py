@@ -504,14 +504,17 @@ class Plan:
         for name in self.sources:
             source = self.source(name)
             is_white_box = network is None or network in source.networks
-            transfers = source.transfer and entry.get("transfer", True)
+            transfers = (
+                source.transfer and entry.get("transfer", True) and network not in entry.get("own_sups_only", ())
+            )
             if name in listed and (is_white_box or transfers) and not self._is_held_back(source, dataset):
                 sources.append(name)
         return [name for name in sources if self._applied_sups(name, dataset, network)]
 
     def _applied_sups(self, source: str, dataset: str, network: str | None) -> list[SupName]:
-        """The sorted SUPs of a source; with ``evaluation.paired_seeds``, only those of a network's seed."""
-        names = self.sorted_sups(source)
+        """The sorted SUPs of a source that a data set's ``epsilons`` and ``evaluation.paired_seeds`` leave."""
+        epsilons = self.config["evaluation"]["datasets"][dataset].get("epsilons")
+        names = [name for name in self.sorted_sups(source) if epsilons is None or float(name.epsilon) in epsilons]
         if network is None or not self.config["evaluation"].get("paired_seeds"):
             return names
         if source not in CONTROLS and (self.source(source).released or network in self.source(source).networks):
