@@ -97,7 +97,7 @@ include: f"{TOP}/rules/earlier.smk"
 include: f"{TOP}/rules/preparation.smk"
 
 
-CALL.before_planning(before_planning)
+CALL.apply_site_resources()
 CALL.after_planning(after_planning)
 
 

@@ -42,6 +42,7 @@ nav:
       - Test and defend a network: how-to/defense.md
       - Train and fine-tune: how-to/train.md
       - Extend: how-to/extend.md
+      - Add a rule: how-to/own-rule.md
   - Method:
       - The method: explanation/method.md
       - Reading the tables: explanation/metrics.md

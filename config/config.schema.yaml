@@ -772,6 +772,12 @@ $defs:
       options:
         description: options of the architecture, such as `base_channels`; by default those of the published network
         type: object
+      files:
+        description: >-
+          files and folders that your network reads by compiled code or another program. If their contents change, its
+          results are made again. What Python opens is noticed without this key
+        type: array
+        items: {type: string, minLength: 1}
       target_only:
         description: optimize no SUPs on this network, for example because it has no gradients
         type: boolean

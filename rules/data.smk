@@ -3,6 +3,8 @@
 
 # The scenes of a synthetic data set, such as street scenes.
 rule render_scenes:
+    input:
+        stamp=stamp("render_scenes"),
     output:
         manifest="<shared>/manifests/{dataset}/{split}.csv",
         provenance="<shared>/manifests/{dataset}/{split}.json",
@@ -30,6 +32,8 @@ rule render_scenes:
 
 # The single pair that comes with scikit-image.
 rule export_motorcycle:
+    input:
+        stamp=stamp("export_motorcycle"),
     output:
         manifest="<shared>/manifests/{dataset}/{split}.csv",
         provenance="<shared>/manifests/{dataset}/{split}.json",
@@ -58,6 +62,8 @@ localrules:
 
 # Photographs of an OAK-D camera, downloaded with the package stereodemo.
 rule export_oak_d:
+    input:
+        stamp=stamp("export_oak_d"),
     output:
         manifest="<shared>/manifests/{dataset}/{split}.csv",
         provenance="<shared>/manifests/{dataset}/{split}.json",
@@ -74,7 +80,7 @@ rule export_oak_d:
     params:
         versions=versions("images"),
         frames=lambda wc: config["datasets"][wc.dataset]["splits"][wc.split],
-        registry=config["weights_registry"],
+        places=lambda wc, output: {"registry": config["weights_registry"]},
         # Not a checkpoint, but the place of a lock: only one run at a time makes these images.
         checkpoint=lambda wc, output: f"{SHARED}/checkpoints/export_oak_d/{wc.dataset}/{wc.split}.pt",
     script:
@@ -84,6 +90,8 @@ rule export_oak_d:
 # A data set that needs no account, from its publishers or from the user's archives. It is unpacked into the folder of
 # downloads, which is no output: other runs use it, too, and the user may have put a copy there.
 rule download_dataset:
+    input:
+        stamp=stamp("download_dataset"),
     output:
         record="<shared>/downloads/datasets/{dataset}.json",
     log:
@@ -97,10 +105,11 @@ rule download_dataset:
         "../envs/jobs.yaml"
     params:
         layout=lambda wc: config["datasets"][wc.dataset]["layout"],
-        # Places change no result. They are functions of the output, since Snakemake ignores changes of such params.
-        root=lambda wc, output: PLAN.named_root(wc.dataset),
-        registry=lambda wc, output: config["weights_registry"],
-        downloads=lambda wc, output: config["downloads"],
+        places=lambda wc, output: {
+            "root": PLAN.named_root(wc.dataset),
+            "registry": config["weights_registry"],
+            "downloads": config["downloads"],
+        },
     script:
         "../workflow_scripts/download_dataset.py"
 
@@ -110,6 +119,7 @@ rule index_dataset:
     input:
         unpacked=unpacked_dataset,
         class_maps=class_maps,
+        stamp=stamp("index_dataset"),
     output:
         manifest="<shared>/manifests/{dataset}/{split}.csv",
         provenance="<shared>/manifests/{dataset}/{split}.json",
@@ -125,10 +135,7 @@ rule index_dataset:
         runtime=lambda wc, attempt: 60 * attempt,
     params:
         versions=versions("images"),
-        # A hash of the pairs, if they have changed since they were first listed.
-        pairs=lambda wc: CHANGED.of(wc.dataset, wc.split),
-        # These two only say where the pairs are. They are functions of the output, since Snakemake ignores changes of
-        # such params.
+        # In place of these two, the fingerprint has the contents of the pairs that they lead to.
         entry=lambda wc, output: PLAN.dataset_entry(wc.dataset),
         layout_options=lambda wc, output: PLAN.layout_options(wc.dataset),
     script:
@@ -147,6 +154,6 @@ rule download_class_maps:
     conda:
         "../envs/jobs.yaml"
     params:
-        registry=config["weights_registry"],
+        places=lambda wc, output: {"registry": config["weights_registry"]},
     script:
         "../workflow_scripts/download_class_maps.py"

@@ -1,6 +1,5 @@
-# Files and targets that have another name today or lie elsewhere in this configuration, and results of earlier releases.
+# Files and targets that have another name today or lie elsewhere in this configuration.
 
-from supcore.earlier.records import plan_with_copies
 from supcore.earlier.rule_names import (
     refuse_choices,
     set_resources,
@@ -20,9 +19,12 @@ localrules:
 # The errors under one source of SUPs, which releases up to 0.2.0 had in files of their own.
 rule select_source:
     input:
-        "<results>/evaluations/{dataset}/{network}/{weights}/perturbed.csv",
-        "<results>/evaluations/{dataset}/{network}/{weights}/perturbed.txt",
-        "<results>/evaluations/{dataset}/{network}/{weights}/perturbed.json",
+        perturbed=[
+            "<results>/evaluations/{dataset}/{network}/{weights}/perturbed.csv",
+            "<results>/evaluations/{dataset}/{network}/{weights}/perturbed.txt",
+            "<results>/evaluations/{dataset}/{network}/{weights}/perturbed.json",
+        ],
+        stamp=stamp("select_source"),
     output:
         "<results>/evaluations/{dataset}/{network}/{weights}/from-{source}.csv",
         "<results>/evaluations/{dataset}/{network}/{weights}/from-{source}.txt",
@@ -37,7 +39,8 @@ rule select_source:
 
 rule copy_study_records:
     input:
-        lambda wc: f"<results>/evaluations/{wc.dataset}/{wc.network}/{wc.weights}/{RENAMED_RECORDS[wc.earlier]}.csv",
+        records=lambda wc: f"<results>/evaluations/{wc.dataset}/{wc.network}/{wc.weights}/{RENAMED_RECORDS[wc.earlier]}.csv",
+        stamp=stamp("copy_study_records"),
     output:
         "<results>/evaluations/{dataset}/{network}/{weights}/{earlier}.csv",
     log:
@@ -56,6 +59,7 @@ rule predict_training:
         training_manifest=lambda wc: manifest(dict(dataset=wc.dataset, split=wc.split)),
         images=lambda wc: rendered_images(dict(dataset=wc.dataset, split=wc.split)),
         weights=["<shared>/weights/{network}/{weights}.safetensors"],
+        stamp=stamp("predict_training"),
     output:
         "<shared>/clean/{dataset}/{split}/{network}/{weights}.npy",
     log:
@@ -108,37 +112,6 @@ if CALL.is_main:
 for line in set_resources(CALL, RULE_NAMES):
     if CALL.is_main:
         logger.warning(line)
-
-
-# The names in the param `settings` of the rules in which its values depend on the data set.
-RUN_SETTINGS = ("device", "deterministic", "threads")
-SEEDED_SETTINGS = (*RUN_SETTINGS, "seed", "image_size")
-SETTINGS_OF_RULES = {
-    "train_sup": SEEDED_SETTINGS,
-    "search_stripes": SEEDED_SETTINGS,
-    "finetune_stereo": SEEDED_SETTINGS,
-    "save_outputs": SEEDED_SETTINGS,
-    "save_clean_outputs": SEEDED_SETTINGS,
-    "evaluate_clean": (*RUN_SETTINGS, "image_size", "batch", "metrics"),
-    "evaluate_perturbed": (*SEEDED_SETTINGS, "batch", "metrics"),
-    "evaluate_study": (*SEEDED_SETTINGS, "batch", "metrics"),
-    "benchmark_network": (*RUN_SETTINGS, "image_size"),
-}
-
-# By rule: the params that Snakemake has recorded in another form for results of earlier releases.
-RECORDED = {}
-for rule_name in CALL.rule_names():
-    RECORDED[rule_name] = {
-        name: CALL.param(rule_name, name) for name in ("versions", "settings")
-    }
-    if rule_name in SETTINGS_OF_RULES:
-        RECORDED[rule_name]["settings"] = settings(*SETTINGS_OF_RULES[rule_name])
-if CALL.is_main and CALL.will_only_look:
-    earlier_records = plan_with_copies(CALL, RECORDED)
-    if earlier_records:
-        logger.info(
-            f"{earlier_records} records of an earlier release: read as converted copies, a run converts them"
-        )
 
 
 # The default target of releases up to 0.3.0.

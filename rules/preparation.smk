@@ -1,17 +1,16 @@
 # What a call of Snakemake does beside its jobs: checks, downloads, and the care of files that are no outputs.
 #
-# Reading the workflow writes and deletes nothing. The Snakefile has the first three functions called later.
+# Reading the workflow writes and deletes nothing. The first three functions are called later.
 
 import shutil
 from pathlib import Path
 
 from snakemake.logging import logger
 
-from supcore.earlier.records import ORIGINALS, convert_records
 from supcore.earlier.replaced_sups import keep_replaced_benchmark, keep_replaced_sups
-from supcore.earlier.results import corrected_since, unfinished_work
+from supcore.earlier.results import unfinished_work
 from supcore.errors import SupError
-from supcore.workflow.launch.changed_pairs import listed_pairs
+from supcore.workflow.planning.configured_files import listed_pairs
 from supcore.workflow.config.checks import missing_files
 from supcore.workflow.planning.duration import Duration
 from supcore.workflow.launch.going_on import ask_to_go_on
@@ -24,22 +23,20 @@ from supcore.workflow.launch.needed_files import (
     needed_checkpoint,
     needed_dataset,
 )
-from supcore.workflow.launch.sup_copies import keep_finished_sups
 
 MISSING_FILES = missing_files(PLAN)
 
 
 def before_planning():
-    """Bring the folder up to date, so that Snakemake plans no job in vain. A dry run only says what a run would do."""
+    """What every call does before its first result is judged."""
     if MISSING_FILES:
         logger.warning(f"Warning: {missing_files_message(MISSING_FILES)}")
-    tell_of_renamed_datasets()
-    try:
-        take_over_earlier_results()
-    except SupError as error:
-        raise refusal(error) from None
-    if CALL.makes_results:
-        CHANGED.relist_moved(versions("images"))
+    for unfinished in unfinished_work(SHARED):
+        logger.warning(
+            f"{unfinished}: belongs to an earlier release; its job begins anew, and you can delete the file"
+        )
+    if GPUS:
+        CALL.limit_locally("gpu", 1)
 
     # Snakemake deletes outputs only, and the evaluation cache is none.
     if CALL.options.deletes_outputs:
@@ -48,39 +45,52 @@ def before_planning():
 
 
 def after_planning():
-    """Keep copies of the finished SUPs that the planned jobs replace. A dry run only says so."""
-    if CALL.only_touches:
-        return
-    outputs = []
-    for job in CALL.jobs():
-        outputs += job.outputs
+    """Say what has changed, and keep the results of the planned jobs aside. A dry run only says so."""
+    jobs = CALL.jobs()
+    tell_of_changes(PLANNER.reasons(jobs))
     try:
-        replaced = keep_finished_sups(outputs, SHARED, dry_run=not CALL.makes_results)
+        keep_earlier_results()
+        PLANNER.protect(jobs)
     except SupError as error:
         raise refusal(error) from None
-    if replaced:
-        logger.warning(replaced)
-    if not CALL.makes_results:
-        tell_of_duration(CALL.jobs())
+    if CALL.only_touches:
+        return
+    if CALL.makes_results:
+        forget_kept_errors(forced_evaluations(jobs))
+    else:
+        tell_of_duration(PLANNER.working(jobs))
 
 
 def before_jobs():
     """Stop a run that cannot finish before its first job, and fetch what its jobs need."""
-    jobs = CALL.jobs()
+    jobs = PLANNER.working(CALL.jobs())
     refuse_missing_files(jobs)
     tell_of_idle_gpus()
     if not CALL.only_touches:
         fetch_released_files(jobs)
         refuse_missing_frames(jobs)
-        forget_kept_errors(forced_evaluations(jobs))
         tell_of_duration(jobs)
+
+
+def tell_of_changes(reasons):
+    """Name each changed setting and file, by rule. `supcore run -n` prints a table of all reasons instead."""
+    changes_of_rules = {}
+    for job, (_, changes) in reasons.items():
+        if changes:
+            changes_of_rules.setdefault(job.rule_name, []).extend(changes)
+    lines = []
+    for name, changes in changes_of_rules.items():
+        lines.append(f"Changed for {name}: {', '.join(dict.fromkeys(changes))}")
+    if lines or not CALL.makes_results:
+        text = "\n".join(lines) or "No finished result is stale."
+        logger.info(text, extra={"reasons_of_jobs": reasons})
 
 
 # ---- results of earlier releases ----
 
 
-def take_over_earlier_results():
-    """Convert the records of an earlier release, and keep copies of its results that this run replaces."""
+def keep_earlier_results():
+    """Keep copies of the tables of an earlier release if a bundled configuration has changed since."""
     folders = dict(results=RESULTS, shared=SHARED, dry_run=not CALL.makes_results)
     replaced_sups = keep_replaced_sups(PLAN, files=CALL.config_files, **folders)
     replaced_benchmark = keep_replaced_benchmark(PLAN, **folders)
@@ -88,45 +98,8 @@ def take_over_earlier_results():
         if replaced:
             logger.warning(replaced)
 
-    converted = convert_records(RECORDED) if CALL.makes_results else 0
-    if converted:
-        logger.info(
-            f"{converted} records of an earlier release: converted, with the originals in {ORIGINALS}"
-        )
-
-    own_networks = [name for name in PLAN.networks if is_own_network(name)]
-    for network in corrected_since(RESULTS, own_networks):
-        logger.warning(
-            f"Network {network} was measured before 0.6.0, which fixed how some ONNX files and classes are run. "
-            "To measure it again, add --forcerun evaluate_clean evaluate_perturbed"
-        )
-
-    for unfinished in unfinished_work(SHARED):
-        logger.warning(
-            f"{unfinished}: belongs to an earlier release; its job begins anew, and you can delete the file"
-        )
-
-
-def is_own_network(network):
-    """Whether a network is an ONNX file or code from outside the library."""
-    architecture = PLAN.architecture(network)
-    is_code = ":" in architecture and not architecture.startswith("examples.semi_")
-    return is_code or architecture.lower().endswith(".onnx")
-
 
 # ---- data sets, weights and downloads ----
-
-
-def tell_of_renamed_datasets():
-    """Warn that a renamed data set is evaluated again, until there are results with its new name."""
-    for dataset in PLAN.evaluated:
-        first_name = as_first_listed(reported(dataset))["dataset"]
-        if first_name == dataset or Path(RESULTS, "evaluations", dataset).exists():
-            continue
-        logger.warning(
-            f"Data set {dataset} was called {first_name}. SUPs and trained weights are kept; evaluations and tables "
-            f"contain the name and are made again. To keep them, too, call it {first_name}"
-        )
 
 
 def refuse_missing_files(jobs):
@@ -186,13 +159,27 @@ def fetch_released_files(jobs):
         fetch_all(needs, Path(config["downloads"]))
     except MissingFilesError as error:
         overlay = Path(RESULTS, "left_out.yaml")
-        ask_to_go_on(error, results_about(jobs, error.needs), overlay)
+        if has_remaining_work(error.needs):
+            ask_to_go_on(error, results_about(jobs, error.needs), overlay)
         if not CALL.keeps_going:
             raise refusal(error) from None
         heading = "Jobs will fail, because they need released files that cannot be had:"
         logger.warning("\n".join([heading, *error.lines]))
     except SupError as error:
         raise refusal(error) from None
+
+
+def has_remaining_work(needs):
+    """Whether a network to attack, and pairs to measure it on, remain without the files that cannot be had."""
+    lost = set()
+    for need in needs:
+        lost.update(need.entries)
+    has_pairs = any(("datasets", name) not in lost for name in PLAN.evaluated)
+    for name in PLAN.sources:
+        entries = [("networks", network) for network in PLAN.source(name).networks]
+        if lost.isdisjoint([*entries, ("sups", "sources", name)]):
+            return has_pairs
+    return False
 
 
 def reads_dataset(job, dataset):
@@ -267,7 +254,7 @@ def forced_evaluations(jobs):
     """The evaluations that --forcerun, --force or --forceall asks for, each with its wildcards."""
     forced = []
     for job in jobs:
-        if job.rule_name == "evaluate_perturbed" and job.is_forced:
+        if job.rule_name.endswith("evaluate_perturbed") and job.is_asked_for:
             forced.append(job.wildcards)
     return forced
 

@@ -11,6 +11,7 @@ rule benchmark_network:
         manifest=lambda wc: manifest(reported(wc.dataset)),
         images=lambda wc: rendered_images(reported(wc.dataset)),
         weights="<shared>/weights/{network}/{weights}.safetensors",
+        stamp=stamp("benchmark_network"),
     output:
         row="<results>/leaderboard/{dataset}/{network}/{weights}/row.json",
         provenance="<results>/leaderboard/{dataset}/{network}/{weights}/provenance.json",
@@ -36,10 +37,8 @@ rule benchmark_network:
             "protocol": config.get("benchmark"),
             "target_only": PLAN.target_only(wc.network),
         },
-        versions=versions("images", "networks", "attack", "evaluation"),
-        images=lambda wc: changed_images(
-            config["sups"]["training"], reported(wc.dataset)
-        ),
+        versions=versions("images", "networks", "attack", "evaluation", "benchmark"),
+        is_sequence=lambda wc: bool(config["datasets"][wc.dataset].get("sequence")),
         # The finished attacks of an interrupted job, as for train_sup.
         checkpoint=lambda wc, output: (
             f"{RESULTS}/checkpoints/benchmark_network/{wc.dataset}/{wc.network}/{wc.weights}.pt"
@@ -59,6 +58,7 @@ rule leaderboard:
     input:
         rows=BENCHMARK_ROWS,
         transfer=[] if BENCHMARK_ROWS else "<results>/tables/transfer.csv",
+        stamp=stamp("leaderboard"),
     output:
         json="<results>/leaderboard.json",
         page=report(
@@ -117,6 +117,7 @@ rule landing_page:
         heatmap="<results>/figures/transfer_heatmap_ground_truth.png",
         paper="<results>/figures/paper_summary.png",
         resists=expand("<results>/figures/{name}.png", name=RESISTING),
+        stamp=stamp("landing_page"),
     output:
         page=report(
             "<results>/index.html",
@@ -148,7 +149,8 @@ rule landing_page:
 # How each result was made, in one file.
 rule collect_provenance:
     input:
-        provenance_files(),
+        records=provenance_files(),
+        stamp=stamp("collect_provenance"),
     output:
         "<results>/provenance.json",
     log:
@@ -164,9 +166,8 @@ rule collect_provenance:
 # On demand: one archive to keep or to share, without stereo pairs and weights.
 rule bundle:
     input:
-        EVERYTHING,
-        files(SUP, PLAN.all_sups),
-        rules.collect_provenance.input,
+        results=[*EVERYTHING, *files(SUP, PLAN.all_sups), *provenance_files()],
+        stamp=stamp("bundle"),
     output:
         "<results>/bundle.zip",
     log:
@@ -183,6 +184,8 @@ rule bundle:
 
 # On demand: the GPU hours that the configuration takes. The estimate needs no results.
 rule estimate_cost:
+    input:
+        stamp=stamp("estimate_cost"),
     output:
         table="<results>/tables/cost.csv",
     log:

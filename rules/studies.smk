@@ -20,6 +20,7 @@ rule find_overlap:
     input:
         roles=[manifest(split) for split in splits(USED_PAIRS.values())],
         reported=[manifest(split) for split in splits(REPORTED_PAIRS)],
+        stamp=stamp("find_overlap"),
     output:
         table=report(
             "<results>/tables/overlap.csv",
@@ -40,9 +41,6 @@ rule find_overlap:
         roles=list(USED_PAIRS),
         reported=REPORTED_PAIRS,
         stated=stated_overlaps(PLAN),
-        images=lambda wc: changed_images(
-            *splits([*USED_PAIRS.values(), *REPORTED_PAIRS])
-        ),
     script:
         "../workflow_scripts/find_overlap.py"
 
@@ -51,6 +49,7 @@ use rule find_overlap as find_transfer_overlap with:
     input:
         roles=[manifest(split) for split in splits(USED_PAIRS.values())],
         reported=[manifest(split) for split in splits(TRANSFER_PAIRS)],
+        stamp=stamp("find_transfer_overlap"),
     output:
         table="<results>/tables/transfer_overlap.csv",
     log:
@@ -62,9 +61,6 @@ use rule find_overlap as find_transfer_overlap with:
         roles=list(USED_PAIRS),
         reported=TRANSFER_PAIRS,
         stated=stated_overlaps(PLAN, PLAN.transfer_datasets),
-        images=lambda wc: changed_images(
-            *splits([*USED_PAIRS.values(), *TRANSFER_PAIRS])
-        ),
 
 
 # The table of each study. The first is transfer.csv: every network under every SUP.
@@ -75,6 +71,7 @@ rule study_table:
             "<results>/tables/{name}.csv", name=STUDIES.by_name[wc.study].reads
         ),
         overlap=lambda wc: [TRANSFER_OVERLAP] if wc.study == "transfer" else [],
+        stamp=stamp("study_table"),
     output:
         table="<results>/tables/{study}.csv",
         markdown=report(
@@ -103,11 +100,8 @@ rule study_table:
     params:
         versions=versions("tables"),
         own_code=lambda wc: STUDIES.own_code(wc.study),
-        # Names are for print only. Snakemake does not record params that are functions of the output, so that a changed
-        # name does not run this job again.
-        names=lambda wc, output: PLAN.names,
-        # A function of the output, which Snakemake does not record: other weights change the inputs anyway.
-        other_weights=lambda wc, output: other_weights(PLAN),
+        names=PLAN.names,
+        other_weights=lambda wc: other_weights(PLAN),
         miniatures=MINIATURES,
         sequences=sequence_datasets(PLAN),
         seed=config["seed"],
@@ -134,6 +128,7 @@ for study, figures in STUDIES.figures.items():
             reads=expand(
                 "<results>/tables/{name}.csv", name=STUDIES.by_name[study].reads
             ),
+            stamp=stamp(f"draw_{study}"),
         output:
             pdf=expand("<results>/figures/{name}.pdf", name=figures),
             png=[
@@ -178,6 +173,7 @@ rule paper_comparison:
         corruptions=records_of("corruptions"),
         # Only the claims on fine-tuning wait for the benchmark.
         rows=lambda wc: BENCHMARK_ROWS if CLAIMED_RUN["tuned"] else [],
+        stamp=stamp("paper_comparison"),
     output:
         table=report(
             "<results>/tables/paper_comparison.csv",
@@ -207,8 +203,7 @@ rule paper_comparison:
         miniatures=MINIATURES,
         non_occluded=non_occluded(PLAN),
         against_stripes=finetuned_against_stripes(STUDIES),
-        # A function of the output, which Snakemake does not record: other weights change the inputs anyway.
-        other_weights=lambda wc, output: other_weights(PLAN),
+        other_weights=lambda wc: other_weights(PLAN),
         evaluated=PLAN.evaluated,
         released=PLAN.sources_made_by("release"),
         mode=config["mode"],
@@ -224,6 +219,7 @@ rule contrasts:
         transfer=records_of("transfer"),
         corruptions=records_of("corruptions"),
         rows=lambda wc: BENCHMARK_ROWS,
+        stamp=stamp("contrasts"),
     output:
         table="<results>/tables/contrasts.csv",
         errors="<results>/tables/image_errors.csv",
@@ -245,6 +241,7 @@ rule paper_figures:
     input:
         transfer="<results>/tables/transfer.csv",
         comparison="<results>/tables/paper_comparison.csv",
+        stamp=stamp("paper_figures"),
     output:
         pdf="<results>/figures/paper_summary.pdf",
         png=report(
@@ -281,6 +278,8 @@ rule paper_figures:
 
 # On demand: the paper's plots, from its published numbers alone. No network runs for them.
 rule published_figures:
+    input:
+        stamp=stamp("published_figures"),
     output:
         directory("<results>/figures/published"),
     log:
@@ -300,6 +299,7 @@ rule published_figures:
 rule training_curves:
     input:
         histories=lambda wc: HISTORIES[wc.curves].values(),
+        stamp=stamp("training_curves"),
     output:
         pdf="<results>/figures/{curves}.pdf",
         png=report(

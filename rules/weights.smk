@@ -4,6 +4,8 @@
 
 # A file of weights that the configuration names: one of the library or of the user.
 rule bundled_weights:
+    input:
+        stamp=stamp("bundled_weights"),
     output:
         weights="<shared>/weights/{network}/{weights}.safetensors",
         provenance="<shared>/weights/{network}/{weights}.json",
@@ -18,9 +20,7 @@ rule bundled_weights:
     params:
         versions=versions("networks"),
         network=lambda wc: PLAN.built(wc.network, wc.weights),
-        # Only the content of the file changes a result. Its path is a function of the output, since Snakemake ignores
-        # changes of such params.
-        file=lambda wc, output: weights_entry(wc)["bundled"],
+        places=lambda wc, output: {"file": weights_entry(wc)["bundled"]},
         content=lambda wc: file_content(weights_entry(wc)["bundled"]),
         reading=reading_options,
     script:
@@ -34,6 +34,8 @@ localrules:
 
 # Weights that others have released, as they are in the release.
 rule download_weights:
+    input:
+        stamp=stamp("download_weights"),
     output:
         "<shared>/downloads/{network}/{weights}.checkpoint",
     log:
@@ -49,12 +51,13 @@ rule download_weights:
         # If the entry in the registry changes, or a user's file that it names, Snakemake downloads again.
         content=lambda wc: released_weights_entry(wc).plain(),
         own_content=lambda wc: file_content(released_weights_entry(wc).path),
-        # The places of the entry and of downloads change no result. They are functions of the output, since Snakemake
-        # ignores changes of such params.
-        registry=lambda wc, output: config["weights_registry"],
-        architecture=lambda wc, output: PLAN.architecture(wc.network),
-        entry=lambda wc, output: PLAN.released_name(wc.network, wc.weights),
-        downloads=lambda wc, output: config["downloads"],
+        places=lambda wc, output: {
+            "sha256": released_weights_entry(wc).sha256,
+            "registry": config["weights_registry"],
+            "architecture": PLAN.architecture(wc.network),
+            "entry": PLAN.released_name(wc.network, wc.weights),
+            "downloads": config["downloads"],
+        },
     script:
         "../workflow_scripts/download_weights.py"
 
@@ -63,6 +66,7 @@ rule download_weights:
 rule released_weights:
     input:
         checkpoint="<shared>/downloads/{network}/{weights}.checkpoint",
+        stamp=stamp("released_weights"),
     output:
         weights="<shared>/weights/{network}/{weights}.safetensors",
         provenance="<shared>/weights/{network}/{weights}.json",
@@ -91,6 +95,7 @@ rule train_stereo:
         start=starting_weights,
         teacher=lambda wc: weights_in_recipe(wc, "teacher"),
         features=lambda wc: weights_in_recipe(wc, "features"),
+        stamp=stamp("train_stereo"),
     output:
         weights="<shared>/weights/{network}/{weights}.safetensors",
         history="<shared>/weights/{network}/{weights}.csv",
@@ -114,9 +119,7 @@ rule train_stereo:
         settings=settings("device", "deterministic", "threads", "seed"),
         network=lambda wc: PLAN.built(wc.network, wc.weights, trains=True),
         training=training_recipe,
-        images=changed_training_images,
         versions=versions("images", "networks", "training"),
-        # These two change no result. They are functions of the output, since Snakemake ignores changes of such params.
         checkpoint_every=lambda wc, output: recipe(wc)["checkpoint_every"],
         checkpoint=lambda wc, output: f"{SHARED}/checkpoints/train_stereo/{wc.network}/{wc.weights}.pt",
     script:
@@ -131,6 +134,7 @@ rule finetune_stereo:
         images=training_images,
         start=starting_weights,
         sups=finetuning_sups,
+        stamp=stamp("finetune_stereo"),
     output:
         weights="<shared>/weights/{network}/{weights}.safetensors",
         history="<shared>/weights/{network}/{weights}.csv",
@@ -161,9 +165,7 @@ rule finetune_stereo:
         ),
         network=lambda wc: PLAN.built(wc.network, wc.weights, trains=True),
         training=training_recipe,
-        images=changed_training_images,
         versions=versions("images", "networks", "training"),
-        # These three change no result. They are functions of the output, since Snakemake ignores changes of such params.
         checkpoint_every=lambda wc, output: recipe(wc)["checkpoint_every"],
         checkpoint=lambda wc, output: f"{SHARED}/checkpoints/finetune_stereo/{wc.network}/{wc.weights}.pt",
         command=lambda wc, output: CALL.command_for(output.weights),
@@ -190,6 +192,8 @@ rule retrain_demo_weights:
 
 # The weights that a network starts with. A method without parameters has an empty file.
 rule untrained_weights:
+    input:
+        stamp=stamp("untrained_weights"),
     output:
         weights="<shared>/weights/{network}/{weights}.safetensors",
         provenance="<shared>/weights/{network}/{weights}.json",

@@ -47,7 +47,7 @@ with job(snakemake) as running:
         proofs=Path(snakemake.output.row).with_name("proofs"),
     )
 
-    if snakemake.config["datasets"][wildcards.dataset].get("sequence"):
+    if params.is_sequence:
         for point in (row, *row.get("curve", [])):
             point["worst_ci"] = None
 

@@ -7,5 +7,5 @@ from supcore.workflow.jobs.job import job
 
 with job(snakemake) as running:
     archive = snakemake.output[0]
-    count = write_bundle(archive, snakemake.input, Path(archive).parent, snakemake.params.configuration)
+    count = write_bundle(archive, snakemake.input.results, Path(archive).parent, snakemake.params.configuration)
     running.log.info("%d files", count)

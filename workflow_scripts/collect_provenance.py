@@ -7,6 +7,6 @@ from supcore.files import write_json
 from supcore.workflow.jobs.job import job
 
 with job(snakemake) as running:
-    collected = {path: json.loads(Path(path).read_text(encoding="utf-8")) for path in snakemake.input}
+    collected = {path: json.loads(Path(path).read_text(encoding="utf-8")) for path in snakemake.input.records}
     write_json(snakemake.output[0], collected)
     running.log.info("%d artifacts", len(collected))

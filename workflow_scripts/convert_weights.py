@@ -1,5 +1,6 @@
 """Check weights from elsewhere against their network and store them as safetensors."""
 
+from supcore.checking.doubts import Doubt, report
 from supcore.errors import SupError
 from supcore.files.package_files import resolve_path
 from supcore.networks import load_weights, save_weights
@@ -8,6 +9,7 @@ from supcore.networks.own.builders import check_conventions
 from supcore.networks.registry import is_onnx_file, is_own
 from supcore.workflow.jobs.job import job
 from supcore.workflow.jobs.networks import new_network, overlooked_options
+from supcore.workflow.planning.configured_files import file_content
 
 with job(snakemake) as running:
     params = snakemake.params
@@ -15,19 +17,20 @@ with job(snakemake) as running:
 
     # The network with these weights. Released ones were downloaded, others lie where the configuration says.
     network = new_network(params.network, "cpu")
-    checkpoint = snakemake.input.get("checkpoint") or resolve_path(params.file)
+    checkpoint = snakemake.input.get("checkpoint") or resolve_path(params.places["file"])
+    if params.get("content") and file_content(checkpoint) != params.content:
+        raise SupError(f"{checkpoint}: has changed since this run was planned; start the run again")
     verify_hash(checkpoint)
     is_loaded = is_onnx_file(architecture) and "checkpoint" in snakemake.input.keys()  # noqa: SIM118, no mapping
     unused_entries = [] if is_loaded else load_weights(network, checkpoint, **params.get("reading", {}))
     if is_own(architecture):
         check_conventions(network)
-    elif overlooked := overlooked_options(network, params.network):
-        running.log.warning(
-            "%s: was saved with the options {%s}, and runs without them; add them to networks.%s.options",
-            checkpoint,
-            ", ".join(overlooked),
-            snakemake.wildcards.network,
-        )
+
+    # The plan has the options of a bundled file for a network of the library. It cannot know those of other files.
+    overlooked = overlooked_options(network, params.network)
+    if overlooked:
+        remedy = f"add them to networks.{snakemake.wildcards.network}.options"
+        report(Doubt(f"{checkpoint}: was saved with the options {{{', '.join(overlooked)}}}; {remedy}", is_strong=True))
 
     # For released weights, the registry states the number of parameters.
     count = sum(parameter.numel() for parameter in network.parameters())

@@ -15,7 +15,7 @@ MAPS = "*training/image_2/pred_*_10.npy"
 with job(snakemake) as running:
     downloads = Path(snakemake.config["downloads"])
     folder = Path(snakemake.output[0])
-    source = load_registry(snakemake.params.registry).file(ARCHIVE)
+    source = load_registry(snakemake.params.places["registry"]).file(ARCHIVE)
     with (
         obtained_file(source, downloads) as archive,
         tempfile.TemporaryDirectory(dir=downloads, prefix=f".{folder.name}.") as temporary,

@@ -9,8 +9,10 @@ from supcore.workflow.jobs.job import job
 
 with job(snakemake):
     params = snakemake.params
-    registry = load_registry(params.registry)
-    folder = obtain_dataset(params.layout, downloads=Path(params.downloads), registry=registry, root=params.root)
+    registry = load_registry(params.places["registry"])
+    folder = obtain_dataset(
+        params.layout, downloads=Path(params.places["downloads"]), registry=registry, root=params.places["root"]
+    )
 
     dataset = OPEN_DATASETS[params.layout]
     record = {

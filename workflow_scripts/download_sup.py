@@ -8,5 +8,5 @@ from supcore.workflow.jobs.job import job
 
 with job(snakemake):
     destination = Path(snakemake.output[0])
-    downloads = Path(snakemake.params.downloads)
-    obtain_checkpoint(snakemake.params.released, destination, downloads=downloads, read=read_either)
+    downloads = Path(snakemake.params.places["downloads"])
+    obtain_checkpoint(snakemake.params.places["released"], destination, downloads=downloads, read=read_either)

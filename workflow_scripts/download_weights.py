@@ -8,9 +8,9 @@ from supcore.networks.registry import is_onnx_file
 from supcore.workflow.jobs.job import job
 
 with job(snakemake):
-    params = snakemake.params
-    checkpoint = load_registry(params.registry).entry(params.architecture, params.entry)
+    places = snakemake.params.places
+    checkpoint = load_registry(places["registry"]).entry(places["architecture"], places["entry"])
     destination = Path(snakemake.output[0])
-    downloads = Path(params.downloads)
-    read = None if is_onnx_file(params.architecture) else read_state_dict
+    downloads = Path(places["downloads"])
+    read = None if is_onnx_file(places["architecture"]) else read_state_dict
     obtain_checkpoint(checkpoint, destination, downloads=downloads, read=read)

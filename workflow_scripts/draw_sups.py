@@ -6,7 +6,7 @@ from supcore.reporting.plots.style import save_figure
 from supcore.workflow.jobs.job import job
 
 with job(snakemake) as running:
-    for path, picture in zip(snakemake.input, snakemake.output, strict=True):
+    for path, picture in zip(snakemake.input.sups, snakemake.output, strict=True):
         sup = StereoPerturbation.load(path)
         figure = sup_preview(sup.left.numpy(), sup.right.numpy(), sup.epsilon, image_size=sup.image_size)
         save_figure(figure, [picture])

@@ -14,7 +14,7 @@ _, ARCHIVE = ARCHIVES["export_oak_d"]
 with job(snakemake) as running:
     frames = snakemake.params.frames
     downloads = Path(snakemake.config["downloads"])
-    source = load_registry(snakemake.params.registry).file(ARCHIVE)
+    source = load_registry(snakemake.params.places["registry"]).file(ARCHIVE)
     with (
         obtained_file(source, downloads) as archive,
         tempfile.TemporaryDirectory(dir=downloads, prefix=".oak_d.") as temporary,

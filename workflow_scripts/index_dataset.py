@@ -1,11 +1,10 @@
 """List the stereo pairs of one split of a data set on disk."""
 
 from supcore.data.dataset import stored_pair
-from supcore.data.file_hashes import record_contents
 from supcore.data.manifest import StereoSample, write_manifest
 from supcore.data.plausibility import warn_of_doubts
 from supcore.workflow.jobs.job import job
-from supcore.workflow.launch.changed_pairs import listed_pairs
+from supcore.workflow.planning.configured_files import listed_pairs
 
 with job(snakemake) as running:
     params = snakemake.params
@@ -15,9 +14,7 @@ with job(snakemake) as running:
     # Evaluations repeat these warnings, and tables show them.
     warn_of_doubts([StereoSample(**row) for row in pairs.rows], stored_pair)
 
-    # The manifest, and beside it the hashes of its files. The first digest stays: later pairs are compared with it.
     write_manifest(snakemake.output.manifest, pairs.rows)
-    record_contents(snakemake.output.manifest, keep_first=True)
 
     for warning in pairs.warnings:
         running.log.warning("warning: %s: %s", root, warning)

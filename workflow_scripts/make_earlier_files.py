@@ -3,8 +3,10 @@
 import shutil
 
 from supcore.earlier.results import write_one_source
+from supcore.workflow.jobs.job import job
 
-if snakemake.rule == "select_source":
-    write_one_source(snakemake.wildcards.source, snakemake.input, snakemake.output)
-else:
-    shutil.copyfile(snakemake.input[0], snakemake.output[0])
+with job(snakemake):
+    if snakemake.rule.endswith("select_source"):
+        write_one_source(snakemake.wildcards.source, snakemake.input.perturbed, snakemake.output)
+    else:
+        shutil.copyfile(snakemake.input.records, snakemake.output[0])

@@ -19,7 +19,7 @@ scheduler: greedy  # Snakemake's default, ilp, takes most of a second per job wh
 scheduler-greedy-omit-prioritize-by-temp-and-input: true  # the rules have their own priorities
 rerun-incomplete: true
 max-checksum-file-size: 1GB  # compare the content of weights, too, and not their age
-rerun-triggers: [mtime, params, input]  # params have the versions of the code; results outlast their environment
+rerun-triggers: [mtime]  # the fingerprint beside each result has its settings and inputs
 latency-wait: 60  # seconds to wait until a file written on one node is visible on another
 show-failed-logs: true
 quiet: [reason]  # reasons list every new input; `--quiet host` shows them

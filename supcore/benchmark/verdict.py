@@ -29,7 +29,7 @@ from supcore.benchmark.pool import given_entries
 from supcore.benchmark.progress import Progress, Work, _counting_passes
 from supcore.benchmark.run import Run
 from supcore.benchmark.universal import UniversalAttacks
-from supcore.benchmark.version import _STEPS_SINCE, PROTOCOLS
+from supcore.benchmark.version import PROTOCOLS
 from supcore.benchmark.version import VERSION as VERSION
 from supcore.checking.doubts import Doubt, noting_doubts, report
 from supcore.data.dataset import StereoDataset, StereoPair, stack_pairs
@@ -43,6 +43,7 @@ from supcore.networks.base import precision_of, stated
 from supcore.networks.registry import is_onnx_file
 from supcore.running.device import forked_random_state
 from supcore.running.resume import OWN_CODE_KEY, network_identity
+from supcore.running.stage_versions import versions_of
 from supcore.sup_names import epsilon_text
 
 CHECKED_PAIRS = 4
@@ -233,7 +234,8 @@ def _job(
 ) -> dict[str, Any]:
     """What the results of the attacks depend on; ``identity`` is that of the network."""
     return {
-        "benchmark": [PROTOCOLS[protocol], _STEPS_SINCE],
+        "benchmark": PROTOCOLS[protocol],
+        "versions": versions_of("images", "networks", "attack", "evaluation", "benchmark"),
         "network": identity,
         "device": network.device.type,
         "target_only": network.target_only,

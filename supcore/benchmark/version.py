@@ -5,9 +5,6 @@
 VERSION = "supcore benchmark 3"
 # The versions that can be run, by their numbers.
 PROTOCOLS = {2: "supcore benchmark 2", 3: VERSION}
-# The version of the package in which the result of a step last changed. An interrupted benchmark resumes in every later
-# one, so set it only when a correction makes finished steps wrong.
-_STEPS_SINCE = "0.6.0.dev0"
 
 
 def stored_table(version: str) -> str:

@@ -52,10 +52,10 @@ def run(arguments: tuple[str, ...]) -> None:
     --unlock after a run was killed, and others. Bundled configurations such as paper.yaml need no folder.
     """
     require_workflow("supcore run", "snakemake", "matplotlib", "seaborn", "skimage", "tabulate")
+    from supcore.cli._planned_jobs import JobTable
     from supcore.files.package_files import shipped_file
     from supcore.workflow.config.schema import check_config_files
     from supcore.workflow.launch.command_line import only_looks
-    from supcore.workflow.launch.planned_jobs import PlannedJobs
     from supcore.workflow.snakemake_internals import LOGGER, argument_parser
 
     # The options and targets of the command line.
@@ -99,12 +99,12 @@ def run(arguments: tuple[str, ...]) -> None:
     # prints what these options ask for.
     planned = None
     if snakemake_options.dryrun and not snakemake_options.verbose and _QUIET.keys().isdisjoint(options):
-        planned = PlannedJobs()
+        planned = JobTable()
         LOGGER.addFilter(planned)
     options = ["--snakefile", str(shipped_file("Snakefile")), *options]
     status, missing = _run_without_missing_files(options, files, targets or [transfer_table, "all"])
-    if planned and planned.counts:
-        click.echo(f"{planned.table()}. Add --quiet host to see the files and resources of each.")
+    if planned and planned.text():
+        click.echo(f"{planned.text()}. Add --quiet host to see the files and resources of each.")
     if runs_jobs and not status:
         click.echo("\n".join(_where_to_look(results, targets)))
     if missing:

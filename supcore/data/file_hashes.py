@@ -1,7 +1,7 @@
 """Notice changed stereo pairs by hashes of their files.
 
 Hashing a large data set takes minutes, so the hashes are recorded next to each manifest. A file is hashed again only if
-its size, modification time or inode has changed.
+its size, its times or its inode have changed.
 """
 
 import hashlib
@@ -10,36 +10,15 @@ import stat
 from collections import Counter
 from collections.abc import Iterable, MutableMapping, Sequence
 from contextlib import suppress
-from functools import cache
 from multiprocessing.pool import ThreadPool
 from pathlib import Path
 
-from supcore.data.manifest import StereoSample, read_manifest
-from supcore.errors import SupError
+from supcore.data.manifest import StereoSample
 from supcore.files import read_json, sha256, write_json
 
-# For each path: the size, the modification time in ns and the inode of the file, and the hash of its content.
+# For each path: the size, modification time, inode and time of the last change, and the hash of its content.
 Known = MutableMapping[str, tuple[list[int], str]]
 MISSING = "missing"
-
-
-def record_contents(manifest: str | Path, *, keep_first: bool = False) -> None:
-    """Hash every file that a manifest lists and write the record next to it.
-
-    Args:
-        manifest: the list of pairs.
-        keep_first: keep the digest of an earlier record. Then :func:`changed_contents` still compares with the pairs of
-            that record, not with today's.
-    """
-    record = _record(manifest)
-    samples = read_manifest(manifest)
-    files = _files(samples)
-    known = _with_moved_files(known_contents(manifest), files)
-    summary = {"digest": contents_digest(files, known), "ways": _ways(samples)}
-    if keep_first:
-        summary |= _recorded_summary(record)
-    hashes_of_listed = {file: known[file] for file in files if file in known}
-    write_json(record, {**summary, "files": hashes_of_listed})
 
 
 def known_contents(manifest: str | Path) -> Known:
@@ -51,68 +30,30 @@ def known_contents(manifest: str | Path) -> Known:
     return hashes
 
 
-def changed_contents(manifest: str | Path, samples: Sequence[StereoSample] | None = None) -> str:
-    """Whether pairs differ from those in the record of a manifest. Where the files are does not count.
+def remember_contents(manifest: str | Path, known: Known) -> None:
+    """Record hashes next to a manifest, for :func:`known_contents`."""
+    stored = {}
+    with suppress(OSError, ValueError, TypeError):
+        stored = dict(read_json(_record(manifest)))  # results of earlier releases are judged by its other entries
+    write_json(_record(manifest), stored | {"files": known})
+
+
+def listed_digest(samples: Sequence[StereoSample], known: Known) -> str | None:
+    """One hash of the files of some pairs and of how they are read. A file that is absent counts by its known hash.
 
     Args:
-        manifest: the list of pairs.
-        samples: the pairs as they would be listed today; None for those of the manifest.
+        samples: the pairs.
+        known: hashes from :func:`known_contents`, to avoid reading these files, even after a move; others are added.
 
     Returns:
-        An empty string if nothing changed or there is no record, else a hash of the present content, or of the manifest
-        if it is damaged.
+        None if a file is absent and unknown.
     """
-    record = _record(manifest)
-    recorded = _recorded_summary(record)
-    if "digest" not in recorded:
-        return ""
-
-    # Records of earlier versions do not say how pairs are read. Then the manifest does.
-    lacks_ways = "ways" not in recorded
-    if samples is None or lacks_ways:
-        if not Path(manifest).is_file():
-            return ""
-        try:
-            listed = read_manifest(manifest)
-        except SupError:  # the workflow makes the manifest again, because it has changed
-            return sha256(manifest)
-        if samples is None:
-            samples = listed
-        if lacks_ways:
-            recorded["ways"] = _ways(listed)
-
     files = _files(samples)
-    recorded_hashes = known_contents(manifest)
-    known = _with_moved_files(recorded_hashes, files)
-    present = {"digest": contents_digest(files, known), "ways": _ways(samples)}
-
-    # Files have new hashes after a copy, for example. The record keeps them, so that the next call need not hash again.
-    if lacks_ways or known != recorded_hashes:
-        with suppress(SupError):  # the results may be read-only
-            write_json(record, {**recorded, "files": known})
-
-    if present == recorded:
-        return ""
-    if present["ways"] == recorded["ways"]:
-        return present["digest"]
-    return present["digest"] + present["ways"]
-
-
-def cached_change(manifest: str | Path) -> str:
-    """:func:`changed_contents`, computed again only if the manifest or its record has changed.
-
-    The workflow asks for every job at every start, and an answer takes seconds for a large data set.
-    """
-    times = []
-    for file in (Path(manifest), _record(manifest)):
-        times.append(file.stat().st_mtime_ns if file.exists() else 0)
-    return _change_at(str(manifest), *times)
-
-
-@cache
-def _change_at(manifest: str, *_times: int) -> str:
-    """:func:`changed_contents`. The times are there for the cache: with other times, it has no answer yet."""
-    return changed_contents(manifest)
+    known.update(_with_moved_files(known, files))
+    contents_digest(files, known)
+    if not all(file in known for file in files):
+        return None
+    return hashlib.sha256("\n".join(known[file][1] for file in files).encode()).hexdigest() + _ways(samples)
 
 
 def contents_digest(files: Iterable[str], known: Known | None = None) -> str:
@@ -140,6 +81,8 @@ def _hash(file: str, known: Known) -> str:
     if not stat.S_ISREG(status.st_mode):  # reading a pipe may never end
         return MISSING
     state = _state(status)
+    if file in known and known[file][0] == state[:3]:  # of a release that noted no time of the last change
+        known[file] = (state, known[file][1])
     if file not in known or known[file][0] != state:
         known[file] = (state, sha256(file))
     return known[file][1]
@@ -147,7 +90,8 @@ def _hash(file: str, known: Known) -> str:
 
 def _state(status: os.stat_result) -> list[int]:
     """What changes with the content of a file, see :data:`Known`."""
-    return [status.st_size, status.st_mtime_ns, status.st_ino]
+    # Only the last of these notices `cp -p` over a file of the same size and age.
+    return [status.st_size, status.st_mtime_ns, status.st_ino, status.st_ctime_ns]
 
 
 def _files(samples: Iterable[StereoSample]) -> list[str]:
@@ -169,7 +113,7 @@ def _ways(samples: Iterable[StereoSample]) -> str:
 def _with_moved_files(known: Known, files: Iterable[str]) -> Known:
     """The known hashes, and those of files that have moved.
 
-    A file that moves within a file system keeps its size, time and inode.
+    If a folder moves within a file system, its files keep their sizes, times and inodes.
     """
     hash_of_state = {tuple(state): content_hash for state, content_hash in known.values()}
     extended = dict(known)
@@ -186,15 +130,3 @@ def _with_moved_files(known: Known, files: Iterable[str]) -> Known:
 def _record(manifest: str | Path) -> Path:
     """The path of the record next to a manifest."""
     return Path(manifest).with_suffix(".contents")
-
-
-def _recorded_summary(record: Path) -> dict[str, str]:
-    """The entries of a record that are about all pairs: the digest of their files, and how they are read.
-
-    Records that are missing or damaged have none.
-    """
-    try:
-        stored = read_json(record)
-        return {name: stored[name] for name in ("digest", "ways") if name in stored}
-    except (OSError, ValueError, TypeError):
-        return {}

@@ -34,5 +34,9 @@ The workflow, whose rules for this are in ``rules/earlier.smk``:
 - ``targets.py``: results that somebody asks for
 - ``results.py``: errors and predictions that were measured before
 - ``replaced_sups.py``: SUPs and leaderboards that a changed configuration would replace
-- ``records.py``, ``record_contents.py``: what Snakemake has recorded about results
+- ``_fingerprints.py``, ``_checkpoints.py``: the fingerprints of results and of unfinished work
+
+The following files have the names by which releases up to 0.6.0 decided what is stale:
+``changed_pairs.py``, ``first_pairs.py``, ``planned_jobs.py``, ``records.py``, ``record_contents.py``,
+``snakemake_records.py`` and ``sup_copies.py``.
 """

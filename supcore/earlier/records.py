@@ -14,10 +14,10 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 from supcore.earlier.record_contents import todays_record
+from supcore.earlier.snakemake_records import FOLDER, RECORDS, recorded_outputs
+from supcore.earlier.snakemake_records import INCOMPLETE as INCOMPLETE
 from supcore.errors import file_errors
 from supcore.files import publish
-from supcore.workflow.snakemake_internals import FOLDER, RECORDS, Invocation, recorded_outputs
-from supcore.workflow.snakemake_internals import INCOMPLETE as INCOMPLETE
 
 SNAKEMAKE = FOLDER  # its name in 0.4.0, which also had INCOMPLETE here
 ORIGINALS = FOLDER / "records_of_earlier_releases"
@@ -67,19 +67,6 @@ def convert_records(params: Params) -> int:
             _write(record.text, original, record.file)
             _write(json.dumps(record.today), record.file, record.file)
         count += 1
-    return count
-
-
-def plan_with_copies(workflow: Invocation, params: Params) -> int:
-    """Let a workflow that makes no results read converted copies if there are records of earlier releases.
-
-    Returns:
-        The number of records of earlier releases.
-    """
-    records = list(_read_records(params))
-    count = sum(record.is_earlier for record in records)
-    if count:
-        workflow.plan_with({record.output: record.today for record in records})
     return count
 
 

@@ -3,14 +3,13 @@
 Up to 0.2.0, each source of SUPs had a file of errors of its own.
 """
 
-import re
 from collections.abc import Callable, Mapping, Sequence
 from copy import copy
 from itertools import zip_longest
 from pathlib import Path
 from typing import Any
 
-from supcore.data.file_hashes import changed_contents
+from supcore.earlier.first_pairs import changed_contents
 from supcore.errors import SupError
 from supcore.files import read_json, sha256, write_text
 
@@ -25,16 +24,6 @@ def unfinished_work(shared: str) -> list[Path]:
         shared: folder of unfinished work.
     """
     return sorted(Path(shared, "checkpoints").glob("*.pt"))
-
-
-def corrected_since(results: str, networks: Sequence[str]) -> list[str]:
-    """Those of some networks that have clean errors of a release before 0.6.0 in a folder of results."""
-    found = set()
-    for record in Path(results).glob("evaluations/*/*/*/clean.json"):
-        network = record.parent.parent.name
-        if network in networks and re.search(r'"supcore": "0\.[0-5]\.', record.read_text(encoding="utf-8")):
-            found.add(network)
-    return sorted(found)
 
 
 def write_one_source(source: str, perturbed: Sequence[str], files: Sequence[str]) -> None:
@@ -81,7 +70,7 @@ def keep_earlier_errors(todays: Callable[..., None], kept: Any, snakemake: Any, 
     # The list of the pairs and the param `images` change with the ground truth, which no prediction depends on.
     files = snakemake.input
     common_files = (files.weights, files.predictions, files.manifest)
-    params = kept.params | {"images": snakemake.params.images}
+    params = kept.params | {"images": list(filter(None, [changed_contents(files.manifest)]))}
 
     # Noise comes last, and has no file.
     for perturbation, sup in zip_longest(snakemake.params.perturbations, files.sups):

@@ -127,7 +127,7 @@ def code_of(path: str) -> str:
     """
     module, _, attribute = path.partition(":")
     top, *below = module.split(".")
-    if top == "supcore":  # for the library's own code, the versions in workflow/stage_versions.py count
+    if top == "supcore":  # for the library's own code, the versions in running/stage_versions.py count
         return module
     root = _place_of(top)
     source = _file(root.joinpath(*below))

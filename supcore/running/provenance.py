@@ -1,8 +1,6 @@
 """Provenance: a JSON file beside each result that records how it was made."""
 
-import json
 import logging
-import os
 import platform
 import subprocess
 from collections.abc import Iterable, Mapping
@@ -30,6 +28,7 @@ def write_provenance(
     settings: Mapping[str, Any],
     device: Mapping[str, Any] | None,
     seconds: float,
+    fingerprint: Mapping[str, Any] | None = None,
 ) -> None:
     """Write the provenance of a job's results.
 
@@ -40,36 +39,17 @@ def write_provenance(
         settings: configuration, wildcards, parameters and seed.
         device: what the job computed on; None for a job that runs no network.
         seconds: duration of the job.
+        fingerprint: by which the workflow tells whether the results are current.
     """
     content = _origin(artifacts, inputs)
     content["settings"] = settings
     if device:
         content["device"] = device
+    if fingerprint:
+        content["fingerprint"] = fingerprint
     content["git_commit"] = git_commit()
     content["seconds"] = round(seconds, 2)
     write_json(path, content)
-
-
-def is_made(
-    path: str | Path, *, artifacts: Mapping[str, str], inputs: Mapping[str, str], settings: Mapping[str, Any]
-) -> bool:
-    """Whether these results exist, made with these settings from these inputs and by the installed packages.
-
-    Args:
-        path: the JSON file of :func:`write_provenance`.
-        artifacts: name to path of each result.
-        inputs: name to path of each input.
-        settings: those known before the job; it may have added more.
-    """
-    # What the file would say if the results were made now.
-    try:
-        stored = read_json(path)
-        expected = {**stored, **_origin(artifacts, inputs)}
-        expected["settings"] = {**stored["settings"], **settings}
-    except (OSError, ValueError, TypeError, KeyError):
-        return False
-    as_stored = json.loads(json.dumps(expected, default=str))
-    return bool(as_stored == stored) and all(map(os.path.exists, artifacts.values()))
 
 
 def _origin(artifacts: Mapping[str, str], inputs: Mapping[str, str]) -> dict[str, Any]:

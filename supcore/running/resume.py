@@ -10,12 +10,9 @@ import json
 import logging
 import math
 import re
-import warnings
 import zipfile
 from collections.abc import Mapping, Set
-from contextlib import suppress
 from dataclasses import fields, is_dataclass
-from importlib import import_module
 from pathlib import Path
 from typing import Any, cast
 
@@ -24,15 +21,19 @@ import torch
 from safetensors.torch import load, save
 from torch import Tensor, nn
 
-from supcore.errors import SupError, sanitized
+from supcore.earlier.adapters import adapted_by
+from supcore.errors import SupError
 from supcore.files import atomic_path
 from supcore.files.tensors import first_line, read_torch, refuse_zip_bomb
 from supcore.imports.own_code import own_code_hash
+from supcore.running.fingerprint import differences, fingerprint_of
+from supcore.running.stage_versions import VERSIONS
 
 logger = logging.getLogger(__name__)
 
-# The files in the zip.
 OWN_CODE_KEY = "source_files"
+_FIRST_RECORDED = {"zoo": 3}  # a checkpoint that names no version of its network has this one, or else 1
+# The files in the zip.
 _VALUES = "values.json"
 _TENSORS = "tensors.safetensors"
 
@@ -58,7 +59,22 @@ def network_identity(network: nn.Module) -> dict[str, Any]:
     code = own_code_hash(network)
     if code is not None:
         identity[OWN_CODE_KEY] = code
+    if vars(network).get("_opened_hashes"):
+        identity["opened_files"] = vars(network)["_opened_hashes"]
+    stage = _stage_of(network, has_own_code=code is not None)
+    if stage is not None and VERSIONS[stage] > _FIRST_RECORDED.get(stage, 1):
+        identity["version"] = VERSIONS[stage]
     return identity
+
+
+def _stage_of(network: nn.Module, has_own_code: bool) -> str | None:
+    """The stage that runs a network from outside the library; None for the library's networks."""
+    module = type(network).__module__
+    if module.startswith("supcore.networks.exported."):
+        return "onnx"
+    if module.startswith("supcore.networks.packaged."):
+        return "zoo"
+    return "modules" if has_own_code else None
 
 
 def _on_cpu(weights: Mapping[str, Any]) -> dict[str, Any]:
@@ -157,15 +173,16 @@ def load_checkpoint(path: str | Path, job: dict[str, Any]) -> dict[str, Any] | N
     except Exception as error:  # damaged bytes surface as almost any exception
         reason = first_line(error).removeprefix(f"{path}: ")
         raise SupError(f"{path}: unreadable checkpoint ({reason}); delete it to start this job over") from error
-    if stored_job == job or _is_same_job(stored_job, job):
+    changes = _changes(stored_job, job)
+    if not changes:
         return dict(state)
-
-    differences = []
-    for key in {*stored_job, *job}:
-        if stored_job.get(key) != job.get(key):
-            differences.append(sanitized(key))
-    logger.warning("%s: checkpoint of a job with different %s; starting over", path, ", ".join(sorted(differences)))
+    logger.warning("%s: checkpoint of a job with different %s; starting over", path, ", ".join(sorted(changes)))
     return None
+
+
+@adapted_by("_checkpoints.compare_earlier_job")
+def _changes(stored_job: dict[str, Any], job: dict[str, Any]) -> list[str]:
+    return differences(fingerprint_of(stored_job), fingerprint_of(job))
 
 
 def read_state(path: Path) -> Any:
@@ -221,57 +238,3 @@ def _decoded(value: Any, tensors: Mapping[str, Tensor]) -> Any:
         return {_decoded(key, tensors): _decoded(item, tensors) for key, item in content}
     items = [_decoded(item, tensors) for item in content]
     return {"list": items, "tuple": tuple(items)}[kind]
-
-
-# ---- whether a checkpoint belongs to a job ---------------------------------------------------------------------------
-def _is_same_job(stored: dict[str, Any], job: dict[str, Any]) -> bool:
-    """Whether two jobs differ only in what decides no result.
-
-    Classes may have moved since. Jobs of the workflow note the versions of their stages, or hashes of their code.
-    """
-    params = stored.get("rest", {}).get("params")
-    has_hashes = params is not None and "versions" not in params
-    ignored: tuple[str, ...] = ("code", "changes", "images", "versions") if has_hashes else ()
-    if OWN_CODE_KEY not in str(stored):  # as in all checkpoints up to version 0.6
-        ignored = (*ignored, OWN_CODE_KEY)
-    return bool(_decisive(stored, ignored) == _decisive(job, ignored))
-
-
-def _decisive(value: Any, ignored: tuple[str, ...]) -> Any:
-    """A job, or a value in it, without what changes no result.
-
-    Args:
-        value: to reduce.
-        ignored: beginnings of keys that do not count.
-    """
-    if isinstance(value, list | tuple):
-        return [_decisive(item, ignored) for item in value]
-    if not isinstance(value, dict):
-        return value
-
-    decisive = {}
-    for key, item in value.items():
-        if str(key).startswith(ignored):
-            continue
-        if key == "class" and isinstance(item, str):
-            decisive[key] = _todays_class(item)
-        else:
-            decisive[key] = _decisive(item, ignored)
-    # Every checkpoint is a candidate for the best result. For the last one, their distance does not matter.
-    if "'selection': 'best'" not in str(value):
-        decisive.pop("checkpoint_every", None)
-    # A GPU computes the same with any number of CPU threads.
-    if value.get("device") == "cuda":
-        decisive.pop("threads", None)
-    return decisive
-
-
-def _todays_class(path: str) -> str:
-    """The import path of a class today. The library's classes may have moved since a checkpoint was written."""
-    if not path.startswith("supcore."):
-        return path
-    module, _, name = path.rpartition(".")
-    with suppress(ImportError, AttributeError), warnings.catch_warnings(action="ignore"):
-        found = getattr(import_module(module), name)
-        return f"{found.__module__}.{found.__qualname__}"
-    return path

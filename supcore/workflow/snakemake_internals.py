@@ -1,6 +1,6 @@
 """Everything that this project assumes about Snakemake beyond its documentation.
 
-No other file touches the attributes of Snakemake's ``workflow``, its records, the wording of its log, or ``sys.argv``.
+No other file touches the attributes of Snakemake's ``workflow``, its log, or ``sys.argv``.
 ``tests/workflow/test_snakemake_internals.py`` has a test for each assumption. Run it before you admit another version,
 here and in ``pyproject.toml``.
 """
@@ -8,20 +8,19 @@ here and in ``pyproject.toml``.
 import json
 import logging
 import os
-import re
 import shlex
 import sys
 from argparse import ArgumentParser, Namespace
-from ast import literal_eval
-from base64 import urlsafe_b64decode
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import redirect_stderr, suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from importlib.metadata import version
 from io import StringIO
 from pathlib import Path
 from typing import Any
+
+from supcore.earlier.adapters import earlier_members
 
 NEWEST_TESTED = (9, 27)
 
@@ -63,11 +62,15 @@ class Options:
         only_looks: whether it reads results without making any, as ``--summary`` does.
         deletes_outputs: whether it has ``--delete-all-output``, and is no dry run.
         chosen_jobs: the rules and files of each option that chooses jobs, such as ``forcerun``.
+        ignores_settings: whether the command line itself has ``--rerun-triggers`` without ``params``.
+        site_resources: the ``default-resources`` of ``--profile``, if those of our default profile have replaced them.
     """
 
     only_looks: bool = False
     deletes_outputs: bool = False
     chosen_jobs: Mapping[str, set[str]] = field(default_factory=dict)
+    ignores_settings: bool = False
+    site_resources: Mapping[str, Any] = field(default_factory=dict)
 
 
 def argument_parser() -> ArgumentParser:
@@ -87,12 +90,20 @@ def read_options(arguments: Sequence[str]) -> Options:
     """
     from snakemake.cli import parse_args
 
-    parsed = None
+    typed = parsed = of_site = None
     with redirect_stderr(StringIO()), suppress(SystemExit):  # its messages have been printed already
-        parsed = argument_parser().parse_args(arguments)
+        typed = parsed = argument_parser().parse_args(arguments)
         # With --directory, this ends where the path of a profile is relative, since the working directory has changed.
         _, parsed = parse_args(arguments)
-    return Options() if parsed is None else options_of(parsed)
+        if typed.profile and typed.workflow_profile is None:
+            _, of_site = parse_args(["--workflow-profile", "none", *arguments])
+    if typed is None or parsed is None:
+        return Options()
+    return replace(
+        options_of(parsed),
+        ignores_settings="PARAMS" not in {trigger.name for trigger in typed.rerun_triggers},
+        site_resources=dict((getattr(of_site, "default_resources", None) or {}).items()),
+    )
 
 
 def options_of(parsed: Namespace) -> Options:
@@ -119,20 +130,10 @@ def run_command(arguments: list[str]) -> Any:
 # ---- the log ---------------------------------------------------------------------------------------------------------
 LOGGER = logging.getLogger("snakemake.logging")
 
-# The reasons that Snakemake gives for a job.
-FORCED = "Forced execution"  # also of a job that was killed while it wrote its outputs
-OTHER_PARAMS = "Params have changed"
-OTHER_INPUTS = "Set of input files has changed"
-NEWER_INPUTS = "Updated input files"
-MISSING_OUTPUTS = "Missing output files"
-INPUTS_OF_OTHER_JOBS = "Input files updated by another job"
-
-_PLANNING = "Building DAG of jobs"
-_PLANNED = "Job stats"
+# Only what `supcore run` prints depends on this wording, and no result does.
 _NO_STATISTICS = "Benchmark: unable to collect"
 _NOTHING_TO_DO = "Nothing to be done"
 _FILE_OF_REPORT = ("Adding ", "Loading script code ")
-_PARAMS = re.compile(r"before: (.*) now: (.*)", re.DOTALL)
 
 
 def logged_job(record: logging.LogRecord) -> tuple[str, str, Mapping[str, Any]] | None:
@@ -157,44 +158,8 @@ def lacks_statistics(record: logging.LogRecord) -> bool:
     return record.getMessage().startswith(_NO_STATISTICS)
 
 
-def newer_inputs(reason: str) -> list[str]:
-    """The files that a reason with :data:`NEWER_INPUTS` names."""
-    _, _, files = reason.partition(f"{NEWER_INPUTS}: ")
-    return files.partition(";")[0].split(", ")
-
-
-def changed_params(reason: str) -> tuple[list[Any], list[Any]]:
-    """The values that a reason with :data:`OTHER_PARAMS` names, before and now; none if they cannot be read."""
-    params = _PARAMS.search(reason)
-    if params is None:
-        return [], []
-    before, now = params.groups()
-    try:
-        return literal_eval(f"[{before}]"), literal_eval(f"[{now}]")
-    except (ValueError, SyntaxError):  # one of the two lists is empty
-        return [], []
-
-
-# ---- records of finished jobs ----------------------------------------------------------------------------------------
-# A record is a JSON file for each output. It has `rule`, `code`, the sorted `input`, `input_checksums`, and `params`:
-# the sorted `repr` of their values, without names. Snakemake does not compare an entry that is null.
-FOLDER = Path(".snakemake")
-RECORDS = FOLDER / "metadata"
-INCOMPLETE = FOLDER / "incomplete"  # a file for each output of a job that has begun and not ended
-
-
-def recorded_outputs(folder: Path) -> Iterator[tuple[Path, str]]:
-    """Each file in :data:`RECORDS` or :data:`INCOMPLETE`, with the path of the output that it is about."""
-    for file in sorted(folder.rglob("*")):
-        if not file.is_file():
-            continue
-        # The path is encoded in the name. A long name is divided into folders.
-        parts = [part.removeprefix("@") for part in file.relative_to(folder).parts]
-        with suppress(ValueError):  # a file of somebody else
-            yield file, urlsafe_b64decode("".join(parts)).decode()
-
-
 # ---- the object `workflow` -------------------------------------------------------------------------------------------
+@earlier_members("snakemake_records.EarlierInvocation", "param before_planning _at_line plan_with")
 class Invocation:
     """One call of Snakemake, as a Snakefile sees it.
 
@@ -204,6 +169,7 @@ class Invocation:
 
     def __init__(self, workflow: Any) -> None:
         self._workflow = workflow
+        self._modifier = workflow.modifier  # of a module only while its Snakefile is read
 
     # What was asked for.
     @property
@@ -257,17 +223,17 @@ class Invocation:
 
     @property
     def makes_results(self) -> bool:
-        """Whether Snakemake is about to run or touch jobs. Known from :meth:`before_planning` on."""
+        """Whether Snakemake is about to run or touch jobs. Known once Snakemake plans."""
         return self._workflow.executor_plugin is not None and not self._workflow.dryrun
 
     @property
     def only_touches(self) -> bool:
-        """Whether jobs are marked as done instead of run. Known from :meth:`before_planning` on."""
+        """Whether jobs are marked as done instead of run. Known once Snakemake plans."""
         return bool(self._workflow.touch)
 
     @property
     def keeps_going(self) -> bool:
-        """Whether independent jobs go on after one has failed. Known from :meth:`before_planning` on."""
+        """Whether independent jobs go on after one has failed. Known once Snakemake plans."""
         return bool(self._workflow.execution_settings.keep_going)
 
     def local_limit(self, resource: str) -> int | None:
@@ -284,7 +250,7 @@ class Invocation:
 
         If another workflow uses this one as a module, it may put a prefix before all paths. This path has it, too.
         """
-        modifier = self._workflow.modifier
+        modifier = self._modifier
         return str(modifier.path_modifier.replace_prefix(modifier.pathvars.apply(folder)))
 
     def rule_names(self) -> list[str]:
@@ -294,10 +260,6 @@ class Invocation:
     def has_rule_for(self, path: str) -> bool:
         """Whether a rule so far makes a file."""
         return any(rule.is_producer(path) for rule in self._workflow.rules)
-
-    def param(self, rule: str, name: str) -> Any:
-        """The value of a rule's param; None if it has no such param."""
-        return self._workflow.get_rule(rule).params.get(name)
 
     def rules_with_options(self) -> set[str]:
         """The names in ``--set-resources`` and ``--set-threads``, whether or not such rules exist."""
@@ -314,59 +276,52 @@ class Invocation:
         if name in threads and rule not in threads:
             own["_cores"] = threads[name]
 
-    # Between reading the Snakefile and planning.
-    def before_planning(self, prepare: Callable[[], None]) -> None:
-        """Have a function called once, after the Snakefile is read and before Snakemake reads any record.
+    def apply_site_resources(self) -> None:
+        """Give all rules the ``site_resources`` that they lack, such as a partition and an account."""
+        for rule in self._workflow.rules:
+            for name, value in self.options.site_resources.items():
+                if name not in rule.resources:
+                    rule.resources[name] = value
 
-        Snakemake's first handler, ``onstart``, runs after the jobs are planned, and never in a module. So this method
-        waits for a line of the log instead. In the process of a single job, the function is not called.
-        """
-        self._at_line(_PLANNING, prepare)
+    def limit_locally(self, resource: str, limit: int) -> None:
+        """Limit a resource of the jobs on this machine, unless the user has. A profile would limit a cluster, too."""
+        if self.makes_results and self._workflow.local_exec and self.local_limit(resource) is None:
+            self._workflow.register_resource(resource, limit)
 
+    # Moments of a run, by the events that Snakemake sends to its plugins for logging.
     def after_planning(self, prepare: Callable[[], None]) -> None:
         """Have a function called once, when :meth:`jobs` are known and none has started; not if there are none.
 
         Unlike ``onstart``, this also happens in a dry run, in a module, and with ``--no-hooks``.
         """
-        self._at_line(_PLANNED, prepare)
+        waiting = [prepare]
+        self._at_event("RUN_INFO", lambda _: waiting.pop()() if waiting else None)
 
-    def _at_line(self, beginning: str, prepare: Callable[[], None]) -> None:
-        """Call a function at the first line of the log that begins so."""
-        waiting = [prepare] if self.is_main else []
+    def after_each_job(self, finish: Callable[["PlannedJob"], None]) -> None:
+        """Have a function called with each job that has succeeded, once Snakemake has accepted its outputs."""
+        jobs: dict[int, Any] = {}
+
+        def find_job(record: Any) -> None:
+            dag = self._workflow.dag
+            if record.job_id not in jobs:
+                jobs.update({job.jobid: job for job in dag.jobs})
+            finish(PlannedJob(jobs[record.job_id], dag))
+
+        self._at_event("JOB_FINISHED", find_job)
+
+    def _at_event(self, name: str, react: Callable[[logging.LogRecord], None]) -> None:
+        """Call a function with each record of an event; not in the process of a single job."""
+        from snakemake_interface_logger_plugins.common import LogEvent
 
         def watch(record: logging.LogRecord) -> bool:
-            if waiting and str(record.msg).startswith(beginning):
-                waiting.pop()()
+            if self.is_main and getattr(record, "event", None) == LogEvent[name]:
+                react(record)
             return True
 
-        LOGGER.filters.insert(0, watch)  # another filter may drop the line
-
-    def plan_with(self, records: Mapping[str, Mapping[str, Any]]) -> None:
-        """Let Snakemake read these records, by the paths of their outputs, instead of its own. No job may run then.
-
-        They go into a database in its temporary folder, as with ``--persistence-backend db``.
-        """
-        from snakemake.persistence import MetadataRecord
-        from snakemake.persistence.db import DbPersistence, MetadataRecordORM
-        from snakemake.settings.enums import PersistenceBackend
-        from sqlalchemy.orm import Session
-
-        settings = self._workflow.workflow_settings
-        settings.persistence_backend = PersistenceBackend.DB
-        settings.persistence_backend_db_url = f"sqlite:///{self._workflow.snakemake_tmp_dir / 'records.db'}"
-        database = DbPersistence(path=FOLDER.absolute(), db_url=settings.persistence_backend_db_url)
-
-        incomplete = {output for _, output in recorded_outputs(INCOMPLETE)}
-        rows = []
-        for output, record in records.items():
-            content = MetadataRecord.model_validate(record).model_dump()
-            content["incomplete"] = output in incomplete
-            rows.append(MetadataRecordORM(namespace=database.namespace, target=output, **content))
-        for output in incomplete - records.keys():
-            rows.append(MetadataRecordORM(namespace=database.namespace, target=output, incomplete=True))
-        with Session(database.engine) as session:
-            session.add_all(rows)
-            session.commit()
+        # This process may have run another workflow before. The new filter is the first, since others drop records.
+        vars(watch)["owner"] = self._workflow
+        others = [other for other in LOGGER.filters if getattr(other, "owner", self._workflow) is self._workflow]
+        LOGGER.filters[:] = [watch, *others]
 
     # The plan, from `after_planning` on.
     def jobs(self) -> list["PlannedJob"]:
@@ -394,8 +349,32 @@ class PlannedJob:
 
     @property
     def is_forced(self) -> bool:
-        """Whether ``--force``, ``--forcerun`` or ``--forceall`` asks for it."""
+        """Whether ``--force``, ``--forcerun`` or ``--forceall`` asks for it, or it was interrupted."""
         return bool(self._dag.reason(self._job).forced)
+
+    @property
+    def is_asked_for(self) -> bool:
+        """Whether the user has forced it. Snakemake also calls a job forced if it was interrupted."""
+        if not self.is_forced:
+            return False
+        settings = self._dag.workflow.dag_settings
+        files = {*settings.forcerun, *(settings.targets if settings.forcetargets else ())}
+        is_named = not set(map(os.path.abspath, files)).isdisjoint(map(os.path.abspath, self.outputs))
+        return is_named or self._job.rule in self._dag.forcerules
+
+    @property
+    def log(self) -> str | None:
+        """The path of its first log."""
+        return next(map(str, self._job.log), None)
+
+    @property
+    def benchmark(self) -> str | None:
+        """The path of the file with its time and memory."""
+        return str(self._job.benchmark) if self._job.benchmark else None
+
+    def named_lists(self) -> tuple[Any, Any, Any]:
+        """Its params, inputs and outputs, as its script gets them."""
+        return self._job.params, self._job.input._plainstrings(), self._job.output._plainstrings()
 
     def dependents(self) -> list["PlannedJob"]:
         """This job, and all that cannot run without it."""

@@ -15,7 +15,7 @@ import numpy as np
 from timing import alone
 
 from supcore.data.dataset import pairs_digest
-from supcore.data.file_hashes import changed_contents, known_contents, record_contents
+from supcore.data.file_hashes import known_contents, listed_digest, remember_contents
 from supcore.data.image_cache import CachedStereoDataset
 from supcore.data.indexing import choose, index_pairs, names_digest
 from supcore.data.manifest import read_manifest, write_manifest
@@ -68,6 +68,12 @@ def name_frames(manifest: Path) -> None:
     choose([{"left": left} for left in lefts], [left.stem for left in lefts[::2]], manifest.parent, numbered=False)
 
 
+def record_contents(manifest):
+    known = {}
+    listed_digest(read_manifest(manifest), known)
+    remember_contents(manifest, known)
+
+
 def look_for_new(manifest: Path) -> None:
     """Hash the names of the images."""
     names_digest("pairs", manifest.parent, **PATTERNS)
@@ -79,7 +85,9 @@ STEPS = {
     "choose half of the pairs by name": name_frames,
     "read the manifest": read_manifest,
     "hash all files": record_contents,
-    "look for changed files, at every start": changed_contents,
+    "look for changed files, at every start": lambda manifest: listed_digest(
+        read_manifest(manifest), known_contents(manifest)
+    ),
 }
 
 

@@ -205,6 +205,11 @@ class Workspace:
         return Workspace(folder, **options)
 
 
+def is_record(hidden):
+    """Whether a hidden file is the record of a result beside it, and so no leftover."""
+    return hidden.suffix == ".json" and hidden.with_name(hidden.stem[1:]).exists()
+
+
 def copy_repository(folder):
     """Copy what the workflow needs to run."""
     compiled = shutil.ignore_patterns("__pycache__", "*.so")

@@ -1,5 +1,6 @@
-"""What Snakemake has recorded for an earlier release stays there for it."""
+"""What was recorded for an earlier release stays there for it."""
 
+import json
 import tarfile
 
 import pytest
@@ -11,9 +12,10 @@ pytestmark = pytest.mark.workflow
 
 STORED = REPOSITORY / "tests/compatibility/stored/f40571a.tar.xz"
 SUP = "results/sups/own/trained/tile16_eps0.02/seed0/sup.safetensors"
+RECORD = SUP.replace(".safetensors", ".json")
 
 
-def test_reading_changes_no_record_and_a_run_keeps_the_originals(tmp_path, monkeypatch):
+def test_reading_changes_no_record_and_a_run_only_adds_the_fingerprint(tmp_path, monkeypatch):
     with tarfile.open(STORED) as archive:
         archive.extractall(tmp_path, filter="data")
     monkeypatch.syspath_prepend(tmp_path)
@@ -24,15 +26,15 @@ def test_reading_changes_no_record_and_a_run_keeps_the_originals(tmp_path, monke
         return {file.name: file.read_bytes() for file in files if file.is_file()}
 
     before = records("metadata")
+    provenance = json.loads(workspace.read(RECORD))
     assert workspace.plan(SUP, config="stored.yaml").rules == {}
-    assert "\tok\tno update" in workspace.make(SUP, "--summary", config="stored.yaml")
+    assert "update pending" not in workspace.make(SUP, "--summary", config="stored.yaml")
     workspace.make(SUP, "--report", "report.html", config="stored.yaml")
     workspace.make(SUP, "--unlock", config="stored.yaml")
-    assert records("metadata") == before
+    assert json.loads(workspace.read(RECORD)) == provenance
 
     assert "Nothing to be done" in workspace.make(SUP, config="stored.yaml")
-    originals = records("records_of_earlier_releases")
-    changed = {name for name, content in records("metadata").items() if content != before[name]}
-    assert changed
-    assert originals == {name: before[name] for name in changed}
-    assert "earlier release" not in workspace.make(SUP, config="stored.yaml"), "converted again"
+    assert records("metadata") == before
+    taken_over = json.loads(workspace.read(RECORD))
+    assert taken_over.pop("fingerprint")["settings"]["attack"]["steps"] == 4
+    assert taken_over == provenance

@@ -7,10 +7,11 @@ import subprocess
 
 import pytest
 
-from supcore.data.file_hashes import changed_contents
+from supcore.data.file_hashes import known_contents
+from supcore.files import sha256
 from supcore.perturbation import StereoPerturbation
 from tests.conftest import wait_until
-from tests.workflow.conftest import Workspace
+from tests.workflow.conftest import Workspace, is_record
 
 pytestmark = [pytest.mark.workflow, pytest.mark.promise]
 
@@ -79,7 +80,8 @@ def test_one_run_waits_until_another_has_rendered(share):
     assert ended == [0, 0], [run.output.read_text()[-2000:] for run in (one, two)]
     assert "another run has finished this job in the meantime" in log.read_text()
     assert len(list(images.glob("train/image_2/*.png"))) == COUNT
-    assert changed_contents(target) == ""
+    assert all(sha256(file) == digest for file, (_, digest) in known_contents(target).items())
+    assert len(known_contents(target)) > COUNT
     assert [path.name for path in images.iterdir()] == ["train"]
 
 
@@ -112,7 +114,6 @@ def test_a_full_disk_is_one_line_and_nothing_is_half_written(smoke, tmp_path):
     """Here a quota on the size of files, for two jobs of a finished run that are made again."""
     workspace = smoke.copy(tmp_path)
     files = [f"results/{SUP}", "results/evaluations/synthetic_things/aanet/demo/clean.csv"]
-    (tmp_path / files[0]).unlink()  # or the run would stop at the copy of the finished SUP
     command = workspace.command(*files, "--force", "--keep-going", "--rerun-triggers", "mtime")
     limited = ["bash", "-c", f'ulimit -f {SMALL}; exec "$@" 2>&1', "bash", *command]
     refused = subprocess.run(limited, cwd=tmp_path, stdout=subprocess.PIPE, text=True, check=False)
@@ -120,7 +121,8 @@ def test_a_full_disk_is_one_line_and_nothing_is_half_written(smoke, tmp_path):
     assert sum("File too large" in line for line in refused.stdout.splitlines()) >= len(files), refused.stdout
     assert "Traceback" not in refused.stdout
     assert not [file for file in files if (tmp_path / file).exists()]
-    assert {path.name for path in tmp_path.glob("results/**/.*") if path.is_file()} <= {".snakemake_timestamp"}
+    hidden = {path.name for path in tmp_path.glob("results/**/.*") if path.is_file() and not is_record(path)}
+    assert hidden <= {".snakemake_timestamp", ".log", ".retired"}  # the last two are in copies of the former results
     workspace.make(*files, "--rerun-triggers", "mtime")
     assert all(workspace.read(file) == smoke.read(file) for file in files)
 

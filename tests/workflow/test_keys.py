@@ -12,10 +12,8 @@ import pytest
 import yaml
 
 from supcore.cli.main import main as supcore
-from supcore.data.file_hashes import record_contents
 from supcore.data.manifest import write_manifest
-from supcore.files import write_json
-from supcore.workflow.launch.changed_pairs import listed_pairs
+from supcore.workflow.planning.configured_files import listed_pairs
 from tests.workflow.conftest import REPOSITORY, SMOKE, TRAINING, Workspace, forked_snakemake
 
 pytestmark = pytest.mark.workflow
@@ -189,8 +187,6 @@ class Finished:
             path.parent.mkdir(parents=True, exist_ok=True)
             with contextlib.chdir(self.workspace.folder):
                 write_manifest(path, listed_pairs(dataset, split, {}).rows)
-                record_contents(path)
-            write_json(path.with_suffix(".json"), {"settings": {"params": {"versions": ["images 1"], "pairs": ""}}})
 
     def write(self, config):
         path = self.workspace.folder / "config.yaml"
@@ -316,27 +312,9 @@ def test_a_dry_run_says_in_few_lines_what_has_changed(finished):
     command = ["run", "-n", TABLE, "--configfile", finished.write(changed(finished.config, {"seed": 2}))]
     said = forked_snakemake(finished.workspace.folder, command, main=supcore).stdout
     for rule in OPTIMIZE:
-        assert re.search(rf"^ +1  {rule} +settings or images have changed: seed 1 → 2$", said, re.MULTILINE)
-    assert re.search("^ +1  study_table +is made of results that change$", said, re.MULTILINE)
+        assert re.search(rf"^ +1  {rule} +is stale: seed 1 → 2$", said, re.MULTILINE)
+    assert re.search("^ +1  study_table +is stale: seed 1 → 2$", said, re.MULTILINE)
     assert len(said.splitlines()) < 15
-
-
-def test_a_renamed_data_set_keeps_its_sups_and_weights(finished):
-    """Its evaluations have the name in their paths. The folder of the images stays."""
-    renamed = yaml.safe_load(re.sub("(?<!root: )streets", "roads", yaml.safe_dump(finished.config)))
-    assert "roads" in renamed["datasets"]
-    plan = finished.plan(renamed)
-    assert set(plan.rules) - {"find_overlap"} == {*EVALUATE, "study_table"}
-    assert "Data set roads was called streets." in plan.text
-
-    # The same images in another folder, too.
-    shutil.copytree(finished.workspace.folder / "streets", finished.workspace.folder / "moved", dirs_exist_ok=True)
-    renamed["datasets"]["roads"]["root"] = "moved"
-    assert finished.rules(renamed) == {*EVALUATE, "study_table"}
-
-    # Other pairs under another name are other data.
-    renamed["datasets"]["roads"]["splits"]["all"] = ":3"
-    assert finished.rules(renamed) >= {"index_dataset", *ALL}
 
 
 def test_keys_that_count_only_beside_others(finished):

@@ -101,3 +101,13 @@ def test_jobs_on_gpus_go_to_their_partitions_and_a_training_on_several_is_one_ta
         assert re.search(rf" -p {partition} .* --mem 32000 --nodes=1 --requeue --cpus-per-task=8 .*--gpus=4$", first)
         assert re.search(rf" -p {partition} .* --mem 64000 --nodes=1 --requeue --cpus-per-task=8 .*--gpus=4$", second)
         assert "ntasks" not in first  # with --ntasks-per-gpu the script would start once a GPU
+
+
+def test_a_sites_profile_keeps_its_partition_and_only_local_runs_have_one_gpu(workspace):
+    (workspace.folder / "site").mkdir()
+    (workspace.folder / "site/config.yaml").write_text("default-resources: {slurm_partition: ours}")
+    config = workspace.changed_config(device="cuda")
+    said = workspace.make("results/weights/psmnet/demo.safetensors", "--profile", "site", config=config)
+    assert re.search("resources: .*mem_mb=2000.*slurm_partition=ours", said)
+    assert re.search(r"Provided resources: gpu=\D*1\b", said)
+    assert "resources" not in PROFILES["default"]

@@ -23,8 +23,7 @@ def finished(smoke, tmp_path_factory):
 def first(run, **changes):
     """The rules whose jobs run for reasons of their own, not because their inputs are made again."""
     text = run.plan(config=run.changed_config(**changes)).text
-    reasons = r"^    (?:params have|set of input files has) changed since last execution:\n +(.+)$"
-    return {rule for rules in re.findall(reasons, text, re.MULTILINE) for rule in rules.split(", ")}
+    return set(re.findall(r"^Changed for (\w+):", text, re.MULTILINE))
 
 
 @pytest.mark.parametrize(
@@ -32,9 +31,28 @@ def first(run, **changes):
     [
         ("supcore/attack/sup/universal.py", "\nEDITED = True\n", set()),  # a refactoring, say
         ("workflow_scripts/train_sup.py", "\nEDITED = True\n", set()),
-        ("resources/published/line_plots.csv", "\n", {"study_table"}),
-        ("results/data/synthetic_driving/train/image_2/000000_10.png", "\n", {"train_sup", "find_overlap"}),
-        ("results/data/synthetic_driving/test/semantic/000000_10.png", "\n", {"evaluate_clean", "find_overlap"}),
+        (
+            "resources/published/line_plots.csv",
+            "\n",
+            {"study_table", "draw_transfer", "paper_comparison", "paper_figures"},
+        ),
+        (
+            "results/data/synthetic_driving/train/image_2/000000_10.png",
+            "\n",
+            {"render_scenes", "train_sup", "find_overlap"},
+        ),
+        (
+            "results/data/synthetic_driving/test/semantic/000000_10.png",
+            "\n",
+            {
+                "render_scenes",
+                "evaluate_clean",
+                "evaluate_perturbed",
+                "find_overlap",
+                "draw_scenes",
+                "paper_comparison",
+            },
+        ),
     ],
 )
 def test_an_edit_makes_again_what_depends_on_it(finished, file, edit, rules):
@@ -50,9 +68,9 @@ def test_an_edit_makes_again_what_depends_on_it(finished, file, edit, rules):
 
 
 def test_a_new_version_of_a_stage_makes_its_results_again(finished):
-    rules = finished.repository / "rules/common.smk"
+    rules = finished.repository / "supcore/running/stage_versions.py"
     content = rules.read_text()
-    rules.write_text(content.replace("\ntry:", '\nVERSIONS = VERSIONS | {"attack": 99}\ntry:', 1))
+    rules.write_text(content.replace('"attack": ', '"attack": 9'))
     try:
         assert first(finished) == {"train_sup"}
     finally:

@@ -10,6 +10,7 @@ import pytest
 from supcore.attack.sup.seen_pairs import warn_of_seen_pairs
 from supcore.data.manifest import read_manifest
 from supcore.ops.convolution_kernels import convolution_backend
+from tests.workflow.conftest import is_record
 
 pytestmark = pytest.mark.workflow
 
@@ -87,7 +88,7 @@ def test_a_sup_knows_the_pairs_that_it_was_made_on(smoke, monkeypatch, caplog):
 def test_a_second_run_does_nothing_and_no_unfinished_work_is_left(smoke):
     assert "Nothing to be done" in smoke.plan("all", "results/bundle.zip").text
     assert not list((smoke.folder / "results/checkpoints").glob("**/*.pt"))
-    hidden = [p.name for p in (smoke.folder / "results").rglob(".*") if p.is_file()]
+    hidden = [p.name for p in (smoke.folder / "results").rglob(".*") if not is_record(p)]
     assert set(hidden) <= {".snakemake_timestamp"}  # Snakemake's own mark in folders
 
 

@@ -2,7 +2,6 @@
 
 import json
 import logging
-import os
 import re
 import tomllib
 from pathlib import Path
@@ -55,16 +54,9 @@ if CALL.is_main:
     )
     for name in CALL.rules_with_options():
         CALL.apply_options(name, "first")
-    if "records" in config:
-        CALL.plan_with(json.loads(Path(config["records"]).read_text()))
 
-def prepare():
-    note(makes_results=CALL.makes_results, touches=CALL.only_touches)
-    if "forget" in config:
-        for file in Path(".snakemake/metadata").iterdir():
-            file.unlink()
-
-CALL.before_planning(prepare)
+CALL.after_planning(lambda: note(makes_results=CALL.makes_results, touches=CALL.only_touches))
+CALL.after_each_job(lambda job: note(**{job.rule_name: [job.is_asked_for, job.named_lists()[0].get("versions")]}))
 CALL.after_planning(lambda: note(planned=sorted(job.rule_name for job in CALL.jobs())))
 
 onstart:
@@ -113,9 +105,6 @@ class Folder:
 
         said = self.call("--dry-run", *arguments, main=main)["said"]
         return {rule: (reason, gpu) for rule, reason, gpu in map(json.loads, re.findall("^JOB (.*)", said, re.M))}
-
-    def records(self, folder=internals.RECORDS):
-        return {output: file for file, output in internals.recorded_outputs(self.path / folder)}
 
 
 @pytest.fixture
@@ -186,7 +175,11 @@ def test_what_a_run_knows(folder):
 def test_only_a_run_makes_results(finished):
     for looking in ("--dry-run", "--summary"):
         facts = finished.call(looking)
-        assert (facts["will_only_look"], facts["makes_results"], facts["has_configfile"]) == (True, False, False)
+        assert (facts["will_only_look"], facts.get("makes_results", False), facts["has_configfile"]) == (
+            True,
+            False,
+            False,
+        )
     assert "makes_results" not in finished.call("--list"), "nothing is planned"
     facts = finished.call("--touch", "--quiet", "all", "--force", FIRST)
     assert (facts["makes_results"], facts["touches"], facts["gpus"]) == (True, True, None)
@@ -198,7 +191,7 @@ def test_a_module_has_its_prefix_and_is_prepared(folder):
         'module inner:\n    snakefile: "inner.smk"\n    prefix: "there"\nuse rule * from inner\n'
     )
     rules, _, _ = SNAKEFILE.partition("if CALL.is_main")
-    preparation = 'PLACE = CALL.place("<kept>")\nCALL.before_planning(lambda: note(place=PLACE))\n'
+    preparation = 'CALL.after_planning(lambda: note(place=CALL.place("<kept>")))\n'
     preparation += "CALL.after_planning(lambda: note(outputs=sorted(job.outputs for job in CALL.jobs())))\n"
     (folder.path / "inner.smk").write_text(rules + preparation)
     (folder.path / "there").mkdir()
@@ -208,61 +201,17 @@ def test_a_module_has_its_prefix_and_is_prepared(folder):
     assert facts["outputs"] == [["there/last.txt"], ["there/results/kept/a.txt"]]
 
 
-def test_records_are_read_after_the_preparation(finished):
-    assert "first" in finished.logged(FIRST, "--config", "steps=3")
-    assert "nothing" in finished.logged(FIRST, "--config", "steps=3", "forget=1")
-
-
-# ---- records ---------------------------------------------------------------------------------------------------------
-def test_a_record_has_the_text_of_params_and_null_is_not_compared(finished):
-    long_name = f"results/kept/{''.join(map(str, range(110)))}.txt"
-    finished.call(long_name)
-    assert finished.records().keys() == {FIRST, long_name}
-
-    file = finished.records()[FIRST]
-    record = json.loads(file.read_text())
-    assert (record["rule"], record["input"], list(record["input_checksums"])) == (
-        "first",
-        ["source.txt"],
-        ["source.txt"],
-    )
-    assert record["params"] == ["['attack 1']", "{'steps': 2}"]
-
-    file.write_text(json.dumps(record | {"params": None, "input": None, "code": None}))
-    assert "nothing" in finished.logged(FIRST, "--config", "steps=3")
-
-
-def test_a_dry_run_reads_other_records_and_sees_interrupted_jobs(finished):
-    file = finished.records()[FIRST]
-    before = file.read_bytes()
-    other = json.loads(before) | {"params": ["['attack 1']", "{'steps': 3}"]}
-    (finished.path / "other.json").write_text(json.dumps({FIRST: other}))
-    options = [FIRST, "--rerun-incomplete", "--config", "steps=3", "records=other.json"]
-    assert "nothing" in finished.logged(*options)
-    assert file.read_bytes() == before
-
-    (finished.path / internals.INCOMPLETE / file.name).write_text('{"external_jobid": null}')
-    assert internals.FORCED in finished.logged(FIRST, "--rerun-incomplete")["first"][0]
-    assert internals.FORCED in finished.logged(*options)["first"][0]
-
-
 # ---- the log ---------------------------------------------------------------------------------------------------------
-def test_the_reasons_for_jobs(finished):
-    jobs = finished.logged("--config", "steps=3")
-    reason, gpu = jobs["first"]
-    assert internals.OTHER_PARAMS in reason
-    assert (internals.changed_params(reason), gpu) == (([{"steps": 2}], [{"steps": 3}]), 1)
-    assert internals.MISSING_OUTPUTS in finished.logged(FIRST.replace("a.txt", "b.txt"))["first"][0]
-    assert internals.INPUTS_OF_OTHER_JOBS in jobs["last"][0]
-    assert internals.FORCED in finished.logged("--forcerun", "first")["first"][0]
+def test_the_jobs_of_a_dry_run(finished):
+    assert finished.logged("--config", "steps=3")["first"][1] == 1
+    assert "nothing" in finished.logged(FIRST)
 
-    source = finished.path / "source.txt"
-    (finished.path / "other.txt").write_text("one")
-    os.utime(finished.path / "other.txt", (0, 0))
-    assert internals.OTHER_INPUTS in finished.logged("--config", "source=other.txt")["first"][0]
-    source.write_text("two")
-    os.utime(source, (2**32, 2**32))
-    assert internals.newer_inputs(finished.logged()["first"][0]) == ["source.txt"]
+
+def test_a_finished_job_is_told_and_an_interrupted_one_was_not_asked_for(finished):
+    assert finished.call("--force", FIRST)["first"] == [True, ["attack 1"]]
+    (record,) = (finished.path / ".snakemake/metadata").iterdir()
+    (finished.path / ".snakemake/incomplete" / record.name).write_text('{"external_jobid": null}')
+    assert finished.call("--rerun-incomplete", FIRST)["first"] == [False, ["attack 1"]]
 
 
 def test_the_line_about_missing_statistics(caplog):

@@ -22,6 +22,7 @@ from supcore.networks import StereoNetwork
 from supcore.perturbation import StereoPerturbation
 from supcore.running.resume import load_checkpoint, network_identity, save_checkpoint
 from supcore.running.seeding import derived_seed, torch_generator
+from supcore.running.stage_versions import versions_of
 
 
 def search_stripes(
@@ -66,6 +67,7 @@ def search_stripes(
         "epsilon": perturbation.epsilon,
         "size": list(perturbation.size),
         "image_size": list(perturbation.image_size),
+        "versions": versions_of("images", "networks", "attack"),
         "rest": dict(identity or {}),
     }
     crop_size = usable_crop_size(crop_size, networks)

@@ -24,6 +24,7 @@ from supcore.networks.modes import evaluation_mode
 from supcore.perturbation import StereoPerturbation
 from supcore.running.resume import network_identity
 from supcore.running.seeding import numpy_generator, torch_generator
+from supcore.running.stage_versions import versions_of
 
 
 @dataclass(frozen=True)
@@ -95,6 +96,7 @@ def optimize_sup(
         "training": training.identity(),
         "validation": validation.identity(),
         "stored_clean": clean is not None,
+        "versions": versions_of("images", "networks", "attack"),
         "rest": dict(identity or {}),
     }
     snapshot_steps = {min(step, step_count) for step in options.snapshot_steps}

@@ -12,6 +12,7 @@ from torch import nn
 
 from supcore.checking.options import check_options
 from supcore.errors import SupError
+from supcore.imports.opened_files import noting_opened_files, opened_files
 from supcore.imports.own_code import files_of_layers, own_code_hash
 from supcore.imports.own_sources import located, own_sources
 from supcore.networks.base import StereoNetwork
@@ -31,11 +32,12 @@ def build_own(name: str, options: Mapping[str, Any]) -> StereoNetwork:
     repository = Repository.of(name)
 
     def build(builder: Any) -> StereoNetwork:
-        if _is_subclass(builder):
-            _, class_of_options = checked_classes(name, builder)
-            network = network_of_classes(name, partial(_at_home, repository, builder), class_of_options, options)
-        else:
-            network = _around_module(name, repository, builder, options)
+        with noting_opened_files(name, builds=True):
+            if _is_subclass(builder):
+                _, class_of_options = checked_classes(name, builder)
+                network = network_of_classes(name, partial(_at_home, repository, builder), class_of_options, options)
+            else:
+                network = _around_module(name, repository, builder, options)
         # Now, since the files may be edited while it runs.
         vars(network)["_code_hash"] = own_code_hash(network)
         files = own_sources(name) | files_of_layers(network)
@@ -43,7 +45,9 @@ def build_own(name: str, options: Mapping[str, Any]) -> StereoNetwork:
         network._surroundings = Surroundings(name, repository, names_cuda)
         return network.to(building_device())
 
-    return _with_builder(name, build)
+    network = _with_builder(name, build)
+    vars(network)["_opened_hashes"] = sorted(opened_files(name).values())
+    return network
 
 
 def own_class_and_options(name: str) -> tuple[type, list[str]]:

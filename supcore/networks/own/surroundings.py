@@ -14,6 +14,7 @@ from pathlib import Path
 import torch
 
 from supcore.errors import SupError, lack_of_memory, sanitized
+from supcore.imports.opened_files import noting_opened_files
 from supcore.networks.own.cuda import redirected
 from supcore.networks.own.repositories import Repository
 
@@ -59,7 +60,8 @@ class Surroundings:
             on_device = redirected(device, names_cuda=self.names_cuda)
             with self.repository.entered(), warnings.catch_warnings(record=True) as caught, on_device:
                 warnings.filterwarnings("ignore", "None of the inputs have requires_grad")  # in every prediction
-                yield
+                with noting_opened_files(self.name):
+                    yield
             # Code for an older PyTorch would repeat them in every pass.
             for warning in caught:
                 _warn_once(f"network {self.name}: {sanitized(warning.message, 300)}")

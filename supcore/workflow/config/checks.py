@@ -176,7 +176,7 @@ def _check_network_options(plan: Plan) -> None:
                 check_network_options(architecture, options)
             except SupError as error:
                 # The wrong option may be set for the weights, so the message names that place, too.
-                has_more = options != entry.get("options", {})
+                has_more = options != entry.get("options", {}) and set(entry["weights"][weights]) != {"bundled"}
                 place = f"options (with weights.{weights})" if has_more else "options"
                 raise SupError(f"config key networks.{network}.{place}: {error}") from None
 

@@ -12,6 +12,7 @@ import torch
 
 from supcore.data.dataset import StereoDataset
 from supcore.files import sha256
+from supcore.imports.opened_files import opened_files
 from supcore.training.distillation import TaughtPairs
 from supcore.workflow.jobs.job import Job
 from supcore.workflow.jobs.job_lock import lock_job
@@ -23,10 +24,11 @@ def taught_pairs(snakemake: Any, running: Job, pairs: StereoDataset, device: tor
     params = snakemake.params
     teacher = params.training["teacher"]
     weights = snakemake.input.teacher
+    network = load_network(teacher["built"], weights, device)
     origin = [teacher["built"], sha256(weights), params.settings, params.versions]
+    origin += sorted(opened_files(teacher["built"]["architecture"]).values())
     digest = hashlib.sha256(json.dumps(origin, sort_keys=True).encode()).hexdigest()
     folder = Path(weights).parents[2] / "labels" / digest[:16]
 
-    network = load_network(teacher["built"], weights, device)
     with lock_job(folder, work="labeling pairs by the same teacher"):
         return TaughtPairs(network, pairs, folder, most_pairs=teacher["pairs"], log=running.log.info)

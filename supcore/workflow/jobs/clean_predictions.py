@@ -14,6 +14,7 @@ from supcore.data.dataset import StereoDataset, pairs_digest
 from supcore.data.file_hashes import known_contents
 from supcore.evaluation.predictions import Target, open_predictions, predict_clean
 from supcore.files import read_json, sha256, write_json
+from supcore.imports.opened_files import opened_files
 from supcore.workflow.jobs.job_lock import lock_job
 from supcore.workflow.jobs.networks import load_network
 
@@ -50,6 +51,9 @@ def stored_predictions(snakemake: Any, pairs: StereoDataset, device: torch.devic
             # The version of the attack does not change clean predictions.
             "versions": [version for version in params.versions if not version.startswith("attack ")],
         }
+        opened = opened_files(network["architecture"])
+        if opened:
+            origin["opened_files"] = sorted(opened.values())
         with lock_job(file, minutes=minutes, work="predicting the same clean pairs"):
             if not _is_made(file, origin, manifest):
                 logger.info("%s: predicting %d clean pairs, once for all SUPs", file, len(pairs))

@@ -14,7 +14,8 @@ from typing import Any
 from supcore.checking.doubts import noting_doubts
 from supcore.evaluation.labels import print_miniatures, print_names
 from supcore.files import checked_writes, read_json, remove_leftovers
-from supcore.running.provenance import is_made, write_provenance
+from supcore.running.provenance import write_provenance
+from supcore.workflow.fingerprints.making import Making
 from supcore.workflow.jobs.job_errors import explain_error, lasting_error, note_lasting_error
 from supcore.workflow.jobs.job_lock import lock_job
 from supcore.workflow.jobs.job_log import check_newest, open_log
@@ -57,6 +58,7 @@ class Job:
 def job(snakemake: Any) -> Iterator[Job]:
     """Run the body of a job with its log, then write its provenance and delete its checkpoint.
 
+    If a result with the same fingerprint is there, the job keeps it and ends without running its body.
     An error that the user can fix becomes one line and exit status 1; any other keeps its traceback, in the log too.
     Doubts become warnings in the provenance, unless they stop the job; the key ``despite_doubts`` overrules that.
     If an earlier process of the job was killed, the files that it had half written are deleted first. A job with a
@@ -91,8 +93,9 @@ def job(snakemake: Any) -> Iterator[Job]:
         lock = lock_job(checkpoint, minutes=minutes)
     try:
         with lock:
+            making = Making(snakemake) if snakemake.output else None
             # Snakemake deletes the outputs of a job before it starts, so another process has made those that exist.
-            if checkpoint and is_made(**provenance):
+            if checkpoint and making and making.is_in_place():
                 log.info("another run has finished this job in the meantime")
                 sys.exit(0)
 
@@ -100,13 +103,17 @@ def job(snakemake: Any) -> Iterator[Job]:
                 remove_leftovers(path)
             if checkpoint:
                 remove_leftovers(checkpoint)
+            if making and making.take_kept():
+                sys.exit(0)
 
-            with checked_writes(check), noting_doubts(snakemake.config.get("despite_doubts", False), running.warn):
+            doubts = noting_doubts(snakemake.config.get("despite_doubts", False), running.warn)
+            with checked_writes(check), doubts, making.unfinished() if making else nullcontext():
                 yield running
-                if provenance["path"]:
+                if making and provenance["path"]:
                     provenance["settings"] |= running.settings
                     seconds = time.perf_counter() - started
-                    write_provenance(**provenance, device=running.device, seconds=seconds)
+                    fingerprint = making.fingerprint()
+                    write_provenance(**provenance, device=running.device, seconds=seconds, fingerprint=fingerprint)
 
             # The checkpoint goes last. Without it, a job that is killed before its end would start from scratch.
             if checkpoint:
@@ -130,6 +137,6 @@ def job_identity(snakemake: Any) -> dict[str, Any]:
     Checkpoints store this, and continue only jobs with the same identity.
     """
     params = named_params(snakemake)
-    for name in ("checkpoint", "checkpoint_every", "clean", "command", "images"):
+    for name in ("checkpoint", "checkpoint_every", "clean", "command", "images", "places"):
         params.pop(name, None)
     return {"wildcards": dict(snakemake.wildcards.items()), "params": params}

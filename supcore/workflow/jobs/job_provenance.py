@@ -10,6 +10,8 @@ def known_provenance(snakemake: Any) -> dict[str, Any]:
     """
     artifacts = _files_by_name(snakemake.output)
     path = artifacts.pop("provenance", None)
+    inputs = _files_by_name(snakemake.input)
+    inputs.pop("stamp", None)
     settings = {
         "rule": snakemake.rule,
         "wildcards": dict(snakemake.wildcards.items()),
@@ -19,7 +21,7 @@ def known_provenance(snakemake: Any) -> dict[str, Any]:
     return {
         "path": path,
         "artifacts": artifacts,
-        "inputs": _files_by_name(snakemake.input),
+        "inputs": inputs,
         "settings": settings,
     }
 

@@ -3,6 +3,8 @@
 import hashlib
 import json
 from collections.abc import Sequence
+from contextlib import suppress
+from glob import escape
 from pathlib import Path
 from typing import Any
 
@@ -13,7 +15,7 @@ from supcore.data.dataset import pairs_digest
 from supcore.data.file_hashes import known_contents
 from supcore.data.manifest import read_manifest
 from supcore.earlier.adapters import adapted_by
-from supcore.files import sha256, write_text
+from supcore.files import read_json, sha256, write_text
 from supcore.running.provenance import versions
 from supcore.workflow.jobs.job import Job
 from supcore.workflow.jobs.job_provenance import named_params
@@ -46,7 +48,7 @@ class KeptRecords:
         self._dataset = snakemake.wildcards.dataset
         self.params = named_params(snakemake)
         for name in _INDECISIVE_PARAMS:
-            self.params.pop(name)
+            self.params.pop(name, None)
 
         # What convolves changes only the rounding, and errors that were kept before there was a choice must stay valid.
         device = dict(running.device or {})
@@ -61,6 +63,10 @@ class KeptRecords:
             "device": [device, torch.backends.cpu.get_cpu_capability()],
             "versions": versions(_PACKAGES),
         }
+        # A file that a user's network reads, such as the threshold of a defense, need not change clean predictions.
+        with suppress(OSError, ValueError, KeyError, TypeError):
+            clean = read_json(Path(files.predictions).with_name("clean.json"))
+            self.identity["opened_files"] = sorted(clean["fingerprint"]["opened"].values())
 
     def read(self, perturbation: Sequence[Any], sup: str | None) -> str | None:
         """The errors as CSV; None if there are none or the file is damaged.
@@ -69,8 +75,12 @@ class KeptRecords:
             perturbation: source, size, epsilon and seed.
             sup: its file; None for noise.
         """
+        path = self._path(perturbation, sup)
+        # The data set may have had another name. The file `forgotten` says that the user wants new measurements.
+        if not path.exists() and not (self._folder / "forgotten").exists() and len(path.parts) > 4:
+            path = next(path.parents[3].glob(f"*/{escape('/'.join(path.parts[-3:]))}"), path)
         try:
-            content = self._path(perturbation, sup).read_text(encoding="utf-8")
+            content = path.read_text(encoding="utf-8")
         except (OSError, UnicodeDecodeError):
             return None
         stored_hash, _, records = content.partition("\n")

@@ -10,6 +10,7 @@ from supcore.imports import make_own_code_importable
 from supcore.networks import StereoNetwork, build_network, load_weights
 from supcore.networks.acceleration import accelerate
 from supcore.networks.own.surroundings import building_on
+from supcore.networks.registry import is_same_network
 
 
 def new_network(description: dict[str, Any], device: str | torch.device) -> StereoNetwork:
@@ -32,15 +33,30 @@ def overlooked_options(network: StereoNetwork, description: dict[str, Any]) -> l
     A network is built from the configuration alone. Options that its ``description`` names are the user's choice.
     """
     header = vars(network).get("_weights_header", {})
-    stored = header.get("options") if header.get("architecture") == description["architecture"] else None
+    stored = header.get("options")
+    if not isinstance(stored, dict) or not is_same_network(
+        str(header.get("architecture")), description["architecture"]
+    ):
+        return []
+    chosen = _with_arguments(description["options"])
+    if "factor" in chosen:  # the stored width belongs to the stored factor
+        chosen["reference_width"] = None
+    arguments = _with_arguments({"arguments": stored.get("arguments")})
     overlooked = []
-    for name, value in (stored if isinstance(stored, dict) else {}).items():
-        text = json.dumps(value)  # a list then equals a tuple
-        if name not in description["options"] and text != json.dumps(
-            getattr(network.options, name, value), default=str
-        ):
+    for name, value in _with_arguments(stored).items():
+        text = json.dumps(value, sort_keys=True)  # a list then equals a tuple
+        in_use = json.dumps(getattr(network.options, name, value), sort_keys=True, default=str)
+        if name not in chosen and (name in arguments or text != in_use):
             overlooked.append(f"{name}: {text}")
     return overlooked
+
+
+def _with_arguments(options: dict[str, Any]) -> dict[str, Any]:
+    """Options with the ``arguments`` of a user's module among them, since each may also be given by itself."""
+    if not isinstance(options.get("arguments"), dict | None):
+        return dict(options)
+    others = {name: value for name, value in options.items() if name != "arguments"}
+    return others | (options.get("arguments") or {})
 
 
 @renamed_arguments(wanted="description")

@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import Any
 
 from supcore.data.dataset import StereoDataset
-from supcore.data.file_hashes import known_contents, record_contents
+from supcore.data.file_hashes import known_contents
 from supcore.data.image_cache import open_pairs, write_cache
 from supcore.data.manifest import read_manifest, write_manifest
 from supcore.files import atomic_folder
@@ -36,9 +36,7 @@ def read_pairs(
     finished = cache / "cache.json"
     keep_in_memory = often and config["keep_in_memory"]
 
-    # The list of a renamed data set is still in the folder of its earlier name, and so is its cache, if it has one.
-    entry = config["datasets"].get(dataset, {"cache": finished.exists()})
-    if not entry.get("cache"):
+    if not config["datasets"].get(dataset, {}).get("cache"):
         return open_pairs(manifest, image_size, keep_in_memory=keep_in_memory)
 
     if not finished.exists():
@@ -71,5 +69,4 @@ def write_images(output: Any, write: Callable[[Path], list[dict[str, str]]]) -> 
             final_row[column] = str(Path(output.images, Path(file).relative_to(temporary)))
         final_rows.append(final_row)
     write_manifest(output.manifest, final_rows)
-    record_contents(output.manifest, keep_first=True)
     return len(rows)

@@ -1,16 +1,29 @@
 """The files that a configuration names: where they are, and what they contain."""
 
+import json
 from collections.abc import Iterator, Mapping
+from dataclasses import asdict, replace
 from functools import cache
 from pathlib import Path
 from typing import Any
 
+from supcore.data.indexing import IndexedPairs, index_pairs
 from supcore.data.layouts.datasets import class_map
+from supcore.data.manifest import CROP
 from supcore.download.registry import load_registry
 from supcore.errors import SupError
-from supcore.files import sha256
+from supcore.files import require_regular, sha256
 from supcore.files.package_files import SHIPPED, resolve_path
-from supcore.networks.registry import check_onnx_packages, is_onnx_file
+from supcore.networks.registry import (
+    NETWORKS,
+    check_onnx_packages,
+    find_network,
+    is_onnx_file,
+    make_options,
+    own_options,
+)
+
+_LONGEST_HEADER = 10**8  # bytes, the limit of safetensors
 
 
 @cache
@@ -37,6 +50,46 @@ def onnx_content(path: str) -> str:
 
     file = Path(resolve_path(path))
     return f"SHA-256 {content_hash(file, read_graph(file))}"
+
+
+@cache
+def _declared_contents(key: str, paths: tuple[str, ...]) -> dict[str, list[str | None]]:
+    """The hashes of the files that a network declares, also of those in its folders, by the names of the files.
+
+    Raises:
+        SupError: a path leads nowhere.
+    """
+    contents: dict[str, list[str | None]] = {}
+    for path in paths:
+        place = Path(resolve_path(path))
+        if not place.exists():
+            raise SupError(f"config key {key}: {path}: not found; correct the path, or take it out")
+        for file in sorted(place.rglob("*")) if place.is_dir() else [place]:
+            is_hidden = any(part.startswith((".", "__pycache__")) for part in file.relative_to(place).parts)
+            if file.is_file() and not is_hidden:
+                contents.setdefault(file.name, []).append(file_content(file))
+    return contents
+
+
+@cache
+def _saved_options(architecture: str, path: str) -> dict[str, Any]:
+    """The options in the header of weights for a network of the library, as far as they differ from its defaults."""
+    if architecture not in NETWORKS:
+        return {}
+    try:
+        require_regular(resolve_path(path))
+        # By hand, since a run is planned without PyTorch and safetensors: the length of the header, and then its JSON.
+        with Path(resolve_path(path)).open("rb") as file:
+            length = int.from_bytes(file.read(8), "little")
+            entries = json.loads(file.read(length if length < _LONGEST_HEADER else 0))
+        header = json.loads(entries["__metadata__"]["supcore"])
+        saved = dict(header["options"]) if header["architecture"] == architecture else {}
+    except (OSError, ValueError, KeyError, TypeError, RecursionError):  # another format; or its job says what is wrong
+        return {}
+    entry = find_network(architecture)
+    defaults = make_options(architecture, entry, own_options(entry), {})
+    as_saved = json.loads(json.dumps(asdict(defaults), default=str))
+    return {name: value for name, value in saved.items() if value != as_saved.get(name, value)}
 
 
 def find_places(config: dict[str, Any]) -> None:
@@ -97,3 +150,20 @@ def class_maps_lie_in(folder: str, dataset: Mapping[str, Any]) -> bool:
         return False
     example = class_map(Path(dataset.get("root", "")), pattern)(Path("000000_10.png"))
     return example.absolute().is_relative_to(Path(folder).absolute())
+
+
+def listed_pairs(dataset: Mapping[str, Any], split: str, options: Mapping[str, Any]) -> IndexedPairs:
+    """The pairs of a split on disk, with the rows of their list.
+
+    Args:
+        dataset: its entry in the configuration.
+        split: one of its ``splits``.
+        options: the options of its layout.
+    """
+    exclude = dataset.get("exclude")
+    if exclude:
+        exclude = resolve_path(exclude)
+    pairs = index_pairs(dataset["layout"], dataset["root"], dataset["splits"][split], exclude=exclude, **options)
+    if dataset.get("fit") == CROP:
+        return replace(pairs, rows=[row | {"fit": CROP} for row in pairs.rows])
+    return pairs

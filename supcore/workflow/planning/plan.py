@@ -20,8 +20,9 @@ from supcore.errors import SupError
 from supcore.imports.own_sources import planned_code
 from supcore.networks.registry import NETWORKS, ZOO_NETWORKS, is_onnx_file
 from supcore.running.provenance import versions
+from supcore.running.stage_versions import VERSIONS
 from supcore.sup_names import SupName, epsilon_text
-from supcore.workflow.planning.configured_files import file_content, onnx_content
+from supcore.workflow.planning.configured_files import _declared_contents, _saved_options, file_content, onnx_content
 from supcore.workflow.planning.recipes import SECTIONS, start_of
 from supcore.workflow.planning.sources import (
     CONTROLS,
@@ -31,7 +32,6 @@ from supcore.workflow.planning.sources import (
     source_networks,
     source_settings,
 )
-from supcore.workflow.stage_versions import ZOO_VERSION
 
 # The wildcards of a path, with which a rule fills it.
 Row = dict[str, Any]
@@ -122,7 +122,7 @@ class Plan:
 
         Later ones replace earlier ones:
 
-        1. the options of the network;
+        1. the options that a bundled file was saved with, and then those of the network;
         2. for released weights those in the registry, such as ``align_corners``, which depend on the mode; for weights
            that start from others, the options of these;
         3. the options of the weights in the configuration.
@@ -136,7 +136,10 @@ class Plan:
             options |= released.network_options(as_published=self.config["mode"] == "as_published")
         elif start is not None:
             options |= self.network_options(*start)
-        return options | weights_entry.get("options", {})
+        options |= weights_entry.get("options", {})
+        if "bundled" in weights_entry:
+            return _saved_options(self.architecture(network), weights_entry["bundled"]) | options
+        return options
 
     def built(
         self, network: str, weights: str, *, trains: bool = False, precision: str | None = None
@@ -159,8 +162,6 @@ class Plan:
         if self._released_onnx(network):
             options["path"] = f"{self._shared}/downloads/{network}/{weights}.checkpoint"  # of the rule download_weights
         options = dict(sorted(options.items()))
-        # The order of the keys must stay. Snakemake compares the description as text, and runs jobs again if it
-        # differs.
         description = {"precision": precision, "architecture": self.architecture(network), "options": options}
 
         code = self.code(network)
@@ -171,27 +172,34 @@ class Plan:
         programs = [file_content(str(word)) for word in command] if isinstance(command, list | tuple) else []
         if any(programs):
             description["program"] = [content for content in programs if content]
+        declared = self.config["networks"][network].get("files")
+        if declared:
+            description["files"] = dict(_declared_contents(f"networks.{network}.files", tuple(declared)))
         return description
 
     def code(self, network: str) -> str | None:
         """A text that changes with the code of a network; None for the library's own networks.
 
         For a network of the package ``stereo-matching``, this is the version of the package. For a user's network, it
-        is a hash of the code or of the ONNX file.
+        is a hash of the code or of the ONNX file, and the version of the stage that runs it.
 
         Raises:
             ImportError: there is no source of it.
         """
         architecture = self.architecture(network)
         if architecture in ZOO_NETWORKS:
-            return f"stereo-matching {versions(['stereo-matching'])['stereo-matching']}, {ZOO_VERSION}"
+            return f"stereo-matching {versions(['stereo-matching'])['stereo-matching']}, {VERSIONS['zoo']}"
         if architecture in NETWORKS:
             return None
-        if self._released_onnx(network):
-            return None  # it is an input of the jobs, as other weights are
-        if is_onnx_file(architecture):
-            return onnx_content(architecture)
-        return planned_code(architecture)
+        parts = []
+        if not is_onnx_file(architecture):
+            parts.append(planned_code(architecture))
+        elif not self._released_onnx(network):  # which is an input of the jobs, as other weights are
+            parts.append(onnx_content(architecture))
+        version = VERSIONS["onnx" if is_onnx_file(architecture) else "modules"]
+        if version > 1:  # results and checkpoints of the first one do not name it
+            parts.append(f"version {version}")
+        return ", ".join(parts) or None
 
     def _released_onnx(self, network: str) -> bool:
         """Whether a network is an ONNX file that the workflow downloads."""

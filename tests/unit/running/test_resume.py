@@ -58,7 +58,8 @@ def test_the_log_names_on_one_line_how_the_job_of_a_checkpoint_differs(tmp_path,
     assert load_checkpoint(tmp_path / "job.pt", {"alpha": 1, "class": "Net"}) is None
     assert caplog.messages[0].isprintable()
     assert caplog.messages[0].endswith(
-        r"job.pt: checkpoint of a job with different 2, a\n\x1b[31m, alpha; starting over"
+        r"job.pt: checkpoint of a job with different 2 3 → (not set), a\n\x1b[31m 1 → (not set), alpha (not set) → 1; "
+        "starting over"
     )
 
 

@@ -6,15 +6,18 @@ import torch
 
 from supcore import StereoPerturbation, UniversalAttack, load_pretrained, read_pair
 from supcore.attack import PerImageAttack
+from supcore.attack.attacked_networks import frozen, gradients_of
 from supcore.attack.options import per_image_options
 from supcore.corruptions import corrupt
 from supcore.data.dataset import StereoDataset, find_pairs
 from supcore.data.synthetic import render_scene
 from supcore.metrics import d1_error, end_point_error
 from supcore.reporting.statistics.intervals import mean_interval
+from supcore.running.stage_versions import VERSIONS
 from supcore.training import TrainingOptions, train_stereo
-from supcore.workflow.stage_versions import VERSIONS
 from tests.configurations import REPOSITORY
+from tests.unit.networks.own.test_habits import NAME
+from tests.unit.networks.test_onnx import export, match
 
 STREETS = REPOSITORY / "resources/streets"
 SIZE = (96, 96)
@@ -38,6 +41,23 @@ def networks(folder):
         (gradient,) = torch.autograd.grad(disparity.mean(), left)
         numbers += [disparity.detach().mean(), gradient.abs().sum()]
     return numbers
+
+
+def of_foreign(network):
+    """The conventions are probed, and the size needs padding."""
+    left, right = (view[..., 5:, 3:] for view in pair())
+    with frozen(network):
+        (gradient,) = gradients_of(network(left.requires_grad_(), right).disparity.mean(), [left], network)
+    return [network.predict(left, right).mean(), network.predict(left, right).std(), gradient.abs().sum()]
+
+
+def modules(folder):
+    return of_foreign(load_pretrained(NAME, habits=["own mode", "cuda"], unit="share", values="0..1", bgr=False))
+
+
+def onnx(folder):
+    path = export(lambda left, right: match(right, left) / 16, [(1, 3, 64, 128)] * 2, folder / "model.onnx")
+    return of_foreign(load_pretrained(path, values="0..1", bgr=False))
 
 
 def training(folder):
@@ -84,6 +104,8 @@ def tables(folder):
 FINGERPRINTS = {
     images: (1, [2.2562, 2.781, 42.52, 40.146, 0.10282]),
     networks: (1, [3.593, 89.567, 3.4598, 68.928, 3.4473, 29.823]),
+    modules: (1, [4.2517, 3.2729, 57.838]),
+    onnx: (1, [3.7506, 2.5145, 25.822]),
     training: (1, [0.42854, 0.39421]),
     attack: (1, [0.0, 0.14655, 0.02, 0.88354, 0.88483, 0.0001092]),
     evaluation: (1, [62.133, 5.0827]),
@@ -98,4 +120,4 @@ def test_the_numbers_of_a_stage_move_only_with_its_version(stage, tmp_path):
     measured = [float(number) for number in stage(tmp_path)]
     assert VERSIONS[stage.__name__] == version, f"store the new version here, with {measured}"
     # Processors round differently, and the sign of a small gradient may follow.
-    assert measured == pytest.approx(numbers, rel=5e-3), "raise the version in supcore/workflow/stage_versions.py"
+    assert measured == pytest.approx(numbers, rel=5e-3), "raise the version in supcore/running/stage_versions.py"

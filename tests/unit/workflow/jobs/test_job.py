@@ -99,12 +99,6 @@ def test_a_finished_job_does_not_run_again(folder):
     assert sorted(path.name for path in folder.iterdir()) == ["folder", "input", "log", "made", "made.json"]
 
 
-def use_other_packages(folder):
-    """Let the provenance name another version of PyTorch."""
-    content = (folder / "made.json").read_text()
-    (folder / "made.json").write_text(content.replace('"torch": "', '"torch": "0.'))
-
-
 @pytest.mark.parametrize(
     "change",
     [
@@ -114,9 +108,8 @@ def use_other_packages(folder):
         lambda folder: (folder / "made.json").write_text("{}"),
         lambda folder: (folder / "made").write_text("{}"),
         lambda folder: (folder / "input").write_text("{}"),
-        use_other_packages,
     ],
-    ids=["no file", "no folder", "no record", "another record", "another file", "another input", "other packages"],
+    ids=["no file", "no folder", "no record", "another record", "another file", "another input"],
 )
 def test_a_job_runs_again_for_a_result_that_is_incomplete_or_another(folder, change):
     change(folder)

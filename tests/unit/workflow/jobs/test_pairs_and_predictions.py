@@ -9,14 +9,15 @@ import pandas as pd
 import pytest
 import yaml
 from snakemake.iocontainers import Namedlist
+from supcore.workflow.launch.changed_pairs import ChangedPairs
 
 from supcore.data.dataset import StereoDataset
 from supcore.data.manifest import read_manifest
+from supcore.earlier.first_pairs import record_contents
 from supcore.files import sha256, write_json
 from supcore.workflow.jobs.clean_predictions import stored_predictions
 from supcore.workflow.jobs.kept_records import KeptRecords
 from supcore.workflow.jobs.pairs import read_pairs
-from supcore.workflow.launch.changed_pairs import ChangedPairs
 from supcore.workflow.planning.plan import Plan
 from tests.configurations import REPOSITORY
 
@@ -43,6 +44,7 @@ def listed(tmp_path, monkeypatch):
         config={"mode": "corrected", "despite_doubts": False},
     )
     runpy.run_path(str(REPOSITORY / "workflow_scripts/index_dataset.py"), {"snakemake": snakemake})
+    record_contents(LIST)  # as releases up to 0.6.0 did, whose class these tests are about
     return entry
 
 

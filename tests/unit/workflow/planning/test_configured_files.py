@@ -6,6 +6,7 @@ import pytest
 
 from supcore.files.package_files import SHIPPED, portable_path, resolve_path
 from supcore.workflow.planning.configured_files import file_content, find_places
+from supcore.workflow.planning.plan import Plan
 
 WEIGHTS = "resources/demo_weights/psmnet.safetensors"
 
@@ -47,3 +48,20 @@ def test_a_configuration_finds_files_beside_a_checkout():
     find_places(config)
     assert config["published"] == str(SHIPPED / "docs")
     assert weights == {"bundled": WEIGHTS}
+
+
+def test_a_network_has_the_options_of_its_bundled_file_and_the_contents_of_its_declared_files(tmp_path):
+    def built(**keys):
+        network = {"weights": {"demo": {"bundled": "resources/demo_weights/psmnet.safetensors"}}, **keys}
+        return Plan({"precision": "float32", "networks": {"psmnet": network}}).built("psmnet", "demo")
+
+    options = built(options={"max_disparity": 48})["options"]
+    assert (options["base_channels"], options["max_disparity"]) == (8, 48)
+    assert "align_corners" not in options, "a default would make finished results stale"
+
+    contents = []
+    for folder, text in (("first", "1"), ("moved", "1"), ("edited", "2")):
+        (tmp_path / folder).mkdir()
+        (tmp_path / folder / "table.bin").write_text(text)
+        contents.append(built(files=[str(tmp_path / folder)]))
+    assert contents[0] == contents[1] != contents[2]

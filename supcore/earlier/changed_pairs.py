@@ -6,19 +6,19 @@ lists are inputs of SUPs, and Snakemake makes SUPs again if these change.
 """
 
 import hashlib
-from collections.abc import Mapping, Sequence
-from dataclasses import replace
+from collections.abc import Sequence
 from functools import cache
 from pathlib import Path
 from typing import Any
 
-from supcore.data.file_hashes import changed_contents, known_contents, record_contents
-from supcore.data.indexing import IndexedPairs, index_pairs
-from supcore.data.manifest import CROP, StereoSample, read_manifest, write_manifest
+from supcore.data.file_hashes import known_contents
+from supcore.data.manifest import StereoSample, read_manifest, write_manifest
 from supcore.data.pairing import is_readable_folder
+from supcore.earlier.first_pairs import changed_contents, record_contents
 from supcore.errors import SupError
 from supcore.files import read_json
 from supcore.files.package_files import resolve_path
+from supcore.workflow.planning.configured_files import listed_pairs
 from supcore.workflow.planning.plan import Plan
 
 
@@ -128,23 +128,6 @@ class ChangedPairs:
     def _list_rows(self, dataset: str, split: str) -> list[dict[str, str]]:
         entry = self._plan.dataset_entry(dataset)
         return listed_pairs(entry, split, self._plan.layout_options(dataset)).rows
-
-
-def listed_pairs(dataset: Mapping[str, Any], split: str, options: Mapping[str, Any]) -> IndexedPairs:
-    """The pairs of a split on disk, with the rows of their list.
-
-    Args:
-        dataset: its entry in the configuration.
-        split: one of its ``splits``.
-        options: the options of its layout.
-    """
-    exclude = dataset.get("exclude")
-    if exclude:
-        exclude = resolve_path(exclude)
-    pairs = index_pairs(dataset["layout"], dataset["root"], dataset["splits"][split], exclude=exclude, **options)
-    if dataset.get("fit") == CROP:
-        return replace(pairs, rows=[row | {"fit": CROP} for row in pairs.rows])
-    return pairs
 
 
 def _samples(rows: list[dict[str, str]]) -> list[StereoSample]:

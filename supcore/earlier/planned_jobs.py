@@ -7,17 +7,18 @@ from typing import Any
 
 from tabulate import tabulate  # type: ignore[import-untyped]
 
+from supcore.earlier import snakemake_records as reasons
 from supcore.workflow import snakemake_internals as internals
 
 # The reasons that Snakemake gives for a job, and the words of this table. If a job has several reasons, the first one
 # here counts.
 REASONS = {
-    internals.FORCED: "asked for, or interrupted",
-    internals.OTHER_PARAMS: "settings or images have changed",
-    internals.OTHER_INPUTS: "is made of other files than before",
-    internals.NEWER_INPUTS: "files have changed",
-    internals.MISSING_OUTPUTS: "not made yet",
-    internals.INPUTS_OF_OTHER_JOBS: "is made of results that change",
+    reasons.FORCED: "asked for, or interrupted",
+    reasons.OTHER_PARAMS: "settings or images have changed",
+    reasons.OTHER_INPUTS: "is made of other files than before",
+    reasons.NEWER_INPUTS: "files have changed",
+    reasons.MISSING_OUTPUTS: "not made yet",
+    reasons.INPUTS_OF_OTHER_JOBS: "is made of results that change",
 }
 MOST_DETAILS = 3
 # A longer value is a hash or a list, which tells a reader nothing.
@@ -91,17 +92,17 @@ def explain_reason(reason: str) -> tuple[str, list[str]]:
     for beginning, words in REASONS.items():
         if beginning not in reason:
             continue
-        if beginning == internals.OTHER_PARAMS:
+        if beginning == reasons.OTHER_PARAMS:
             return words, _changed_settings(reason)
-        if beginning == internals.NEWER_INPUTS:
-            return words, internals.newer_inputs(reason)
+        if beginning == reasons.NEWER_INPUTS:
+            return words, reasons.newer_inputs(reason)
         return words, []
     return reason, []
 
 
 def _changed_settings(reason: str) -> list[str]:
     """The settings that differ, in a reason that names the params before and after a change."""
-    values_before, values_now = internals.changed_params(reason)
+    values_before, values_now = reasons.changed_params(reason)
     changes: list[str] = []
     for old in values_before:
         for new in values_now:

@@ -1,4 +1,4 @@
-"""The versions of the code, by which rules and kept errors know whether a result is stale.
+"""The versions of the code, which are a part of the fingerprint of every result and checkpoint.
 
 If a change of the code changes the results of a stage, raise its number. Then the jobs of this stage run again, and all
 jobs that need their results. For other changes, such as faster code, the numbers stay.
@@ -14,6 +14,15 @@ VERSIONS = {
     "studies": 1,  # per-image attacks, corruptions and other conditions
     "tables": 7,
     "figures": 7,  # pages, too
+    "benchmark": 1,  # the steps within one version of its protocol
+    # How networks from outside the library are run. Only results of such networks depend on these three.
+    "modules": 1,  # users' code
+    "onnx": 1,
+    "zoo": 3,  # the package stereo-matching
 }
-# The same for supcore/networks/packaged/stereo_matching.py, which only the networks of that package depend on.
-ZOO_VERSION = 3
+ZOO_VERSION = VERSIONS["zoo"]
+
+
+def versions_of(*stages: str) -> list[str]:
+    """The entry ``versions`` of a job whose result these stages decide, such as ``["images 1", "attack 1"]``."""
+    return [f"{stage} {VERSIONS[stage]}" for stage in stages]

@@ -1,0 +1,178 @@
+"""Read the fingerprint of a result from the provenance that releases up to 0.6.0 have stored."""
+
+import re
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+from supcore.files import read_json, sha256
+from supcore.imports.own_sources import own_sources
+from supcore.networks.registry import is_onnx_file, is_own
+from supcore.running.fingerprint import fingerprint_of
+from supcore.running.provenance import read_provenance
+from supcore.workflow.fingerprints._contents import Contents, is_manifest
+from supcore.workflow.fingerprints._record import Hashes, Record, Result, selection_of
+
+_FORMAT = 3  # or an earlier one
+# What releases that did not record these settings have used.
+_UNRECORDED: dict[str, Any] = {"threads": 1, "metrics": [], "store_clean": False}
+
+
+def read_earlier_record(
+    todays: Callable[..., Record | None], result: Result, contents: Contents, file: Path | None = None
+) -> Record | None:
+    """Adapts ``Result.recorded``. What an earlier release has not recorded is taken to be as it is today."""
+    record = todays(result, contents, file)
+    if record is not None:
+        return record
+    if not result.has_provenance:
+        return _of_download(result, contents) if file is None and "download_" in result.rule else None
+    try:
+        provenance = read_provenance(file or result.record_file)
+        return None if "fingerprint" in provenance else _of_provenance(result, provenance, contents)
+    except (OSError, ValueError, KeyError, TypeError, AttributeError):
+        return None
+
+
+def _of_download(result: Result, contents: Contents) -> Record | None:
+    """Downloads had no record, and their address may be dead by now. One is kept unless its hash is known to differ."""
+    expected = result.params.get("own_content") or result.places.get("sha256") or ""
+    if result.unfinished_mark.exists() or not (contents.of(result.name) or "").startswith(expected):
+        return None
+    return replace(result.present(contents), format=_FORMAT)
+
+
+def _of_provenance(result: Result, provenance: Mapping[str, Any], contents: Contents) -> Record:
+    params = provenance["settings"]["params"]
+    present = result.present(contents)
+    record = replace(present, settings=_settings(provenance["settings"], present.settings), format=_FORMAT)
+    record.inputs = _inputs(result, provenance, present.inputs, contents)
+    for name, files in _by_name(provenance["artifacts"]).items():
+        if name != "manifest":  # which was written again when its pairs moved
+            record.outputs[name] = [file.get("sha256") for file in files]
+
+    # Several rules make weights, SUPs and manifests. In a module, their names may have a prefix.
+    shorter, longer = sorted([provenance["settings"]["rule"], result.rule], key=len)
+    if shorter not in longer and result.outputs.keys() & {"weights", "sup", "manifest"}:
+        record.settings["rule"] = provenance["settings"]["rule"]
+    if result.lists_pairs:
+        record.settings["pairs"] = contents.of(result.name)
+        if "entry" in params:
+            record.selection = selection_of(params["entry"], params["layout_options"], result.wildcards["split"])
+    _mark_corrections(result, record, str(provenance["versions"]["supcore"]))
+    return record
+
+
+def _settings(stored: Mapping[str, Any], present: Mapping[str, Any]) -> dict[str, Any]:
+    """The stored params under today's names."""
+    has_versions = "versions" in stored["params"]
+    # Up to 0.2.0, results had hashes of the code, and are those of the first version of each stage.
+    params = fingerprint_of(_UNRECORDED | {"versions": []} | stored["params"])
+    settings = {name: params.get(name, value) for name, value in present.items()}
+    settings["wildcards"] = {name: stored["wildcards"].get(name, value) for name, value in present["wildcards"].items()}
+    if has_versions:
+        return settings
+
+    for name, value in settings.items():
+        settings[name] = _with_todays_code(value, present[name])
+    if "training" in settings:  # 0.1.0 lacks these two
+        settings["training"] = {"batch_norm_groups": 1, "zero_is_truth": False} | settings["training"]
+    if isinstance(settings.get("content"), list):
+        settings["content"] = settings["content"][0]
+    if "own_code" in settings:
+        settings["own_code"] = present["own_code"]
+    return settings
+
+
+def _with_todays_code(stored: Any, present: Any) -> Any:
+    """The descriptions of networks without the hashes of their code up to 0.2.0, which cannot be compared."""
+    if isinstance(stored, list) and isinstance(present, list) and len(stored) == len(present):
+        return list(map(_with_todays_code, stored, present))
+    if not (isinstance(stored, dict) and isinstance(present, dict) and "architecture" in stored):
+        return stored
+    network = {name: value for name, value in stored.items() if name != "code"}
+    if "code" in present:
+        network["code"] = present["code"]
+    return network
+
+
+def _by_name(files: Mapping[str, Any]) -> dict[str, list[Any]]:
+    """Files that a provenance calls ``weights[0]`` and ``weights[1]``, as a list under ``weights``."""
+    lists: dict[str, list[Any]] = {}
+    for key in sorted(files, key=lambda key: (len(key), key)):
+        lists.setdefault(key.partition("[")[0], []).append(files[key])
+    return lists
+
+
+def _inputs(result: Result, provenance: Mapping[str, Any], present: Hashes, contents: Contents) -> Hashes:
+    """The stored hashes of the inputs that the job has today."""
+    stored = _by_name(provenance["inputs"])
+    params = provenance["settings"]["params"]
+    changed_pairs = params.get("images", params.get("changes"))  # a hash for each split that is not as first listed
+    inputs: Hashes = {}
+    pairs: list[str] = []
+    for name, hashes in present.items():
+        if name not in stored:
+            # Up to 0.2.0, inputs had other names. Later, a job lacked an input only if it was made without it.
+            inputs[name] = [] if "versions" in params or name == "start" else [None] * len(hashes)
+            continue
+        inputs[name] = [file.get("sha256") for file in stored[name]]
+        for number, (file, path) in enumerate(zip(stored[name], result.inputs[name], strict=False)):
+            if is_manifest(path):
+                inputs[name][number] = _pairs(file, path, changed_pairs, contents)
+                pairs.append(inputs[name][number] or "")
+    if "start" in stored and "start" not in present:
+        inputs["start"] = [None]
+    for change in changed_pairs or ():
+        if not any(digest.startswith(change) for digest in pairs):
+            inputs["earlier pairs"] = [change]
+    return inputs
+
+
+def _pairs(file: Mapping[str, str], path: str, changed_pairs: list[str] | None, contents: Contents) -> str | None:
+    """The hash of the pairs behind a manifest when a job read it. ``path`` is the manifest that it would read today."""
+    now = contents.of(path) or ""
+    if any(map(now.startswith, changed_pairs or ())):
+        return now
+    manifest = Path(path).parents[1].joinpath(*Path(file["path"]).parts[-2:])  # the data set may have been renamed
+    with suppress(OSError, ValueError, KeyError):
+        first = read_json(manifest.with_suffix(".contents"))
+        if changed_pairs is not None:
+            return str(first["digest"] + first.get("ways", now[64:]))
+    # Nothing tells of the images but their names.
+    return now if now and sha256(path) == file["sha256"] else file["sha256"]
+
+
+def _mark_corrections(result: Result, record: Record, release: str) -> None:
+    """Note which users' networks the release may have run wrongly, since it had no version for that.
+
+    Their errors are measured again. SUPs and weights take hours and were right for most networks, so they get a doubt.
+    """
+    names = [network["architecture"] for network in result.networks]
+    corrected = [name for name in names if _was_corrected(name, release)]
+    if corrected and result.outputs.keys() & {"weights", "sup"}:
+        record.doubt = f"was made by version {release}, which ran some networks like {corrected[0]} wrongly"
+    elif corrected:
+        stage = "onnx" if is_onnx_file(corrected[0]) else "modules"
+        record.settings["versions"] = record.settings["versions"] | {stage: 0}
+    elif result.rule.endswith("untrained_weights") and re.search(r"\bload\w*\(", _source(names[0])):
+        record.inputs["files that its code has read unseen"] = [None]
+
+
+def _was_corrected(name: str, release: str) -> bool:
+    if release == "0.6.0" or not (is_own(name) or is_onnx_file(name)):
+        return False
+    if is_onnx_file(name):
+        return True
+    source = _source(name)
+    if release != "0.6.0.dev0":  # the first release that took plain modules
+        return "image_mean" in source
+    is_subclass = re.search(rf"class {re.escape(name.rpartition(':')[2])}\((?![\w.]*Module\))", source)
+    return not is_subclass or "supcore" not in source or "def train(" in source
+
+
+def _source(name: str) -> str:
+    files = own_sources(name) if is_own(name) else ()
+    return "\n".join(file.read_text(encoding="utf-8", errors="replace") for file in files)

@@ -1,0 +1,143 @@
+"""Keep a result aside while Snakemake deletes it, which it does before every job.
+
+A copy consists of hard links where the file system has them, so it takes neither time nor space.
+"""
+
+import os
+import shutil
+from contextlib import suppress
+from glob import escape
+from pathlib import Path
+
+from supcore.errors import file_errors
+from supcore.files import read_json, sha256
+from supcore.workflow.fingerprints._record import Result
+
+MOST_REPLACED = 3  # copies of one SUP or training
+_LOG = ".log"
+_RETIRED = ".retired"
+
+
+class Shelf:
+    """The copies of one result, each in a folder whose name ends with a hash of its record.
+
+    SUPs and trainings take hours, so the latest ones that were replaced stay, in ``replaced_sups`` and
+    ``replaced_weights``. Any other result has a hidden copy beside it, until its job has finished.
+
+    Attributes:
+        kind: ``SUP`` or ``training``; empty for other results.
+        folder: has the copies of all results of this kind.
+    """
+
+    def __init__(self, result: Result) -> None:
+        self._result = result
+        first = Path(result.name)
+        self.kind = ""
+        self.folder = first.parent
+        self._stem = first.with_name(f".kept_{first.name}")
+        if first.match("sups/*/*/*/*/sup.safetensors"):
+            self.kind = "SUP"
+            self.folder = first.parents[5] / "replaced_sups"
+            self._stem = self.folder / first.parent.relative_to(first.parents[4])
+        elif first.match("weights/*/*.safetensors") and "history" in result.outputs:
+            self.kind = "training"
+            self.folder = first.parents[2] / "replaced_weights"
+            self._stem = self.folder / first.parent.name / first.stem
+
+    def copies(self) -> list[Path]:
+        """The folders of all copies, the latest first."""
+        folders = self._stem.parent.glob(f"{escape(self._stem.name)}_{'[0-9a-f]' * 12}")
+        return sorted(folders, key=lambda folder: -folder.stat().st_mtime_ns)
+
+    def places(self, copy: Path) -> dict[str, str]:
+        """For the record and each output, its path in a copy."""
+        paths = [str(self._result.record_file), *self._result.files]
+        names = [Path(path).name for path in paths]
+        if len(set(names)) < len(names):
+            names = [f"{number}_{name}" for number, name in enumerate(names)]
+        return {path: str(copy / name) for path, name in zip(paths, names, strict=True)}
+
+    def put(self, log: str | None) -> None:
+        """Make a copy of the result as it is now, with the log of its job.
+
+        Raises:
+            SupError: it cannot be written.
+        """
+        copy = self._own_copy()
+        if copy is None:
+            return
+        with file_errors(f"{self._result.name}: cannot be kept in {copy.parent}", "make room there, or delete it"):
+            copy.mkdir(parents=True, exist_ok=True)
+            # A file that an interrupted run has put there stays, since Snakemake may have deleted its original.
+            for path, place in self.places(copy).items():
+                _link(Path(path), Path(place))
+            if log and not (copy / _LOG).exists():
+                _link(Path(log), copy / _LOG)
+            (copy / _RETIRED).unlink(missing_ok=True)
+            os.utime(copy)
+
+    def take(self, copy: Path, log: Path) -> None:
+        """Put a copy in the place of the result. The record comes first, so that no output is ever without it."""
+        for path, place in self.places(copy).items():
+            _link(Path(place), Path(path))
+        _link(copy / _LOG, log)
+
+    def retire(self) -> None:
+        """Let no job take the present copies, because the user wants the result to be computed again."""
+        for copy in self.copies():
+            status = copy.stat()
+            (copy / _RETIRED).touch()
+            os.utime(copy, ns=(status.st_atime_ns, status.st_mtime_ns))
+
+    def is_retired(self, copy: Path) -> bool:
+        """Whether :meth:`retire` has marked a copy."""
+        return (copy / _RETIRED).exists()
+
+    def tidy(self) -> None:
+        """Delete the copies that are no longer needed, once the result is safely in its place."""
+        own_copy = self._own_copy()
+        replaced = 0
+        for copy in self.copies():
+            if self.kind and copy != own_copy:
+                if not self._has_fingerprint(copy):  # what an earlier release has made is never deleted
+                    continue
+                replaced += 1
+                if replaced <= MOST_REPLACED:
+                    continue
+            shutil.rmtree(copy, ignore_errors=True)
+        with suppress(OSError):  # a folder is not empty
+            for folder in self._stem.parents:
+                if self.kind and folder.is_relative_to(self.folder):
+                    folder.rmdir()
+
+    def _own_copy(self) -> Path | None:
+        """The folder for a copy of the result as it is now; None if nothing of it is there."""
+        for file in (self._result.record_file, Path(self._result.name)):
+            if file.is_file():
+                return self._stem.with_name(f"{self._stem.name}_{sha256(file)[:12]}")
+        return None
+
+    def _has_fingerprint(self, copy: Path) -> bool:
+        try:
+            return "fingerprint" in read_json(copy / self._result.record_file.name)
+        except (OSError, ValueError, TypeError):
+            return False
+
+
+def _link(source: Path, target: Path) -> None:
+    """Give a file, or each file of a folder, a second name at once; do nothing if it is missing."""
+    if source.is_dir():
+        target.mkdir(parents=True, exist_ok=True)
+        for child in source.iterdir():
+            _link(child, target / child.name)
+        return
+    if not source.is_file() or (target.exists() and source.samefile(target)):
+        return
+    target.parent.mkdir(parents=True, exist_ok=True)
+    unfinished = target.with_name(f".{target.stem}.{os.getpid():08x}{target.suffix}")
+    unfinished.unlink(missing_ok=True)
+    try:
+        os.link(source.resolve(), unfinished)
+    except OSError:  # another file system, or one without hard links
+        shutil.copyfile(source, unfinished)
+    unfinished.replace(target)

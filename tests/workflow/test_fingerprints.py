@@ -1,0 +1,176 @@
+"""What a user of Snakemake does to a finished run, and what the fingerprints make of it."""
+
+import json
+import os
+import re
+import shutil
+import time
+
+import pytest
+
+from tests.workflow.conftest import REPOSITORY
+from tests.workflow.project import MODULE, SUP, TABLE, Project, optimized
+
+pytestmark = pytest.mark.workflow
+
+RECORD = SUP.replace(".safetensors", ".json")
+JOB = "train_sup/own/mine/tile16_eps0.02_seed0"
+WORK = (SUP, RECORD, f"logs/{JOB}.log", f"benchmarks/{JOB}.tsv")
+
+
+@pytest.fixture(scope="module")
+def finished(tmp_path_factory):
+    project = Project(tmp_path_factory.mktemp("finished"))
+    assert optimized(project.make(TABLE)) == {0.02}
+    return project.folder
+
+
+@pytest.fixture
+def project(finished, tmp_path):
+    return Project(shutil.copytree(finished, tmp_path / "project"))
+
+
+def files(folder):
+    return {file: (file.read_bytes(), file.stat().st_mtime_ns) for file in folder.rglob("*") if file.is_file()}
+
+
+def test_a_dry_run_names_each_change_and_writes_no_result(project):
+    shutil.rmtree(project.folder / ".snakemake")
+    project.change(steps=2, weights=1, sharpness=5, truth=3, code=2)
+    before = files(project.path("results"))
+    said = project.plan(TABLE).text
+    for change in ("steps 1 → 2", "weights/mine.safetensors", "code/sharpness.txt", "pairs in pairs", "the code of"):
+        assert re.search(f"Changed for .*{change}", said)
+    assert files(project.path("results")) == before
+
+
+def test_a_job_that_is_planned_in_vain_keeps_its_result_log_and_time(project):
+    before = list(map(project.read, WORK))
+    shutil.rmtree(project.path("results") / "weights")
+    assert f"{SUP}: is kept" in project.make(SUP, "--forcerun", "index_dataset", snakefile=MODULE)
+    assert list(map(project.read, WORK)) == before
+    assert not [*project.folder.rglob(".kept*"), *project.folder.rglob("replaced*")]
+
+
+def test_a_sup_outlasts_a_killed_job_that_was_to_replace_it(project):
+    before = project.read(RECORD)
+    project.change(steps=2)
+    killed = project.run(SUP, power_fails="attack")
+    assert re.search("replacing the SUP .* attack.steps 1 → 2", killed.stdout)
+    assert not (project.folder / SUP).exists()
+    project.change(steps=1)
+    assert not optimized(project.make(SUP))
+    assert project.read(RECORD) == before
+
+
+def test_moved_files_need_no_job(project):
+    for place in project.places:
+        project.move(place)
+    assert "Nothing to be done" in project.make(TABLE)
+    assert b"pairs_/left" in project.read("results/manifests/mine/train.csv")
+
+
+@pytest.mark.promise
+def test_what_the_user_forces_or_deletes_is_computed_and_three_copies_stay(project):
+    for options in (["--forcerun", "train_sup"], ["--force"], ["--forceall"], ["--forcerun", f"./{SUP}"]):
+        assert optimized(project.make(SUP, *options))
+    project.make(SUP, "--delete-all-output")
+    assert optimized(project.make(SUP))
+    for steps in (2, 3, 4, 5):
+        project.change(steps=steps)
+        project.make(SUP)
+    copies = [json.loads(file.read_text()) for file in project.path("results").glob("replaced_sups/**/sup.json")]
+    assert sorted(copy["settings"]["params"]["attack"]["steps"] for copy in copies) == [2, 3, 4]
+
+
+@pytest.mark.promise
+def test_settings_can_be_ignored_for_one_run_or_touched_for_good(project):
+    before = project.read(SUP)
+    project.change(steps=2)
+    assert "Nothing to be done" in project.make(TABLE, "--rerun-triggers", "mtime", "input")
+    project.make(TABLE, "--touch")
+    assert json.loads(project.read(RECORD))["fingerprint"]["touched"]
+    assert b"touched" not in project.read("results/tables/transfer.json")
+    assert (project.plan(TABLE).rules, project.read(SUP)) == ({}, before)
+    project.change(steps=3)
+    assert project.plan(SUP).rules == {"train_sup": 1}
+
+
+@pytest.mark.promise
+def test_a_result_without_a_record_is_kept_with_a_warning_until_something_changes(project):
+    (project.folder / RECORD).unlink()
+    for options in (["--forcerun", "bundled_weights"], []):
+        said = project.make(TABLE, *options)
+        assert f"no record tells what it was made from. To make it again, add --forcerun {SUP}" in said
+        assert not optimized(said)
+    project.change(steps=2)
+    assert optimized(project.make(SUP))
+    assert "no record" not in project.plan(SUP).text
+
+
+@pytest.mark.promise
+def test_an_absent_data_set_keeps_its_hash_unless_other_frames_are_chosen(project):
+    shutil.rmtree(project.path("pairs"))
+    shutil.rmtree(project.path("results") / "weights")
+    said = project.make(TABLE)
+    assert "Data set mine is absent from pairs" in said
+    assert not optimized(said)
+    project.state["test_frames"] = "2:"
+    refused = project.run(TABLE)
+    assert refused.returncode != 0
+    assert "datasets.mine.root" in refused.stdout
+
+
+@pytest.mark.promise
+def test_a_stale_result_from_the_future_is_made_again(project):
+    for path in [*(project.folder / SUP).parent.iterdir(), project.folder / WORK[-1]]:
+        os.utime(path, (0, time.time() + 10**5))
+    project.change(steps=2)
+    assert optimized(project.make(SUP))
+
+
+@pytest.mark.promise
+def test_rendered_scenes_move_with_the_results(project):
+    scenes = {"layout": "synthetic", "scene": "things", "splits": {"train": 2, "test": 1}}
+    project.more = {"datasets": {"mine": scenes}}
+    project.make(SUP)
+    project.move("results")
+    project.change(epsilons=(0.02, 0.05))
+    assert optimized(project.make(SUP, SUP.replace("0.02", "0.05"))) == {0.05}
+    next(project.path("results").glob("data/mine/train/image_2/*.png")).unlink()
+    said = project.make(SUP)
+    assert "Changed for render_scenes" in said
+    assert not optimized(said)
+
+
+@pytest.mark.promise
+def test_the_manuals_rule_of_ones_own(project):
+    page = (REPOSITORY / "docs/how-to/own-rule.md").read_text(encoding="utf-8")
+    snakefile, script = re.findall("```python\n(.*?)```", page, re.DOTALL)
+    (project.folder / "worst_rows.py").write_text(script)
+    rows = "results/worst_rows.csv"
+    project.make(rows, snakefile=snakefile)
+    assert project.read(rows).count(b"\n") < project.read(TABLE).count(b"\n")
+    shutil.rmtree(project.folder / ".snakemake")
+    assert project.plan(rows, snakefile=snakefile).rules == {}
+    assert "least_d1 50 → 0" in project.make(rows, snakefile=snakefile.replace("=50", "=0"))
+    assert project.read(rows).count(b"\n") == project.read(TABLE).count(b"\n")
+
+
+@pytest.mark.promise
+def test_a_renamed_data_set_keeps_its_sups_trainings_and_errors(project):
+    def run(dataset):
+        project.change(dataset=dataset)
+        networks = project.config()["networks"]
+        networks["own"]["weights"]["trained"] = {"train": "short"}
+        splits = [{"dataset": dataset, "split": "train"}]
+        recipe = {"datasets": splits, "validation": splits, "crop_size": [16, 32], "steps": 2, "batch": 1}
+        project.more = {"networks": networks, "training": {"short": recipe | {"learning_rate": 0.001}}}
+        return project.make(TABLE, "results/weights/own/trained.safetensors")
+
+    run("mine")
+    said = run("yours")
+    assert not optimized(said)
+    assert "trained.safetensors: is kept" in said
+    assert "own: 1 perturbations, 1 of them measured before" in said
+    assert b"\nyours," in project.read(TABLE)
