@@ -52,6 +52,7 @@ class BuildWithFiles(build_py):
         super().run()
         if self.editable_mode:
             return
+        runpy.run_path("supcore/earlier/_stubs.py")["write_stubs"](Path(self.build_lib), of_wheel=True)
         copies = Path(self.build_lib, "supcore/shipped_files")
         shutil.rmtree(copies, ignore_errors=True)  # of an earlier build
         for file in shipped_files():

@@ -7,6 +7,7 @@ from supcore.networks import load_weights, save_weights
 from supcore.networks.loading.pretrained import verify_hash
 from supcore.networks.own.builders import check_conventions
 from supcore.networks.registry import is_onnx_file, is_own
+from supcore.running.device import seed_everything
 from supcore.workflow.jobs.job import job
 from supcore.workflow.jobs.networks import new_network, overlooked_options
 from supcore.workflow.planning.configured_files import file_content
@@ -16,7 +17,8 @@ with job(snakemake) as running:
     architecture = params.network["architecture"]
 
     # The network with these weights. Released ones were downloaded, others lie where the configuration says.
-    network = new_network(params.network, "cpu")
+    seed_everything(0)  # a file may leave a part of the network as it was built
+    network = new_network(params.network, "cpu", awaits_weights=True)
     checkpoint = snakemake.input.get("checkpoint") or resolve_path(params.places["file"])
     if params.get("content") and file_content(checkpoint) != params.content:
         raise SupError(f"{checkpoint}: has changed since this run was planned; start the run again")
@@ -43,6 +45,8 @@ with job(snakemake) as running:
 
     # Later jobs do not probe again, but must know if the range of values is a guess.
     save_weights(
-        network, snakemake.output.weights, {"open_ranges": network._open_ranges} if network._open_ranges else {}
+        network,
+        snakemake.output.weights,
+        {"open_ranges": network._foreign.open_ranges} if network._foreign.open_ranges else {},
     )
     running.log.info("%s: %d parameters, %d unused entries", architecture, count, len(unused_entries))

@@ -1,8 +1,7 @@
 """Store the weights that a network starts with, seeded; none for one without parameters."""
 
-import torch
-
 from supcore.networks import save_weights
+from supcore.running.device import seed_everything
 from supcore.running.seeding import derived_seed
 from supcore.workflow.jobs.job import job
 from supcore.workflow.jobs.networks import new_network
@@ -10,7 +9,7 @@ from supcore.workflow.jobs.networks import new_network
 with job(snakemake) as running:
     params = snakemake.params
     wildcards = snakemake.wildcards
-    torch.manual_seed(derived_seed(params.seed, wildcards.network, wildcards.weights))
+    seed_everything(derived_seed(params.seed, wildcards.network, wildcards.weights))
     network = new_network(params.network, "cpu")
     save_weights(network, snakemake.output.weights)
     count = sum(parameter.numel() for parameter in network.parameters())

@@ -95,7 +95,7 @@ def gradients_of(loss: Tensor, images: Sequence[Tensor], network: StereoNetwork)
     """
     gradients: Sequence[Tensor | None] = [None] * len(images)
     if loss.requires_grad:
-        gradients = network._gradients(loss, images)
+        gradients = network._foreign.gradients(network, loss, images)
     if all(gradient is None for gradient in gradients):
         raise SupError(f"{describe(network)}: its output has no gradient; {_WITHOUT_GRADIENT}")
 

@@ -8,10 +8,9 @@ from torch import Tensor
 from supcore.checking.doubts import Doubt, report
 from supcore.metrics import d1_error
 from supcore.networks import StereoNetwork
-from supcore.networks.modes import evaluation_mode
 from supcore.networks.output_checks import network_name
+from supcore.networks.repetition import repeatable_prediction
 from supcore.ops.convolution_kernels import VARIABLE
-from supcore.running.device import forked_random_state
 
 MOST_CHANGED_BY_KERNELS = 1.0  # D1 in percent
 
@@ -23,14 +22,10 @@ def seeded_prediction(network: StereoNetwork, seed: int, left: Tensor, right: Te
 
 def compare_with_search(network: StereoNetwork, left: Tensor, right: Tensor) -> None:
     """Doubt an attack whose searches saw other disparities for its N×3×H×W perturbed views than are reported."""
-    if not network._search_options:
+    if not network._foreign.search_options:
         return
-    maps = []
-    for options in ({}, network._search_options):
-        with evaluation_mode(network), forked_random_state(network.device):
-            torch.manual_seed(0)
-            maps.append(seeded_prediction(network, 0, left, right, **options))
-    reported, searched = maps
+    reported = repeatable_prediction(network, left, right)
+    searched = repeatable_prediction(network, left, right, **network._foreign.search_options)
     changed = float(d1_error(searched, reported).mean())
     if changed > MOST_CHANGED_BY_KERNELS:
         text = (

@@ -16,7 +16,6 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from supcore.attack.attacked_networks import frozen
-from supcore.attack.predictions import seeded_prediction
 from supcore.attack.stripe.stripe_patterns import fixed_stripes
 from supcore.attack.stripe.stripes import draw_stripes
 from supcore.data.dataset import StereoPair, stack_pairs
@@ -25,7 +24,8 @@ from supcore.metrics import d1_error, valid_pixels
 from supcore.networks import StereoNetwork
 from supcore.networks.base import stated
 from supcore.networks.finite_differences import slope_ratios
-from supcore.running.device import forked_random_state
+from supcore.networks.repetition import repeatable_prediction
+from supcore.running.device import forked_random_state, seed_everything
 
 GRAY_LEVEL = 1 / 255
 
@@ -69,9 +69,7 @@ def predict(network: StereoNetwork, left: Tensor, right: Tensor, draw: int = 0) 
         right: the same shape.
         draw: seed of everything random in the network.
     """
-    with forked_random_state(left.device):
-        torch.manual_seed(draw)
-        return seeded_prediction(network, draw, left, right)
+    return repeatable_prediction(network, left, right, draw)
 
 
 def change_again(network: StereoNetwork, left: Tensor, right: Tensor) -> float:
@@ -189,7 +187,7 @@ def gradient(network: StereoNetwork, left: Tensor, right: Tensor) -> Tensor:
     gradients = []
     with frozen(network, pixels=left[0, 0].numel()), forked_random_state(left.device):
         for one_left, one_right in zip(left.split(1), right.split(1), strict=True):
-            torch.manual_seed(0)
+            seed_everything(0)
             views = torch.stack((one_left, one_right), dim=1).requires_grad_()
             random_options = network.random_options(torch.Generator().manual_seed(0))
             try:
@@ -198,7 +196,7 @@ def gradient(network: StereoNetwork, left: Tensor, right: Tensor) -> Tensor:
                 return no_gradient
             if not disparity.requires_grad:
                 return no_gradient
-            (pair_gradient,) = network._gradients(disparity.mean(), [views])
+            (pair_gradient,) = network._foreign.gradients(network, disparity.mean(), [views])
             if pair_gradient is None or not pair_gradient.isfinite().all():
                 return no_gradient
             gradients.append(pair_gradient)

@@ -9,7 +9,6 @@ from pathlib import Path
 from typing import Any
 
 import pandas as pd
-import torch
 
 from supcore.attack.attacked_networks import frozen
 from supcore.benchmark import checks
@@ -41,7 +40,7 @@ from supcore.evaluation.predictions import judge_matcher
 from supcore.networks import StereoNetwork
 from supcore.networks.base import precision_of, stated
 from supcore.networks.registry import is_onnx_file
-from supcore.running.device import forked_random_state
+from supcore.running.device import forked_random_state, seed_everything
 from supcore.running.resume import OWN_CODE_KEY, network_identity
 from supcore.running.stage_versions import versions_of
 from supcore.sup_names import epsilon_text
@@ -126,9 +125,10 @@ def benchmark(
     verdict |= {"dataset": chosen.dataset, "reference": reference_for(chosen.tested), "epsilon": epsilon_text(EPSILON)}
 
     with frozen(network), forked_random_state(network.device), noting_doubts() as doubts:
+        network._foreign.was_repeated = True  # the checks below do that, and more
         check_range(network, chosen.tested)
         judge_matcher(network, chosen.tested)
-        torch.manual_seed(0)  # for networks that take their random numbers from PyTorch itself
+        seed_everything(0)  # for networks that draw from the global random numbers
         progress("checks")
         numbers, seconds, batches = _check(network, chosen)
         has_gradient = numbers.get("largest_gradient", 0.0) > 0
@@ -138,7 +138,7 @@ def benchmark(
         run = Run(seed, Progress(log))
         run.batches = batches
         if seed != 0:  # the checks are the same for all seeds
-            torch.manual_seed(run.seed_of(0))
+            seed_everything(run.seed_of(0))
         attacks: UniversalAttacks | Version2
         if protocol == 2:
             attacks = Version2(network, chosen, has_gradient, run)

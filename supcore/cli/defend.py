@@ -148,6 +148,7 @@ def defend(
     from supcore.evaluation.predictions import judge_matcher
     from supcore.networks import save_weights
     from supcore.networks.registry import is_onnx_file
+    from supcore.networks.repetition import doubt_repetition
     from supcore.running.progress import StepProgress
     from supcore.training import TrainingOptions, train_stereo
     from supcore.training.labels import MOST_PAIRS
@@ -201,6 +202,7 @@ def defend(
     check_range(model, pairs)
     if list(model.parameters()):  # otherwise the training refuses it
         judge_matcher(model, checked)
+        doubt_repetition(model, *checked[0].views(model.device))
 
     # Train.
     used_count = min(len(pairs), MOST_PAIRS) if is_universal else len(pairs)

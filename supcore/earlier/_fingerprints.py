@@ -4,10 +4,12 @@ import re
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import replace
+from functools import cache
 from pathlib import Path
 from typing import Any
 
 from supcore.files import read_json, sha256
+from supcore.files.package_files import resolve_path
 from supcore.imports.own_sources import own_sources
 from supcore.networks.registry import is_onnx_file, is_own
 from supcore.running.fingerprint import fingerprint_of
@@ -18,6 +20,8 @@ from supcore.workflow.fingerprints._record import Hashes, Record, Result, select
 _FORMAT = 3  # or an earlier one
 # What releases that did not record these settings have used.
 _UNRECORDED: dict[str, Any] = {"threads": 1, "metrics": [], "store_clean": False}
+# Signs of code whose `eval()` computes from its weights, or that may write into what a GPU would have copied.
+_HABITS = re.compile(r"def (train|eval)\(self|loralib|levit|tiny_?vit|\.cuda\(|\.to\(.cuda", re.IGNORECASE)
 
 
 def read_earlier_record(
@@ -157,20 +161,28 @@ def _mark_corrections(result: Result, record: Record, release: str) -> None:
     elif corrected:
         stage = "onnx" if is_onnx_file(corrected[0]) else "modules"
         record.settings["versions"] = record.settings["versions"] | {stage: 0}
-    elif result.rule.endswith("untrained_weights") and re.search(r"\bload\w*\(", _source(names[0])):
+    if result.rule.endswith("untrained_weights") and re.search(r"\bload\w*\(", _source(names[0])):
         record.inputs["files that its code has read unseen"] = [None]
 
 
 def _was_corrected(name: str, release: str) -> bool:
-    if release == "0.6.0" or not (is_own(name) or is_onnx_file(name)):
-        return False
     if is_onnx_file(name):
-        return True
+        file = Path(resolve_path(name))
+        return release != "0.6.0" or (file.is_file() and _has_instance_norm(file))
     source = _source(name)
+    if _HABITS.search(source):
+        return True
+    if release == "0.6.0" or not source:
+        return False
     if release != "0.6.0.dev0":  # the first release that took plain modules
         return "image_mean" in source
     is_subclass = re.search(rf"class {re.escape(name.rpartition(':')[2])}\((?![\w.]*Module\))", source)
-    return not is_subclass or "supcore" not in source or "def train(" in source
+    return not is_subclass or "supcore" not in source
+
+
+@cache
+def _has_instance_norm(file: Path) -> bool:
+    return b"InstanceNormalization" in file.read_bytes()
 
 
 def _source(name: str) -> str:

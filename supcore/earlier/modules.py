@@ -21,6 +21,7 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any
 
+from supcore.earlier._safe_globals import offer_earlier_paths
 from supcore.earlier.moved import MOVED
 
 # What is found here says in its documentation what to write today.
@@ -64,12 +65,26 @@ class EarlierModules(MetaPathFinder, Loader):
         changed.update(path.rpartition(".")[0] for path in MOVED)
         return changed | {MOVED[path] for path in changed & MOVED.keys()}
 
+    @cached_property
+    def earlier_paths(self) -> dict[str, list[str]]:
+        """The earlier paths of the names that have moved by themselves, by their paths of today."""
+        paths: dict[str, list[str]] = {}
+        for module, names in self.names["moved"].items():
+            for name, today in names.items():
+                paths.setdefault(today, []).append(f"{module}.{name}")
+        return paths
+
+    @cached_property
+    def new_homes(self) -> set[str]:
+        """Modules whose classes files of ``torch.save`` may name by other paths."""
+        return {*MOVED.values(), *(path.rpartition(".")[0] for path in self.earlier_paths)}
+
     def find_spec(self, name: str, path: Any = None, target: Any = None) -> ModuleSpec | None:
         """Find a module that has moved or lost names; None leaves it to Python."""
         if name in MOVED:
             todays: Any = find_spec(MOVED[name])
             return ModuleSpec(name, _SameModule(todays), origin=todays.origin)
-        if not _is_todays(name) or name not in self.changed_modules:
+        if not _is_todays(name) or not (name in self.changed_modules or name in self.new_homes):
             return None
         existing = PathFinder.find_spec(name, path, target)
         if existing is None or not isinstance(existing.loader, SourceFileLoader):
@@ -163,4 +178,7 @@ class _WithEarlierNames(SourceFileLoader):
 
     def exec_module(self, module: ModuleType) -> None:
         super().exec_module(module)
-        self.finder.exec_module(module)
+        if module.__name__ in self.finder.changed_modules:
+            self.finder.exec_module(module)
+        earlier_modules = [path for path, today in MOVED.items() if today == module.__name__]
+        offer_earlier_paths(module, earlier_modules, self.finder.earlier_paths)

@@ -3,6 +3,7 @@
 Only a user's own ``torch.load(path, weights_only=False)`` opens such files, since that runs code from them.
 """
 
+from collections.abc import Callable
 from dataclasses import fields
 from typing import Any, ClassVar
 
@@ -13,6 +14,25 @@ from supcore.imports import import_from
 
 _CONTAINERS = (nn.Module, nn.Sequential, nn.ModuleList, nn.ModuleDict)
 _OF_EVERY_MODULE = frozenset(vars(nn.Module()))
+# Attributes of networks up to 0.6.0, and their names in the collaborator that has them today.
+_OF_COLLABORATOR = {
+    "_surroundings": "surroundings",
+    "_foreign_kernels": "kernels",
+    "_search_options": "search_options",
+    "_saved_part": "saved_part",
+    "_open_ranges": "open_ranges",
+}
+
+
+def set_earlier_state(todays: Callable[..., None], network: Any, state: dict[str, Any]) -> None:
+    """Adapts ``StereoNetwork.__setstate__``."""
+    foreign = state.get("_foreign")
+    if foreign is None:
+        foreign = {"saved_part": "net"} if "_is_complete" in state else {}  # a user's module
+        foreign |= {name: state.pop(earlier) for earlier, name in _OF_COLLABORATOR.items() if earlier in state}
+    elif not isinstance(foreign, dict):  # a subclass has a `__getstate__` of its own
+        foreign = vars(foreign)
+    todays(network, state | {"_foreign": foreign})
 
 
 def renew_layers(network: Any) -> None:

@@ -7,6 +7,7 @@ larger error, and the clean error under each range that remains is told.
 import logging
 from collections.abc import Iterator, Sequence
 from statistics import fmean
+from typing import Any, cast
 
 import numpy as np
 import torch
@@ -16,10 +17,9 @@ from supcore.checking.doubts import Doubt, report
 from supcore.data.dataset import StereoDataset, StereoPair
 from supcore.metrics import d1_error, valid_pixels
 from supcore.networks import StereoNetwork
-from supcore.networks.modes import evaluation_mode
 from supcore.networks.output_checks import network_name
 from supcore.networks.probe.probing import RIVAL, KnownPair
-from supcore.running.device import forked_random_state
+from supcore.networks.repetition import repeatable_prediction
 
 logger = logging.getLogger(__name__)
 
@@ -38,7 +38,7 @@ def choose_range(network: StereoNetwork, pairs: Pairs) -> None:
     if plausible and network.options.values not in plausible and _with_truth(_spread(pairs, JUDGED_PAIRS)):
         text = "%s: takes values=%s, since %s is clearly worse on these pairs; if you know better, give it as --option"
         logger.warning(text, network_name(network), plausible[0], network.options.values)
-        network._use_range(plausible[0])
+        cast(Any, network)._use_range(plausible[0])
 
 
 def doubt_guess(network: StereoNetwork, pairs: Pairs, most_pairs: int = MOST_PAIRS) -> None:
@@ -78,8 +78,8 @@ def cost_of_guess(network: StereoNetwork, pairs: Pairs, most_pairs: int = MOST_P
 
 def _plausible_ranges(network: StereoNetwork, pairs: Pairs) -> list[str]:
     """Those that neither the probe nor some of these pairs rule out, the best first; none if the range is known."""
-    network._complete_options()
-    errors = dict(network._open_ranges)
+    network._foreign.complete_options(network)
+    errors = dict(network._foreign.open_ranges)
     judged = _with_truth(_spread(pairs, JUDGED_PAIRS)) if errors else []
     if judged:
         truths = [torch.where(valid_pixels(pair.disparity), pair.disparity, torch.nan)[None] for pair in judged]
@@ -99,13 +99,11 @@ def _predictions(network: StereoNetwork, values: str, pairs: Sequence[StereoPair
     """1×1×H×W on the CPU for each pair, with one range. The network keeps its own."""
     taken = network.options.values
     for pair in pairs:
-        network._use_range(values)
+        cast(Any, network)._use_range(values)
         try:
-            with evaluation_mode(network), forked_random_state(network.device):
-                torch.manual_seed(0)
-                disparity = network.predict(*pair.views(network.device))
+            disparity = repeatable_prediction(network, *pair.views(network.device), as_evaluated=True)
         finally:
-            network._use_range(taken)
+            cast(Any, network)._use_range(taken)
         yield disparity.cpu()
 
 

@@ -97,7 +97,8 @@ def _is_users(file: Path) -> bool:
     """Whether a file is no part of the system, of a package, or of the settings and caches that packages keep."""
     if is_installed(file) or file.parent.suffix in (".egg-info", ".dist-info") or ".snakemake" in file.parts:
         return False
-    others = [*_SYSTEM, Path(__file__).parents[1], SHIPPED / "config/weights.yaml", SHIPPED / "resources/streets"]
+    others: list[Any] = [*_SYSTEM, Path(__file__).parents[1]]
+    others += [SHIPPED / "config/weights.yaml", SHIPPED / "resources/streets"]
     others += [Path.home() / ".cache", Path.home() / ".config"]
     others += filter(None, map(os.environ.get, ("XDG_CACHE_HOME", "XDG_CONFIG_HOME", "TORCH_EXTENSIONS_DIR")))
     return not any(map(file.is_relative_to, others))

@@ -24,12 +24,22 @@ def located(name: str) -> tuple[Path | None, str]:
     top = Path(os.path.normpath(file)).with_suffix("")
     parts = [top.name]
     is_in_package = bool(re.search(rb"^from \.", file.read_bytes(), re.MULTILINE))
+    if not is_in_package and _imports_neighbor_in_src(file):
+        return top.parent, top.name
     # Many repositories have an __init__.py at their top, which is no package.
     while is_in_package or ((top.parent / "__init__.py").is_file() and not _is_top(top.parent)):
         top = top.parent
         parts.insert(0, top.name)
         is_in_package = False
     return top.parent, ".".join(parts).removesuffix(".__init__")
+
+
+def _imports_neighbor_in_src(file: Path) -> bool:
+    """Whether a file in ``src`` imports a package beside it by its own name. Then ``src`` itself is no package."""
+    if file.parent.name != "src":
+        return False
+    names = re.findall(r"^(?:from|import) (\w+)", file.read_text(encoding="utf-8", errors="replace"), re.MULTILINE)
+    return "src" not in names and any((file.parent / name / "__init__.py").is_file() for name in names)
 
 
 def _is_top(folder: Path) -> bool:

@@ -2,10 +2,9 @@
 
 import warnings
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Collection, Mapping, Sequence, Sized
-from contextlib import AbstractContextManager, nullcontext
+from collections.abc import Callable, Mapping, Sequence, Sized
+from contextlib import nullcontext
 from dataclasses import dataclass
-from functools import partial
 from numbers import Integral
 from typing import Any, ClassVar, Literal
 
@@ -15,9 +14,10 @@ from torch import Tensor, nn
 
 from supcore.checking.inputs import IMAGENET_MEAN as IMAGENET_MEAN
 from supcore.checking.inputs import PairCheck
+from supcore.earlier.adapters import adapted_by
 from supcore.errors import NoGradientError, SupError
 from supcore.networks._markers import find_marker
-from supcore.networks.backward import image_gradients
+from supcore.networks.foreign import Foreign
 from supcore.ops.convolution_kernels import faster_precision
 from supcore.running.device import at_least_float32
 
@@ -112,20 +112,14 @@ class StereoNetwork(nn.Module, ABC):
     architecture: str | None = None
     precision: Precision = "float32"
     _has_few_channels: ClassVar[bool] = False  # so that most layers are fastest with the channels first
-    # What `accelerate` sets: the entries of the state dict that it has folded away, and what runs code of a user.
-    _folded_entries: tuple[str, ...] = ()
-    _foreign_kernels: Callable[..., list[Tensor]] | None = None
-    _surroundings: Any = None  # the Surroundings of a user's code
-    _search_options: Mapping[str, bool] = {}  # of predictions that only rank perturbations
-    _saved_part: str = ""  # the module whose names its files of weights have
-    # If its range of values is a guess: all that it may be, each with the error on a pair of known disparity.
-    _open_ranges: Mapping[str, float] = {}
+    _folded_entries: tuple[str, ...] = ()  # of the state dict, which `accelerate` has folded away
     _mean: Tensor
     _std: Tensor
 
     def __init__(self) -> None:
         super().__init__()
         self._check_pair = PairCheck()
+        self._foreign = Foreign()
         # These buffers are not saved, since the authors' checkpoints lack them.
         for name, values in (("_mean", self.image_mean), ("_std", self.image_std)):
             # Images are cast to the type of the mean, which must not be that of whole numbers such as (0, 0, 0).
@@ -133,11 +127,13 @@ class StereoNetwork(nn.Module, ABC):
             self.register_buffer(name, channels.view(1, 3, 1, 1), persistent=False)
 
     def __getstate__(self) -> dict[str, Any]:
-        return {**self.__dict__, "_layers": LAYERS}
+        # As plain values, so that a user of ``torch.load(weights_only=True)`` need not allow one more class.
+        return {**self.__dict__, "_foreign": vars(self._foreign), "_layers": LAYERS}
 
+    @adapted_by("saved_networks.set_earlier_state")
     def __setstate__(self, state: dict[str, Any]) -> None:
         layers = state.pop("_layers", None)
-        super().__setstate__(state)
+        super().__setstate__(state | {"_foreign": Foreign(**state["_foreign"])})
         if layers != LAYERS:
             # The network comes from a file of an earlier version, and only this method sees the number in it.
             from supcore.earlier.saved_networks import renew_layers
@@ -150,37 +146,8 @@ class StereoNetwork(nn.Module, ABC):
         super()._load_from_state_dict(state_dict, prefix, *args, **kwargs)
 
     def _apply(self, fn: Callable[[Tensor], Tensor], *args: Any, **kwargs: Any) -> Any:
-        if self._surroundings is not None:
-            # Such code makes tensors on the GPU instead of registering them, and got them on the CPU.
-            for layer in self.modules():
-                tensors = {name: value for name, value in vars(layer).items() if type(value) is Tensor}
-                vars(layer).update({name: value.to(fn(value).device) for name, value in tensors.items()})
+        self._foreign.move_constants(self, fn)
         return super()._apply(fn, *args, **kwargs)
-
-    def _complete_options(self) -> None:
-        """Find the options that depend on the weights, if there are any."""
-
-    def _use_range(self, values: str) -> None:
-        """Take another one of the ``_open_ranges``."""
-
-    def _follow_names(self, names: Collection[str]) -> None:
-        """Learn the names in the file that its weights were loaded from."""
-
-    def _gradients(self, loss: Tensor, images: Sequence[Tensor]) -> Sequence[Tensor | None]:
-        """The gradients of a scalar with respect to images; None for those that it ignores."""
-        if self._surroundings is None or not all(image.is_leaf for image in images):
-            return torch.autograd.grad(loss, images, allow_unused=True)
-        with self._surrounded():
-            return image_gradients(loss, images, self)
-
-    def _at_home(self, function: Callable[[], Any]) -> Any:
-        """Call a user's code, which may open files by paths that begin in its repository."""
-        return function() if self._surroundings is None else self._surroundings.repository.at_home(function)
-
-    def _surrounded(self) -> AbstractContextManager[None]:
-        """The context for calls of a user's code."""
-        context: AbstractContextManager[None] = nullcontext()
-        return context if self._surroundings is None else self._surroundings(self.device)
 
     @property
     def device(self) -> torch.device:
@@ -231,7 +198,7 @@ class StereoNetwork(nn.Module, ABC):
     def _run(self, left: Tensor, right: Tensor, extra_block: bool, **options: Any) -> list[Tensor]:
         """From images in [0, 1] to all disparity maps that :meth:`estimate` returns, in pixels of these images."""
         self._check_pair(left, right)
-        self._complete_options()
+        self._foreign.complete_options(self)
         height, width = left.shape[-2:]
         self.__check_size(height, width)
 
@@ -285,9 +252,8 @@ class StereoNetwork(nn.Module, ABC):
 
         # Estimate.
         try:
-            with self._autocast(left.device), self._surrounded():
-                estimate = self.estimate if self._foreign_kernels is None else partial(self._foreign_kernels, self)
-                maps = self._at_home(partial(estimate, left, right, **options))
+            with self._autocast(left.device):
+                maps = self._foreign.estimate(self, left, right, **options)
         except RuntimeError as error:
             if "numpy() on Tensor that requires grad" not in str(error):
                 raise
@@ -374,7 +340,7 @@ def precision_of(network: StereoNetwork) -> str:
     """The precision that a network computes in, with ``auto`` decided."""
     if network.precision != "auto":
         return network.precision
-    return faster_precision(network.device, network.is_accelerated or network._foreign_kernels is not None)
+    return faster_precision(network.device, network.is_accelerated or network._foreign.kernels is not None)
 
 
 def folded_error(network: StereoNetwork, action: str) -> SupError:

@@ -256,6 +256,8 @@ class RAFTStereoOptions(IterativeOptions):
         context_norm: norm of the context encoder, "batch", which is frozen, or "instance".
         shared_backbone: compute the features to match and the context by one encoder.
         slow_fast: update the coarser states more often than the finest one.
+        detach_flow: stop gradients at the disparity between iterations, as published. Without that, they are the true
+            gradients of the prediction, which is the same.
     """
 
     halvings: int = 2
@@ -263,6 +265,7 @@ class RAFTStereoOptions(IterativeOptions):
     context_norm: str = "batch"
     shared_backbone: bool = False
     slow_fast: bool = False
+    detach_flow: bool = field(default=True, metadata=ONLY_IF_SET)
 
     def __post_init__(self) -> None:
         super().__post_init__()
@@ -277,10 +280,13 @@ class IGEVStereoOptions(IterativeOptions):
     Attributes:
         max_disparity: number of disparities in the cost volume, in pixels from 0 up; a multiple of 32. The iterations
             may exceed it.
+        detach_flow: stop gradients at the disparity between iterations, as published. Without that, they are the true
+            gradients of the prediction, which is the same.
     """
 
     correlation_levels: int = 2
     max_disparity: int = 192
+    detach_flow: bool = field(default=True, metadata=ONLY_IF_SET)
 
     def __post_init__(self) -> None:
         super().__post_init__()

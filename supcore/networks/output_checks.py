@@ -50,7 +50,7 @@ def check_finite(name: str, disparity: Tensor) -> None:
     if not disparity.isfinite().all():
         raise SupError(
             f"{name}: predicts disparities that are not finite (NaN or infinite); check its weights. If they mean no "
-            f"match, {_filling(name)}"
+            f"match, {_filling(name)}. Images of {disparity.shape[-2]}x{disparity.shape[-1]} may also be too small"
         )
 
 

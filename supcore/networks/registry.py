@@ -129,12 +129,15 @@ def is_same_network(name: str, other: str) -> bool:
     return len({re.sub(r"^.*[./](?=[^./]+:)", "", each.replace(".py:", ":")) for each in (name, other)}) == 1
 
 
-def network_of_classes(name: str, class_of_network: Any, class_of_options: Any, options: Mapping[str, Any]) -> Any:
-    """A network of these classes, in evaluation mode."""
+def network_of_classes(
+    name: str, class_of_network: Any, class_of_options: Any, options: Mapping[str, Any], *, as_built: bool = False
+) -> Any:
+    """A network of these classes, in evaluation mode unless ``as_built`` leaves its mode to the class."""
     network_options = make_options(name, find_network(name), class_of_options, options)
     has_options = class_of_options is not NoOptions
     network = class_of_network(network_options) if has_options else class_of_network()
-    network.eval()
+    if not as_built:
+        network.eval()
     if not is_onnx_file(name):  # which has completed them
         network.options = network_options
     network.architecture = name

@@ -1,10 +1,13 @@
 """The processor or GPU: whether it can be used, reproducible sums, and the precision of computations."""
 
 import os
+import random
 import warnings
-from contextlib import AbstractContextManager, nullcontext
+from collections.abc import Iterator
+from contextlib import contextmanager, nullcontext
 from typing import Any, Literal
 
+import numpy as np
 import torch
 from torch import Tensor
 
@@ -49,9 +52,29 @@ def driver_problem() -> str | None:
     )
 
 
-def forked_random_state(device: torch.device) -> AbstractContextManager[None]:
-    """Context after which PyTorch's random numbers are as before, on the CPU and on this device; it starts no other."""
-    return torch.random.fork_rng(devices=[device] if device.type == "cuda" else [])
+@contextmanager
+def forked_random_state(device: torch.device, seed: int | None = None) -> Iterator[None]:
+    """After the block, the random numbers of PyTorch, NumPy and Python are as before. Within it, they follow a seed.
+
+    Of PyTorch's, these are the numbers on the CPU and on this device; it starts no other.
+    """
+    of_python = random.getstate()
+    of_numpy = np.random.get_state()  # noqa: NPY002
+    try:
+        with torch.random.fork_rng(devices=[device] if device.type == "cuda" else []):
+            if seed is not None:
+                seed_everything(seed)
+            yield
+    finally:
+        random.setstate(of_python)
+        np.random.set_state(of_numpy)  # noqa: NPY002
+
+
+def seed_everything(seed: int) -> None:
+    """Seed the global random numbers of PyTorch, NumPy and Python, which a user's code may draw from."""
+    torch.manual_seed(seed % 2**64)
+    random.seed(seed)
+    np.random.seed(seed % 2**32)  # noqa: NPY002
 
 
 def is_exporting() -> bool:

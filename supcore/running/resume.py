@@ -40,8 +40,8 @@ _TENSORS = "tensors.safetensors"
 
 def network_identity(network: nn.Module) -> dict[str, Any]:
     """Class, options, precision, and hashes of the weights and of a user's code: what a result belongs to."""
-    if hasattr(network, "_complete_options"):
-        cast(Any, network)._complete_options()
+    if hasattr(network, "_foreign"):
+        cast(Any, network)._foreign.complete_options(network)
     digest = hashlib.sha256()
     weights = vars(network).get("identifying_weights") or network.state_dict()  # see `accelerate`
     for name, value in _on_cpu(weights).items():

@@ -10,15 +10,14 @@ from safetensors.torch import load_file, save
 from torch import Tensor
 from tqdm import tqdm
 
-from supcore.attack.predictions import seeded_prediction, spread
+from supcore.attack.predictions import spread
 from supcore.checking.doubts import Doubt, report
 from supcore.data.dataset import StereoDataset, StereoPair
 from supcore.errors import SupError, file_errors
 from supcore.metrics import wrong_pixels
 from supcore.networks import StereoNetwork
-from supcore.networks.modes import evaluation_mode
 from supcore.networks.output_checks import network_name
-from supcore.running.device import forked_random_state
+from supcore.networks.repetition import repeatable_prediction
 from supcore.running.progress import StepProgress
 
 MOST_PAIRS = 400  # a training draws few more crops than this, and each pair costs two predictions
@@ -87,11 +86,9 @@ def _check_labeled_share(network: StereoNetwork, share: float) -> None:
 def labeled(network: StereoNetwork, pair: StereoPair, *, uses_truth: bool = True) -> StereoPair:
     """The pair with the network's supported disparities wherever it has no ground truth, or that is not used."""
     left, right = pair.views(network.device)
-    with evaluation_mode(network), forked_random_state(network.device):
-        torch.manual_seed(0)
-        of_left = seeded_prediction(network, 0, left, right)
-        # In a mirror, the right view is the left one.
-        of_right = seeded_prediction(network, 0, right.flip(3), left.flip(3)).flip(3)
+    of_left = repeatable_prediction(network, left, right)
+    # In a mirror, the right view is the left one.
+    of_right = repeatable_prediction(network, right.flip(3), left.flip(3)).flip(3)
     label = supported(of_left, of_right)[0].cpu()
     if uses_truth:
         label = torch.where(pair.disparity > 0, pair.disparity, label)

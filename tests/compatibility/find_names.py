@@ -152,3 +152,4 @@ def table():
 
 if __name__ == "__main__":
     TABLE.write_text(json.dumps(table(), indent=1, sort_keys=True, ensure_ascii=False) + "\n", encoding="utf-8")
+    run_path(str(PACKAGE / "earlier/_stubs.py"))["write_stubs"](PACKAGE.parent)

@@ -1,5 +1,7 @@
 """Networks that ``torch.save(network)`` of an earlier release has saved whole."""
 
+import pickle
+from supcore.checking.doubts import Doubt
 import pytest
 import torch
 from torch import nn
@@ -43,3 +45,13 @@ def test_what_a_user_has_changed_stays_and_the_optimizer_goes_on(tmp_path, monke
     assert opened.note == "run 7"
     assert not any(weight.requires_grad for weight in opened.feature_extraction.parameters())
     assert list(map(id, opened.parameters())) == list(map(id, optimizer.param_groups[0]["params"]))
+
+
+def test_a_class_that_the_user_allows_is_allowed_by_its_earlier_path_and_no_other(tmp_path, monkeypatch):
+    with monkeypatch.context() as earlier:
+        earlier.setattr(Doubt, "__module__", "supcore.doubts")
+        torch.save(Doubt("saved"), tmp_path / "earlier.pt")
+    with torch.serialization.safe_globals([Doubt]):
+        assert torch.load(tmp_path / "earlier.pt", weights_only=True) == Doubt("saved")
+    with pytest.raises(pickle.UnpicklingError, match=r"supcore\.doubts\.Doubt"):
+        torch.load(tmp_path / "earlier.pt", weights_only=True)

@@ -19,6 +19,7 @@ from supcore.data.dataset import StereoDataset
 from supcore.errors import SupError
 from supcore.evaluation.predictions import judge_matcher
 from supcore.networks import StereoNetwork
+from supcore.networks.repetition import doubt_repetition
 from supcore.perturbation import StereoPerturbation
 from supcore.running.resume import load_checkpoint, network_identity, save_checkpoint
 from supcore.running.seeding import derived_seed, torch_generator
@@ -78,6 +79,7 @@ def search_stripes(
 
     for network in networks:
         judge_matcher(network, pairs)
+        doubt_repetition(network, *pairs[0].views(network.device))
     with frozen(*networks):
         images = []
         for index in chosen:

@@ -135,7 +135,7 @@ def optimize_sup(
         perturbation.left, perturbation.right = state.best["tiles"]
         perturbation.train_step = state.best["step"]
     for network in networks:
-        if network._search_options and len(validation):
+        if network._foreign.search_options and len(validation):
             compare_with_search(network, *perturbation(*validation[0].views(device)))
     snapshots = {}
     for step, (left, right) in sorted(state.snapshots.items()):

@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import Callable, Hashable, Iterable, Sequence
-from functools import lru_cache, partial
+from functools import lru_cache
 from statistics import fmean
 from typing import Generic, NamedTuple, TypeVar
 
@@ -18,8 +18,8 @@ from supcore.evaluation.predictions import NOT_FINITE
 from supcore.metrics import bad_pixels, d1_error, valid_pixels
 from supcore.networks import StereoNetwork
 from supcore.networks.output_checks import network_name
+from supcore.networks.repetition import repeatable_prediction
 from supcore.perturbation import StereoPerturbation
-from supcore.running.device import forked_random_state
 
 BAND_HEIGHT = 48  # px, at least; in narrower bands of a collage, a network would see little but seams
 MOST_BANDS = 4
@@ -109,7 +109,7 @@ class Scenes:
 
         def of_batch(batch: Sequence[tuple[Tensor, Mix]]) -> list[float]:
             left, right, reference = self._perturbed(batch)
-            disparity = seeded_prediction(self.network, 0, left, right, **self.network._search_options)
+            disparity = seeded_prediction(self.network, 0, left, right, **self.network._foreign.search_options)
             errors = d1_error(disparity, reference).double()
             if self._with_margin:
                 errors = (errors + bad_pixels(disparity, reference, CLEARLY_WRONG)) / 2
@@ -153,12 +153,8 @@ class Scenes:
             left, right = pair.views(device)
             reference = pair.disparity[None].to(device)
             if not valid_pixels(pair.disparity).any():
-                with forked_random_state(device):  # a resumed run gets here at another time
-                    torch.manual_seed(0)
-                    predict = (
-                        self.network.predict if self._as_evaluated else partial(seeded_prediction, self.network, 0)
-                    )
-                    reference = predict(left, right)
+                # Seeded, since a resumed run gets here at another time.
+                reference = repeatable_prediction(self.network, left, right, as_evaluated=self._as_evaluated)
             self._on_device[index] = Scene(left, right, reference)
         return self._on_device[index]
 

@@ -452,13 +452,15 @@ def chosen_network(
     from supcore.networks.acceleration import accelerate
     from supcore.networks.own.surroundings import building_on
     from supcore.networks.registry import is_own
-    from supcore.running.device import use_full_float32
+    from supcore.running.device import seed_everything, use_full_float32
     from supcore.workflow.jobs.memory import keep_freed_memory
 
     # Prepare the process as the jobs of the workflow do.
     check_device(device)
     use_full_float32()
     keep_freed_memory(of_any_size=only_predicts)
+    context = click.get_current_context(silent=True)
+    seed_everything((context.params.get("seed") if context else None) or 0)  # for a user's network
 
     if ":" in network:
         make_own_code_importable()

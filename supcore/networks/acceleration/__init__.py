@@ -45,8 +45,8 @@ def accelerate(network: StereoNetwork) -> StereoNetwork:
         _compile(part)
         known_parameters.update(part.parameters())
     if any(weight.dim() in CHANNELS_LAST and weight not in known_parameters for weight in network.parameters()):
-        network._foreign_kernels = ForeignKernels(network_name(network))
-        network._search_options = {"is_search": True}
+        network._foreign.kernels = ForeignKernels(network_name(network))
+        network._foreign.search_options = {"is_search": True}
     return network
 
 

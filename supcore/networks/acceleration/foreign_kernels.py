@@ -113,6 +113,6 @@ class _Trial(NamedTuple):
         values = torch.cat([disparity.flatten() for disparity in maps])
         gradient = torch.zeros(1)
         if self.needs_gradient:
-            parts = self.network._gradients(values.mean(), views)
+            parts = self.network._foreign.gradients(self.network, values.mean(), views)
             gradient = torch.cat([torch.zeros_like(self.left) if part is None else part for part in parts])
         return _Outcome(values.detach(), gradient, time.process_time() - started)

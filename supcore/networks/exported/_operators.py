@@ -9,6 +9,7 @@ import torch
 from onnx import helper, numpy_helper
 from onnx2pytorch import ConvertModel
 
+from supcore.errors import NoGradientError
 from supcore.networks.exported.trial import new_session
 
 # The kinds of Resize that it knows, by mode and coordinates, and for nearest neighbors by their rounding.
@@ -27,8 +28,7 @@ def replace_misread_operators(model: onnx.ModelProto) -> None:
     The inputs of the graph have fixed shapes, and what is constant has been computed.
     """
     graph = model.graph
-    misread = [node for node in graph.node if _is_misread(node)]
-    if not misread:
+    if not any(node.op_type == "Resize" or _is_misread(node) for node in graph.node):
         return
     inferred = onnx.shape_inference.infer_shapes(model).graph
     shapes = {tensor.name: list(tensor.dims) for tensor in graph.initializer}
@@ -37,7 +37,9 @@ def replace_misread_operators(model: onnx.ModelProto) -> None:
 
     nodes: list[onnx.NodeProto] = []
     for node in graph.node:
-        shape = shapes.get(node.input[0], []) if _is_misread(node) else []
+        # The kinds of coordinates disagree on where a single row or column lies.
+        shrinks_to_one = node.op_type == "Resize" and 1 in shapes.get(node.output[0], [])[2:]
+        shape = shapes.get(node.input[0], []) if _is_misread(node) or shrinks_to_one else []
         if shape and node.op_type != "Resize":
             next(attribute for attribute in node.attribute if attribute.name == "axis").i += len(shape)
         is_resized_image = node.op_type == "Resize" and len(shape) == 4 and all(shape)
@@ -78,6 +80,9 @@ def _resize_by_products(model: onnx.ModelProto, node: onnx.NodeProto, shape: Seq
     *others, height, width = shape
     if list(resized(np.zeros(shape)).shape[:2]) != others:
         return [node]
+
+    if resized(np.zeros(shape)).any() or not np.allclose(resized(np.ones(shape)), 1, atol=1e-3):
+        raise NoGradientError("it has the operator Resize with a region beyond the image; export it with a padding")
 
     def matrix(axis: int) -> np.ndarray:
         """What becomes of each row or column, side × new side. Every map of a pass carries another one."""

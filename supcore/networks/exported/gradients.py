@@ -124,7 +124,13 @@ def _without_rounding(graph: onnx.GraphProto) -> None:
     for node in graph.node:
         if node.op_type == "QuantizeLinear":
             scale = numpy_helper.to_array(constants[node.input[1]])
-            zero = numpy_helper.to_array(constants[node.input[2]]) if len(node.input) > 2 else np.uint8(0)
+            kind = next((each.i for each in node.attribute if each.name == "output_dtype"), 0) or onnx.TensorProto.UINT8
+            zero = np.zeros((), helper.tensor_dtype_to_np_dtype(kind))
+            if len(node.input) > 2 and node.input[2]:
+                zero = numpy_helper.to_array(constants[node.input[2]])
+            if scale.size > 1 or zero.dtype.kind not in "iu":
+                form = f"with {scale.size} scales to {zero.dtype}"
+                raise NoGradientError(f"it has the operator QuantizeLinear {form}; make a SUP on the float file")
             levels = np.iinfo(zero.dtype)
             bounds = [f"{node.output[0]}_lowest", f"{node.output[0]}_highest"]
             for name, level in zip(bounds, (levels.min, levels.max), strict=True):
@@ -170,4 +176,7 @@ def _without_final_casts(graph: onnx.GraphProto) -> None:
     outputs = {value.name for value in graph.output}
     for node in graph.node:
         if node.op_type == "Cast" and node.output[0] in outputs:
+            kind = onnx.TensorProto.DataType.Name(helper.get_node_attr_value(node, "to"))
+            if kind.startswith(("FLOAT8", "FLOAT4")):
+                raise NoGradientError(f"it ends with the operator Cast to {kind}; export it with outputs in float32")
             node.CopyFrom(helper.make_node("Identity", list(node.input), list(node.output)))

@@ -5,7 +5,6 @@ from collections.abc import Collection, Sequence
 from dataclasses import asdict, replace
 from functools import cache, partial
 from pathlib import Path
-from types import MappingProxyType
 from typing import Any
 
 import torch
@@ -14,6 +13,7 @@ from torch import Tensor
 from supcore.checking.doubts import Doubt, report
 from supcore.errors import NoGradientError, SupError, sanitized
 from supcore.files.package_files import resolve_path
+from supcore.networks.acceleration.foreign_kernels import MOST_GRADIENT_DIFFERENCE
 from supcore.networks.base import StereoNetwork, StereoOutput
 from supcore.networks.exported.gradients import TorchGraph, blamed_operator
 from supcore.networks.exported.normalization import stated_conventions
@@ -52,7 +52,6 @@ class OnnxNetwork(StereoNetwork):
     image_std = (1.0, 1.0, 1.0)
     padding_mode = "replicate"
     padding_side = "bottom right"
-    _search_options = MappingProxyType({"is_search": True})
 
     def __init__(self, options: OnnxNetworkOptions) -> None:
         super().__init__()
@@ -68,7 +67,8 @@ class OnnxNetwork(StereoNetwork):
         stated = {name: value for name, value in stated.items() if getattr(options, name) is None}
         may_be_open = options.image_size is None and self.file.inputs[-1].sides == (None, None)
         found = probe(self.file, replace(options, **stated), has_open_width=may_be_open)
-        self._open_ranges = found.open_ranges
+        self._foreign.open_ranges = found.open_ranges
+        self._foreign.search_options = {"is_search": True}
         self.feeding = found.feeding
         self.reading = found.reading
         self.options = replace(options, **asdict(found.feeding), **asdict(found.reading), sha256=self.file.sha256)
@@ -186,6 +186,8 @@ class OnnxNetwork(StereoNetwork):
             raise NoGradientError(text)
         if not all(gradient.isfinite().all() and gradient.any() for gradient in gradients):
             raise NoGradientError("its gradient is zero or not finite")
+        if by_kernels:
+            self._compare_with_plain(views, torch.stack(gradients))
         self._check_slope(graph, torch.stack(views).detach(), torch.stack(gradients))
         if graph.repetitions > MOST_REPETITIONS:
             text = (
@@ -194,6 +196,19 @@ class OnnxNetwork(StereoNetwork):
             )
             report(Doubt(text))
         return graph
+
+    def _compare_with_plain(self, views: Sequence[Tensor], gradient: Tensor) -> None:
+        """Raise a ``NoGradientError`` unless the 2×1×3×H×W gradient by our kernels is that of the plain conversion."""
+        with torch.inference_mode(False), torch.enable_grad():
+            tensors = self.feeding.tensors(self.file.inputs, *views)
+            try:
+                plain = TorchGraph(self.file, [tensor.shape for tensor in tensors])
+                disparity = self._disparity(plain(tensors), views[0].shape[2:])
+                expected = torch.stack(torch.autograd.grad(disparity.mean(), views))
+            except Exception as error:  # of any class; the attempt without the kernels explains it
+                raise NoGradientError(sanitized(error, 200)) from error
+        if not (gradient - expected).norm() <= MOST_GRADIENT_DIFFERENCE * expected.norm():
+            raise NoGradientError("our kernels change its gradient")
 
     def _check_slope(self, graph: TorchGraph, views: Tensor, gradient: Tensor) -> None:
         """Doubt a gradient that no finite difference confirms; ``views`` and ``gradient`` are 2×1×3×H×W."""

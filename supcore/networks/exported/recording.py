@@ -69,4 +69,20 @@ def _substitute(function: Any, args: Sequence[Any]) -> Any:
     # Later views need the recorded layout in memory, which all kernels give only to a contiguous volume.
     if function is torch.ops.aten.convolution.default and args[0].dim() == 5 and args[0].is_contiguous():
         return aten_convolution
+    if function is torch.ops.aten.native_batch_norm.default and args[5]:
+        return _instance_norm
     return function
+
+
+def _instance_norm(features: Tensor, weight: Tensor | None, bias: Tensor | None, *settings: Any) -> tuple[Tensor]:
+    """A batch norm by the statistics of its input, as which PyTorch computes an instance norm.
+
+    The backward pass of PyTorch's operator is wrong if the features and their gradient have different orders in memory.
+    """
+    axes = (0, *range(2, features.dim()))
+    per_channel = (1, -1, *[1] * (features.dim() - 2))
+    centered = features - features.mean(axes, keepdim=True)
+    factor = torch.rsqrt((centered * centered).mean(axes, keepdim=True) + settings[-1])
+    if weight is not None:
+        factor = factor * weight.reshape(per_channel)
+    return (centered * factor if bias is None else centered * factor + bias.reshape(per_channel),)

@@ -39,8 +39,8 @@ class CostPyramid:
             N×C·(2·radius + 1)×H×W.
         """
         volume = self.volumes[level]
-        position = position.detach().squeeze(1).unsqueeze(-1) / 2**level
-        lower = position.floor()
+        position = position.squeeze(1).unsqueeze(-1) / 2**level
+        lower = position.detach().floor()
 
         # Read the cells around the position: one more than the window has, to interpolate between neighbors.
         first = (lower.long() - self.radius + self.reach).clamp(0, volume.shape[-1] - self.reach)

@@ -75,7 +75,8 @@ class IterativeNetwork(StereoNetwork):
         maps = []
         count = self.iterations
         for iteration in range(count):
-            disparity = disparity.detach()
+            if getattr(self.options, "detach_flow", True):  # a user's subclass may have other options
+                disparity = disparity.detach()
             states, change = self._run_or_recompute(step, states, disparity)
             disparity = disparity + change
             is_last = iteration == count - 1

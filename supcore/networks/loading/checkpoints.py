@@ -3,7 +3,7 @@
 import json
 import re
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from dataclasses import asdict
 from pathlib import Path
 from typing import Any
@@ -14,9 +14,15 @@ from supcore.checking.doubts import Doubt, report
 from supcore.errors import SupError, sanitized
 from supcore.files.tensors import is_safetensors, read_tensors, write_tensors
 from supcore.networks.base import StereoNetwork, folded_error
+from supcore.networks.foreign import Foreign
 from supcore.networks.layers.deformed import deform_as_stored
 from supcore.networks.loading.state_dicts import read_state_dict
+from supcore.networks.own.builders import build_own
+from supcore.networks.own.module_network import ModuleNetwork
+from supcore.networks.own.surroundings import building_on
 from supcore.networks.registry import is_own
+from supcore.running.device import forked_random_state
+from supcore.running.fingerprint import fingerprint_of
 
 # Entries whose names end like this count batches. Files from before PyTorch 0.4.1 lack them, and evaluation does not
 # use them.
@@ -40,15 +46,19 @@ def save_weights(network: nn.Module, path: str | Path, metadata: Mapping[str, An
         # A buffer may be infinite on purpose, as a mask of attention is.
         if value.isnan().any() or (name in parameters and value.isinf().any()):
             raise SupError(f"{path}: not written, because {name} is not finite; train with a lower learning rate")
-    if isinstance(network, StereoNetwork):
-        network._complete_options()
+    foreign = getattr(network, "_foreign", Foreign())
+    foreign.complete_options(network)
     header: dict[str, Any] = {}
     architecture = getattr(network, "architecture", None)
     if architecture:
         header["architecture"] = architecture
         header["options"] = _storable(network.options)
+    if getattr(network, "_stated_arguments", None):
+        header["forward_arguments"] = fingerprint_of(vars(network)["_stated_arguments"])
     header.update(metadata or {})
-    write_tensors(path, network.get_submodule(getattr(network, "_saved_part", "")).state_dict(), header)
+    state = network.state_dict() if foreign.order is None else foreign.order.state_to_save(network)
+    part = f"{foreign.saved_part}." if foreign.saved_part else ""
+    write_tensors(path, {name.removeprefix(part): state[name] for name in state if name.startswith(part)}, header)
 
 
 def _storable(options: Any) -> dict[str, Any]:
@@ -65,13 +75,14 @@ def load_weights(network: nn.Module, path: str | Path, *, key: str | None = None
     """Load weights into a network, from safetensors or a file as its authors released it: ``.tar``, ``.pth``, ``.bin``.
 
     Names and shapes must match exactly, except for entries that the network declares optional (``optional_weights``).
-    For a user's own network, further entries of the file are left out, and named in a warning.
+    For a user's own network, the file may have further entries, or cover only a part; a warning names the difference.
+    Such a network gets its weights in the mode that it was built in, and its ``eval()`` is called afterwards.
 
     Args:
         network: the network to load into.
         path: the path of the file.
         key: the entry of a PyTorch file that has the weights. By default ``state_dict`` or ``model``, else the only
-            entry with weights.
+            entry with weights. It may also be the beginning of their names, such as ``ema``.
         prefix: put before every name in the file: ``"net."`` for weights of the module ``self.net``. By default, names
             are matched without what a wrapper puts before them, such as ``_orig_mod.`` or ``model.``.
 
@@ -85,6 +96,12 @@ def load_weights(network: nn.Module, path: str | Path, *, key: str | None = None
         >>> load_weights(build_network("psmnet", **options), "small.safetensors")
         []
     """
+    order = getattr(network, "_foreign", Foreign()).order
+    with nullcontext() if order is None else order.as_built(network):
+        return _load(network, path, key, prefix)
+
+
+def _load(network: nn.Module, path: str | Path, key: str | None, prefix: str) -> list[str]:
     expected = network.state_dict()
 
     # The weights in the file, by the names that the network has for them.
@@ -106,8 +123,15 @@ def load_weights(network: nn.Module, path: str | Path, *, key: str | None = None
         further = [name for name in weights if name not in expected and name not in ignored]
         taken = set(map(id, weights.values()))
         further += [name for name, value in stored.items() if id(value) not in taken]  # of a wrapper's other parts
-    _check_names_and_shapes(path, weights, expected, ignored + further)
+    left_as_built = []
+    # Where entries are missing on both sides, the names differ, and the file does not merely cover a part.
+    if getattr(network, "_foreign", Foreign()).order is not None and weights and not further:
+        left_as_built = [name for name in expected if name not in weights and not name.endswith(_BATCH_COUNTER)]
+    needed = {name: value for name, value in expected.items() if name not in left_as_built}
+    _check_names_and_shapes(path, weights, needed, ignored + further)
     _check_types(path, weights, expected)
+    if left_as_built:
+        _doubt_rest(path, network, left_as_built)
     if further:
         text = f"{path}: the network has no place for {len(further)} of its entries, {_in_short(further)}"
         report(Doubt(f"{text}; if they matter, check its options"))
@@ -119,7 +143,7 @@ def load_weights(network: nn.Module, path: str | Path, *, key: str | None = None
             loaded[name] = value.to(expected[name].dtype)
     _check_finite(path, loaded, dict(network.named_buffers()))
     network.load_state_dict({**expected, **loaded})
-    if isinstance(network, StereoNetwork):
+    if isinstance(network, ModuleNetwork):
         network._follow_names([_PYTORCH_WRAPPERS.sub("", name) for name in stored])
     vars(network)["_weights_header"] = read_tensors(path)[1] if is_safetensors(path) else {}  # names the seen pairs
     return ignored
@@ -214,7 +238,8 @@ def _without_wrapper(path: str | Path, stored: dict[str, Tensor], expected: Mapp
         return stored
     if len(wrappers) > 1:
         raise SupError(
-            f"{path}: contains several networks, {', '.join(map(sanitized, wrappers))}; save the weights of one"
+            f"{path}: contains several networks, {', '.join(map(sanitized, wrappers))}; save the weights of one, "
+            "or choose one with key"
         )
     wrapper = wrappers[0]
     return {name.removeprefix(wrapper): value for name, value in stored.items() if name.startswith(wrapper)}
@@ -251,6 +276,26 @@ def _check_names_and_shapes(
                 f"{path}: weights of another network or other options: {len(names)} {problem} entries, "
                 f"e.g. {sanitized(names[0])}; check the network's name and options"
             )
+
+
+def _doubt_rest(path: str | Path, network: Any, names: Sequence[str]) -> None:
+    """Say which entries of a user's network a file lacks, and stop if its builder has left them random."""
+    parameters = dict(network.named_parameters(remove_duplicate=False))
+    lacking = [name for name in names if name in parameters]
+    if lacking:
+        with forked_random_state(network.device), building_on(network.device, awaits_weights=True):
+            others = build_own(network.architecture, network._foreign.order.options).state_dict()
+        lacking = [
+            name for name in lacking if name not in others or not parameters[name].allclose(others[name], atol=1e-6)
+        ]
+    if lacking:
+        text = (
+            f"{path}: weights of another network or other options: {len(lacking)} missing entries stay random, "
+            f"{_in_short(lacking)}; check the network's options, or load them where the network is built"
+        )
+        report(Doubt(text, is_strong=True))
+    else:
+        report(Doubt(f"{path}: lacks {len(names)} entries, which stay as the network was built: {_in_short(names)}"))
 
 
 def _check_types(path: str | Path, weights: Mapping[str, Tensor], expected: Mapping[str, Tensor]) -> None:

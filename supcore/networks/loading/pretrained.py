@@ -125,6 +125,14 @@ def _compare_with_release(
         return
 
 
+def _awaiting_weights(name: str, options: dict[str, Any]) -> Any:
+    """Build a network for weights that follow. A user's code gets them before its first ``eval()``."""
+    from supcore.networks.own.surroundings import building_device, building_on
+
+    with building_on(building_device(), awaits_weights=True):
+        return build_network(name, **options)
+
+
 def _without_weights(name: str, options: dict[str, Any]) -> "StereoNetwork":
     """Build a network that needs no file, because it has no weights or loads them itself."""
     network: StereoNetwork = build_network(name, **options)
@@ -142,7 +150,7 @@ def _released(
     from supcore.networks.loading.state_dicts import read_state_dict
 
     needed = entry.network_options(as_published=as_published)
-    network: StereoNetwork = build_network(name, **{**needed, **options})
+    network: StereoNetwork = _awaiting_weights(name, {**needed, **options})
     checkpoint = downloads / "checkpoints" / f"{name}_{weights}.checkpoint"
     load_weights(network, obtain_checkpoint(entry, checkpoint, downloads=downloads, read=read_state_dict))
 
@@ -200,7 +208,9 @@ def _from_file(name: str, path: Path, options: dict[str, Any], key: str | None, 
         )
     if "factor" in options:  # the stored width belongs to the stored factor
         stored = {option: value for option, value in stored.items() if option != "reference_width"}
-    network: StereoNetwork = build_network(name, **{**stored, **options})
+    network: StereoNetwork = _awaiting_weights(name, {**stored, **options})
+    if is_own(name):
+        vars(network)["_taken_from_file"] = sorted(stored.keys() - options.keys())
     load_weights(network, path, key=key, prefix=prefix)
     if "values" in options:  # which is then no guess
         vars(network)["_weights_header"].pop("open_ranges", None)

@@ -8,6 +8,7 @@ from typing import Any
 import torch
 from torch import Tensor
 
+from supcore.checking.doubts import Doubt, report
 from supcore.errors import SupError, sanitized
 from supcore.files.tensorrt_weights import is_tensorrt_weights, read_tensorrt_weights
 from supcore.files.tensors import is_safetensors, read_tensors, read_torch
@@ -60,11 +61,13 @@ def read_state_dict(path: str | Path, key: str | None = None) -> dict[str, Tenso
     Args:
         path: the file; safetensors and NVIDIA's weights for TensorRT are recognized by their content.
         key: the entry of a PyTorch file that is the state dict, or has a single one. By default ``state_dict`` or
-            ``model``, and if these have none, the file itself or its only entry that is a state dict.
+            ``model``, and if these have none, the file itself or its only entry that is a state dict. Within one state
+            dict, a key chooses the entries whose names begin with it.
     """
     tensors: Mapping[str, Tensor]
     if Path(path).suffix == ".safetensors" or is_safetensors(path):
         tensors, _ = read_tensors(path)  # empty for a network without weights
+        tensors = _below(key, tensors) or tensors
     elif is_tensorrt_weights(path):
         tensors = read_tensorrt_weights(path)
     else:
@@ -96,6 +99,9 @@ def _find_state_dict(path: str | Path, content: Any, key: str | None) -> Mapping
     searched = entries
     if key is not None:
         if not isinstance(entries.get(key), Mapping):
+            for place in (entries, *map(entries.get, _USUAL_KEYS)):
+                if _is_state_dict(place) and _below(key, place):
+                    return _below(key, place)
             names = ", ".join(map(sanitized, entries)) or "no entries"
             raise SupError(f"{path}: contains no state dict under {key!r}; it has {names}")
         searched = entries[key]
@@ -103,6 +109,7 @@ def _find_state_dict(path: str | Path, content: Any, key: str | None) -> Mapping
         for usual_key in _USUAL_KEYS:
             if _state_dicts_in(entries.get(usual_key)):  # some files have settings there
                 searched = entries[usual_key]
+                _tell_of_other_weights(path, entries, usual_key)
                 break
 
     found = _state_dicts_in(searched)
@@ -113,6 +120,27 @@ def _find_state_dict(path: str | Path, content: Any, key: str | None) -> Mapping
         raise SupError(f"{path}: contains several state dicts, {names}; choose one with key")
     (state_dict,) = found.values()
     return state_dict
+
+
+def _below(key: str | None, tensors: Any) -> dict[str, Tensor]:
+    """The entries of a state dict whose names begin with a key and a dot, without these."""
+    beginning = f"{(key or '').removesuffix('.')}."
+    return {name.removeprefix(beginning): value for name, value in tensors.items() if name.startswith(beginning)}
+
+
+def _tell_of_other_weights(path: str | Path, entries: Mapping[str, Any], taken: str) -> None:
+    """Warn if a file has further weights of the same shapes, such as an average over the training."""
+
+    def shapes(content: Any) -> set[torch.Size]:
+        found = set()
+        for state in _state_dicts_in(content).values():
+            found |= {value.shape for value in state.values() if value.dim() > 1}
+        return found
+
+    others = [name for name in entries if name != taken and shapes(entries[name]) & shapes(entries[taken])]
+    if others:
+        text = f"{path}: has several sets of weights, and {taken} was taken"
+        report(Doubt(f"{text}; to choose, give --key (key in a configuration): {', '.join(map(sanitized, others))}"))
 
 
 def _state_dicts_in(content: Any) -> dict[str, Mapping[str, Tensor]]:

@@ -8,7 +8,8 @@ from functools import partial
 from types import ModuleType
 from typing import Any, TypeVar
 
-from torch import nn
+import numpy as np
+from torch import Tensor, nn
 
 from supcore.checking.options import check_options
 from supcore.errors import SupError
@@ -16,11 +17,12 @@ from supcore.imports.opened_files import noting_opened_files, opened_files
 from supcore.imports.own_code import files_of_layers, own_code_hash
 from supcore.imports.own_sources import located, own_sources
 from supcore.networks.base import StereoNetwork
+from supcore.networks.own._authors_order import AuthorsOrder
 from supcore.networks.own.declared_options import MODULE_OPTIONS, ModuleOptions, forward_arguments
 from supcore.networks.own.module_network import ModuleNetwork
 from supcore.networks.own.module_probe import check_declarations
 from supcore.networks.own.repositories import Repository
-from supcore.networks.own.surroundings import Surroundings, building_device, place_of
+from supcore.networks.own.surroundings import _AWAITS_WEIGHTS, Surroundings, building_device, building_on, place_of
 from supcore.networks.registry import checked_classes, find_network, make_options, network_of_classes
 
 _OR = "and no other class of modules or function; name one"
@@ -30,22 +32,30 @@ Result = TypeVar("Result")
 def build_own(name: str, options: Mapping[str, Any]) -> StereoNetwork:
     """The network in evaluation mode, on the :func:`~supcore.networks.own.surroundings.building_device`."""
     repository = Repository.of(name)
+    awaits_weights = _AWAITS_WEIGHTS.get()
 
     def build(builder: Any) -> StereoNetwork:
-        with noting_opened_files(name, builds=True):
+        with noting_opened_files(name, builds=True), building_on(building_device()):  # a network within awaits nothing
             if _is_subclass(builder):
                 _, class_of_options = checked_classes(name, builder)
-                network = network_of_classes(name, partial(_at_home, repository, builder), class_of_options, options)
+                network = network_of_classes(
+                    name, partial(_at_home, repository, builder), class_of_options, options, as_built=True
+                )
             else:
                 network = _around_module(name, repository, builder, options)
         # Now, since the files may be edited while it runs.
         vars(network)["_code_hash"] = own_code_hash(network)
         files = own_sources(name) | files_of_layers(network)
-        names_cuda = any(re.search(rb"cuda|get_device", file.read_bytes()) for file in files) or "cuda" in str(options)
-        network._surroundings = Surroundings(name, repository, names_cuda)
-        return network.to(building_device())
+        moves = rb"cuda|get_device|\.cpu\(\)" + (rb"|\.to\(|type_as|device=" if _has_constants(network) else b"")
+        names_cuda = any(re.search(moves, file.read_bytes()) for file in files) or "cuda" in str(options)
+        network._foreign.surroundings = Surroundings(name, repository, names_cuda)
+        return network
 
-    network = _with_builder(name, build)
+    # Outside of its surroundings, where its unregistered tensors would then count as moved to the GPU.
+    network = _with_builder(name, build).to(building_device())
+    network._foreign.order = AuthorsOrder(network, options)
+    if not awaits_weights:
+        network._foreign.order.evaluate(network)
     vars(network)["_opened_hashes"] = sorted(opened_files(name).values())
     return network
 
@@ -93,6 +103,15 @@ def _with_builder(name: str, use: Callable[[Any], Result]) -> Result:
             raise SupError(f"{problem}; {place_of(error)} needs {error.name}, so install or compile it") from error
 
 
+def _has_constants(network: nn.Module) -> bool:
+    """Whether a layer has a tensor or an array that it has not registered, and that would stay on the CPU."""
+    values: list[Any] = []
+    for layer in network.modules():
+        for value in vars(layer).values():
+            values += value if isinstance(value, list | tuple) else [value]
+    return any(isinstance(value, Tensor | np.ndarray) for value in values)
+
+
 def _is_function(builder: Any) -> bool:
     return callable(builder) and not isinstance(builder, nn.Module)
 
@@ -131,10 +150,11 @@ def _around_module(
         stated.pop("reference_width", None)
     given = {key: value for key, value in options.items() if value is not None or key not in MODULE_OPTIONS}
     settings, _ = _divided(name, stated | given)
-    network = ModuleNetwork(module, replace(settings, arguments=arguments)).eval()
+    network = ModuleNetwork(module, replace(settings, arguments=arguments))
 
     # A builder that takes any argument may ignore those of `forward`.
     _, for_forward = _divided(name, stated)
+    network._stated_arguments = dict(for_forward)
     of_forward = _arguments_after_images(network.net) if arguments or for_forward else []
     for key, value in arguments.items():
         if key in for_forward or key not in for_builder or (key not in types and key in of_forward):

@@ -25,6 +25,7 @@ from torch import Tensor
 from torch.overrides import TorchFunctionMode
 
 from supcore.imports.own_sources import is_installed
+from supcore.networks.own._copies import as_with_gpu
 
 _DEVICE: ContextVar[torch.device | None] = ContextVar("device of a user's code", default=None)
 _NAMES_THE_MODULE = re.compile(rb"\.cuda\.|torch\.cuda|import .*\bcuda\b")
@@ -73,6 +74,9 @@ class _OnDevice(TorchFunctionMode):
         if func is torch.autograd.backward and hasattr(torch.overrides, "redispatch_function"):
             with self:
                 return torch.overrides.redispatch_function(func, types, args, kwargs)
+        return as_with_gpu(self._call(func, args, kwargs), func, args, kwargs)
+
+    def _call(self, func: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
         if func is Tensor.cuda:
             return args[0].to(self.device)
         if func is Tensor.type and len(args) > 1 and "cuda." in str(args[1]):

@@ -9,6 +9,7 @@ from typing import Any
 import torch
 from torch import Tensor, nn
 
+from supcore.checking.doubts import Doubt, report
 from supcore.errors import SupError
 from supcore.networks.base import StereoNetwork, StereoOutput
 from supcore.networks.layers.losses import masked_smooth_l1
@@ -23,10 +24,13 @@ from supcore.networks.probe.findings import findings
 from supcore.networks.probe.probing import is_relative, known_pairs, probe
 from supcore.networks.registry import is_same_network
 from supcore.running.device import is_exporting
+from supcore.running.fingerprint import fingerprint_of
 
 logger = logging.getLogger(__name__)
 
 _CONVENTIONS = tuple(name for name in MODULE_OPTIONS if name != "arguments")
+# What other arguments, or another output, may change. The other conventions are those that the weights have learned.
+_OF_OUTPUT = ("output", "channel", "is_depth", "factor", "reference_width", "padding_unit")
 _USUAL = {"right_first": False, "bgr": False, "channel": 0, "is_depth": False}
 _TRAINED_DIFFERENTLY = (nn.modules.batchnorm._NormBase, nn.modules.dropout._DropoutNd)
 Size = tuple[int, int]
@@ -46,9 +50,10 @@ class ModuleNetwork(StereoNetwork):
     image_std = (1.0, 1.0, 1.0)
     padding_mode = "replicate"
     padding_side = "bottom right"
-    _saved_part = "net"
     # These never change in place, so that networks which earlier releases have saved whole can share them.
     _forward_arguments: Mapping[str, Any] = {}
+    _stated_arguments: Mapping[str, Any] = {}  # the part of them that its builder has returned
+    _taken_from_file: Collection[str] = ()  # options that the file of its weights has given, and not the user
     _tried_sizes: Mapping[Size, Size] = {}  # padded sizes, each with the size that the module gets for it
     _takes_batches: bool | None = None
 
@@ -56,6 +61,7 @@ class ModuleNetwork(StereoNetwork):
         super().__init__()
         self.net = module.module if isinstance(module, nn.DataParallel) else module
         self.options = options
+        self._foreign.saved_part = "net"
         self._is_complete = False
         self._has_gpu_branch_only = False
 
@@ -120,8 +126,8 @@ class ModuleNetwork(StereoNetwork):
         def call(left: Tensor, right: Tensor) -> Any:
             dtype = self._mean.dtype  # after `double()` or `half()`
             precision = nullcontext() if dtype == torch.float32 else self._autocast(self.device)
-            with evaluation_mode(self), precision, self._surrounded():
-                return self._at_home(lambda: self._outputs(left.to(dtype), right.to(dtype)))
+            with evaluation_mode(self), precision:
+                return self._foreign.call(self, self._outputs, left.to(dtype), right.to(dtype))
 
         return ProbedCode(network_name(self), call, self.device, self.options.padding_unit)
 
@@ -149,12 +155,47 @@ class ModuleNetwork(StereoNetwork):
             return
         header = vars(self).get("_weights_header", {})
         if is_same_network(str(header.get("architecture")), str(self.architecture)):
+            changed = self._changed_since(header)
+            if changed:
+                self._probe_again(header, changed)
             self._fill(header.get("options", {}))
             if self.options.values == header.get("options", {}).get("values"):
-                self._open_ranges = header.get("open_ranges", {})
+                self._foreign.open_ranges = header.get("open_ranges", {})
         self._probe()
         self.padding_unit = self.options.padding_unit
         self._is_complete = True
+
+    def _changed_since(self, header: Mapping[str, Any]) -> list[str]:
+        """The options that are not those under which the conventions in the header of its weights were found."""
+        stored = header.get("options", {})
+        before = {**header.get("forward_arguments", self._stated_arguments), **stored.get("arguments", {})}
+        now = fingerprint_of({**self._stated_arguments, **self.options.arguments})
+        before = fingerprint_of(before)
+        for name in ("right_first", "output", "channel", "is_depth"):
+            if getattr(self.options, name) is not None and name in stored:
+                before[name] = stored[name]
+                now[name] = getattr(self.options, name)
+        return [name for name in before | now if before.get(name) != now.get(name)]
+
+    def _probe_again(self, header: dict[str, Any], changed: list[str]) -> None:
+        """Find the conventions of the output anew, and take those of the file out of its header."""
+        stored = header.get("options", {})
+        outdated = [name for name in _OF_OUTPUT if name in self._taken_from_file or getattr(self.options, name) is None]
+        if "output" in outdated and (stored.get("output") or 0) < 0:  # counted from the end, so by the user
+            outdated.remove("output")
+        valid = {name: value for name, value in stored.items() if name not in outdated}
+        given = self.options
+        self.options = replace(given, **dict.fromkeys(outdated))
+        self._fill(valid)
+        subject = f"{network_name(self)}: its weights were saved with another {', '.join(changed)}"
+        try:
+            self._probe()
+        except SupError:  # as for weights that are not trained
+            self.options = given
+            report(Doubt(f"{subject}, and it cannot be probed again; check the options output and factor"))
+            return
+        header["options"] = valid
+        logger.warning("%s, so its output was probed again. It keeps values=%s", subject, self.options.values)
 
     def _use_range(self, values: str) -> None:
         self.options = replace(self.options, values=values)
@@ -173,7 +214,7 @@ class ModuleNetwork(StereoNetwork):
                 return  # the names differ in another way
             path += firsts
             entries = [entry.partition(".")[2] for entry in entries]
-        self._saved_part = ".".join(path)
+        self._foreign.saved_part = ".".join(path)
 
     def _fill(self, conventions: Mapping[str, Any]) -> None:
         """Set the conventions that are still open. A width belongs to its factor."""
@@ -201,7 +242,7 @@ class ModuleNetwork(StereoNetwork):
         found = probe(code, options, has_open_width=True)
         self._fill(asdict(found.feeding) | asdict(found.reading))
         self._fill({"padding_unit": unit or code.padding_unit(found.feeding, found.reading)})
-        self._open_ranges = found.open_ranges or self._open_ranges
+        self._foreign.open_ranges = found.open_ranges or self._foreign.open_ranges
         self._try_share(code)
         settings = {name: getattr(self.options, name) for name in _CONVENTIONS}
         stated = [name for name, value in {**given, "padding_unit": unit}.items() if value is not None]

@@ -70,8 +70,7 @@ class ProbedCode:
 
     def _call(self, tensors: Sequence[Tensor]) -> list[Tensor]:
         try:
-            with forked_random_state(self._device):
-                torch.manual_seed(0)
+            with forked_random_state(self._device, seed=0):
                 return list(tensors_in(self._function(*(view.to(self._device).clone() for view in tensors))))
         except Exception as error:  # of any class, in a user's code
             if type(error) is SupError or lack_of_memory(error):
@@ -129,7 +128,10 @@ class ProbedCode:
         """
         larger = (max(size[0], self.size[0]), max(size[1], self.size[1]))
         try:
-            self._check_scale(size, feeding, reading)
+            is_finite = self._check_scale(size, feeding, reading)
+            # Coordinates that are divided by the side of a map minus 1 give NaN, where other layers raise an error.
+            if not is_finite and larger != size and self._check_scale(larger, feeding, reading):
+                raise CallError(f"{self.path}: predicts NaN on images of {size[0]}x{size[1]}")
         except CallError as error:
             if larger == size:
                 raise
@@ -141,8 +143,12 @@ class ProbedCode:
             return larger
         return size
 
-    def _check_scale(self, size: Size, feeding: Feeding, reading: Reading) -> None:
-        """Doubt disparities that are right for the photograph, cut or padded to this size, except for their scale."""
+    def _check_scale(self, size: Size, feeding: Feeding, reading: Reading) -> bool:
+        """Doubt disparities that are right for the photograph, cut or padded to this size, except for their scale.
+
+        Returns:
+            Whether all of them are finite.
+        """
         pair = _fitted(known_pairs(FREE_SIZE)[0], size)
         outputs = self.run(feeding.tensors(INPUTS, pair.left, pair.right))
         try:
@@ -154,6 +160,7 @@ class ProbedCode:
         if is_judged and max(scale, 1 / scale) > MOST_SCALE:
             text = f"on images of {size[0]}x{size[1]}, its disparities are {1 / scale:.2f} times the true ones"
             report(Doubt(f"{self.path}: {text}; check the options factor and reference_width", topic=self.path))
+        return bool(disparity.isfinite().all())
 
     def takes_batches(self, size: Size, feeding: Feeding, reading: Reading) -> bool:
         """Whether two pairs in a batch of this (H, W) get the disparities that each gets alone."""

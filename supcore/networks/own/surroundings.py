@@ -4,7 +4,7 @@ import logging
 import re
 import traceback
 import warnings
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
@@ -15,23 +15,30 @@ import torch
 
 from supcore.errors import SupError, lack_of_memory, sanitized
 from supcore.imports.opened_files import noting_opened_files
+from supcore.networks.own._copies import note_on_gpu
 from supcore.networks.own.cuda import redirected
 from supcore.networks.own.repositories import Repository
 
 logger = logging.getLogger(__name__)
 
 _LIBRARIES = (Path(torch.__file__).parent, *(Path(__file__).parents[2] / part for part in ("networks", "ops")))
+_AWAITS_WEIGHTS = ContextVar("whether weights will be loaded", default=False)
 _BUILDING_DEVICE: ContextVar[torch.device | None] = ContextVar("device to build on", default=None)
 
 
 @contextmanager
-def building_on(device: str | torch.device) -> Iterator[None]:
-    """Within the block, a user's code is imported and built for this device. It may keep tensors anywhere."""
+def building_on(device: str | torch.device, *, awaits_weights: bool = False) -> Iterator[None]:
+    """Within the block, a user's code is imported and built for this device. It may keep tensors anywhere.
+
+    If the network ``awaits_weights``, ``load_weights`` must follow, which then calls its first ``eval()``.
+    """
+    awaiting = _AWAITS_WEIGHTS.set(awaits_weights)
     token = _BUILDING_DEVICE.set(torch.device(device))
     try:
         yield
     finally:
         _BUILDING_DEVICE.reset(token)
+        _AWAITS_WEIGHTS.reset(awaiting)
 
 
 def building_device() -> torch.device:
@@ -46,12 +53,17 @@ class Surroundings:
     Attributes:
         name: of the network.
         repository: of its code.
-        names_cuda: whether that may name a GPU.
+        names_cuda: whether that may name a GPU, or rely on a copy between devices.
     """
 
     name: str
     repository: Repository
     names_cuda: bool = True
+
+    def note_on_gpu(self, network: torch.nn.Module, views: Sequence[torch.Tensor]) -> None:
+        """Note that the authors' script would have moved a network and these images to the GPU."""
+        if self.names_cuda:
+            note_on_gpu([*views, *network.buffers()])
 
     @contextmanager
     def __call__(self, device: torch.device) -> Iterator[None]:

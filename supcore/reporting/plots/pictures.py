@@ -20,6 +20,7 @@ from supcore.evaluation.predictions import check_positive
 from supcore.metrics import d1_error
 from supcore.networks import StereoNetwork
 from supcore.networks.output_checks import OutputCheck, is_of_library, network_name
+from supcore.networks.repetition import doubt_repetition
 from supcore.perturbation import StereoPerturbation
 from supcore.reporting.plots.style import PAGE_WIDTH, styled
 from supcore.sup_names import epsilon_text
@@ -176,6 +177,7 @@ def attack_picture(network: StereoNetwork, sup: StereoPerturbation, left: Tensor
     clean = network.predict(left, right)
     attacked = network.predict(perturbed_left, perturbed_right)
     OutputCheck()(network_name(network), left, right, clean, is_foreign=not is_of_library(network))
+    doubt_repetition(network, left, right)
     check_positive(network, bool((clean > 0).any()))
     moved = float(d1_error(attacked, clean))
 

@@ -10,7 +10,7 @@ from supcore.ops import backend
 from supcore.ops.convolution_kernels import convolution_backend, faster_precision
 from supcore.ops.deform_conv import VARIABLE
 from supcore.ops.extension import must_compile
-from supcore.running.device import driver_problem, fix_arithmetic
+from supcore.running.device import driver_problem, fix_arithmetic, seed_everything
 from supcore.workflow.jobs.gpu_slots import VISIBLE, claim_gpus
 from supcore.workflow.jobs.job import Job
 from supcore.workflow.jobs.memory import keep_freed_memory
@@ -26,6 +26,7 @@ def prepare_device(snakemake: Any, running: Job) -> torch.device:
     # The number of threads is a setting. It changes the last digits of results, and snakemake.threads depends on the
     # machine's cores.
     fix_arithmetic(snakemake.config["threads"], deterministic=settings["deterministic"])
+    seed_everything(settings.get("seed", 0))  # for a user's network; ours have streams of their own
     keep_freed_memory(of_any_size=snakemake.rule.endswith(_PREDICTING))
     # Each process of a training needs a GPU. Snakemake may have lowered resources.gpu, so it is not used.
     process_count = params.get("training", {}).get("processes", 1)

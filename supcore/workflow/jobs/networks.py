@@ -13,15 +13,18 @@ from supcore.networks.own.surroundings import building_on
 from supcore.networks.registry import is_same_network
 
 
-def new_network(description: dict[str, Any], device: str | torch.device) -> StereoNetwork:
+def new_network(
+    description: dict[str, Any], device: str | torch.device, *, awaits_weights: bool = False
+) -> StereoNetwork:
     """A network with its initial weights.
 
     Args:
         description: the param ``network`` of a rule: ``architecture``, ``options`` and ``precision``.
         device: the device to put it on.
+        awaits_weights: whether ``load_weights`` follows. A user's code gets them before its first ``eval()``.
     """
     make_own_code_importable()
-    with building_on(device):
+    with building_on(device, awaits_weights=awaits_weights):
         network: StereoNetwork = build_network(description["architecture"], **description["options"]).to(device)
     network.precision = description["precision"]
     return network
@@ -62,6 +65,6 @@ def _with_arguments(options: dict[str, Any]) -> dict[str, Any]:
 @renamed_arguments(wanted="description")
 def load_network(description: dict[str, Any], weights: str, device: str | torch.device) -> StereoNetwork:
     """A network with the weights in a file, accelerated, to attack it or to predict with."""
-    network = new_network(description, device)
+    network = new_network(description, device, awaits_weights=True)
     load_weights(network, weights)
     return accelerate(network)

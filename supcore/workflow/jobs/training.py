@@ -12,6 +12,7 @@ from supcore.data.manifest import read_manifest
 from supcore.files import atomic_path
 from supcore.networks import StereoNetwork, load_weights, save_weights
 from supcore.networks.layers.deformed import deform
+from supcore.running.device import seed_everything
 from supcore.running.progress import StepProgress
 from supcore.running.seeding import derived_seed
 from supcore.training import TrainingOptions, train_stereo
@@ -38,8 +39,8 @@ def job_seed(snakemake: Any) -> int:
 
 def starting_network(snakemake: Any, device: torch.device) -> StereoNetwork:
     """The network with the weights that the recipe starts from, or freshly initialized."""
-    torch.manual_seed(job_seed(snakemake))
-    network = new_network(snakemake.params.network, device)
+    seed_everything(job_seed(snakemake))
+    network = new_network(snakemake.params.network, device, awaits_weights=bool(snakemake.input.start))
     if snakemake.input.start:
         load_weights(network, snakemake.input.start)
     elif "teacher" in snakemake.params.training:

@@ -102,7 +102,7 @@ def test_stripes_are_searched_on_crops_and_resume_only_with_their_size(make_pair
         network = Recording()
         sup = StereoPerturbation((16, 16), (32, 64), 0.02)
         search = search_stripes([network], sup, pairs, 4, checkpoint=tmp_path / "work", crop_size=crop_size)
-        judged = [(32, 64)] * len(pairs)  # the matcher itself, on clean pairs
+        judged = [(32, 64)] * (len(pairs) + 3)  # the matcher itself on clean pairs, and whether it repeats one
         assert network.shapes == judged + [crop_size] * (len(pairs) + search.predictions)
 
 

@@ -172,6 +172,23 @@ def test_every_form_of_an_operator_keeps_its_gradient(operator, attributes, tmp_
     assert not network.target_only
 
 
+def test_an_instance_norm_behind_a_convolution_has_its_gradient_with_our_kernels(tmp_path, caplog):
+    filters = torch.eye(3).repeat(4, 1)[..., None, None] * torch.ones(3, 3) / 9
+
+    def with_norm(*views):
+        features = [F.conv2d(view, filters, padding=1) for view in views]
+        return match(*(torch.cat([each, 0.1 * F.instance_norm(each)], 1) for each in features))
+
+    network = build_network(
+        export(with_norm, [COLOR, COLOR], tmp_path / "model.onnx"), values="0..1", bgr=False, factor=1.0
+    )
+    left, right = (view[..., -64:, :128].contiguous().requires_grad_() for view in streets(1))
+    (found,) = torch.autograd.grad(network(left, right).disparity.mean(), left)
+    (expected,) = torch.autograd.grad(with_norm(left, right).mean(), left)
+    assert (found - expected).norm() < 0.05 * expected.norm()
+    assert "without our faster kernels" not in caplog.text
+
+
 def test_the_operator_that_costs_a_file_its_gradients_is_named(tmp_path, caplog):
     def through_a_volume(*views):
         coarse = F.avg_pool2d(match(*views), 2)[None]

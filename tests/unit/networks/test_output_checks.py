@@ -86,6 +86,7 @@ def test_a_prediction_is_returned_as_it_was_estimated():
 def test_nan_under_a_perturbation_counts_as_wrong_and_stops_nothing(samples, caplog):
     changes = iter([lambda d: d, lambda d: d, lambda d: d * torch.nan])  # clean, under noise, under the SUP
     network = Changed(lambda d: next(changes)(d))
+    network._foreign.was_repeated = True  # it counts its calls
     records = evaluate_pairs(network, StereoPerturbation((32, 32), (128, 256), 0.02), samples)
     attacked = records[records["source"] == "sup"]
     assert (attacked["d1"] == 100).all()

@@ -116,9 +116,9 @@ def test_stored_clean_predictions_save_a_pass_of_every_step_and_change_nothing(t
         sup, _ = run(options, name, networks, clean=stored)
         return both_tiles(sup), len(passes)
 
+    other_tiles, _ = tiles_and_passes("other", halved)  # the first run also checks the networks
     tiles, passes_without = tiles_and_passes("none", None)
     same_tiles, passes_with = tiles_and_passes("stored", clean)
-    other_tiles, _ = tiles_and_passes("other", halved)
     assert torch.equal(same_tiles, tiles)
     assert passes_without - passes_with == options.steps
     assert not torch.equal(other_tiles, tiles)

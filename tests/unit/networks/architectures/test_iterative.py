@@ -61,12 +61,20 @@ def test_a_network_that_diverges_gives_nan_and_no_error(position):
     assert window.isnan().all()
 
 
-def test_small_raft_has_a_true_gradient_of_the_same_predictions_if_its_flow_is_not_detached():
+@pytest.mark.parametrize(
+    ("name", "side", "options"),
+    [
+        ("raft_small", 128, {}),
+        ("raft_stereo", 64, {"base_channels": 8}),
+        ("igev_stereo", 64, {"base_channels": 8, "max_disparity": 32}),
+    ],
+)
+def test_the_same_predictions_have_a_true_gradient_if_the_flow_is_not_detached(name, side, options):
     torch.manual_seed(0)
-    published = build_network("raft_small", iterations=3).eval().requires_grad_(False).double()
-    undetached = build_network("raft_small", iterations=3, detach_flow=False).eval().requires_grad_(False).double()
+    published = build_network(name, **options, iterations=3).eval().requires_grad_(False).double()
+    undetached = build_network(name, **options, iterations=3, detach_flow=False).eval().requires_grad_(False).double()
     undetached.load_state_dict(published.state_dict())
-    views = torch.rand(2, 1, 3, 128, 128, dtype=torch.float64, requires_grad=True)
+    views = torch.rand(2, 1, 3, side, side, dtype=torch.float64, requires_grad=True)
 
     maps = [network(*views).disparity for network in (published, undetached)]
     cut, true = (torch.autograd.grad(disparity.mean(), views)[0] for disparity in maps)

@@ -30,8 +30,21 @@ class Matcher(nn.Module):
         for layer in (self.first, self.second, self.volume):
             nn.init.dirac_(layer.weight)
         self.first.weight.data[3, :, 1, 1] = 1 / 3
+        self.candidates = torch.arange(16.0).view(1, -1, 1, 1) - 1
+        if "merges" in habits:
+            self.update = nn.Parameter(torch.zeros_like(self.second.weight))
+        if "fuses" in habits:
+            self.branch = nn.Conv2d(3, 4, 3, padding=1, bias=False)
+            nn.init.zeros_(self.branch.weight)
+        if "part" in habits:
+            self.register_buffer("not_in_file", torch.ones(()))
 
     def train(self, mode=True):
+        if "merges" in self.habits and mode != self.training:  # as LoRA does
+            self.second.weight.data += -self.update.data if mode else self.update.data
+        if hasattr(self, "branch") and not mode:  # for good
+            self.first.weight.data += self.branch.weight.data
+            del self.branch
         super().train(mode)
         self.norm.train(mode or "own mode" in self.habits)
         return self
@@ -68,6 +81,8 @@ class Matcher(nn.Module):
         shifted = F.pad(right, (15, 0)).unfold(3, left.shape[3], 1).flip(3)
         costs = self.volume((left[:, :, :, None] - shifted).abs().mean(1, True).transpose(2, 3).contiguous())[:, 0]
         weights = F.softmax(-sharpness * F.avg_pool2d(costs, 5, 1, 2), 1)
-        disparity = 2 * (weights * torch.arange(16.0).view(1, -1, 1, 1)).sum(1, True)
+        candidates = self.candidates.to(left.device) if "cuda" in self.habits else self.candidates.clone()
+        (candidates.cuda() if "cuda" in self.habits else candidates).add_(1)  # the first move copies, this one does not
+        disparity = 2 * (weights * candidates).sum(1, True)
         disparity = F.interpolate(disparity, (2 * left.shape[2], width), mode="bilinear")
         return disparity / {"range": 384, "share": width}.get(self.unit, 1)

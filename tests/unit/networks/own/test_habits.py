@@ -13,6 +13,7 @@ from supcore.attack.attacked_networks import frozen, gradients_of
 from supcore.attack.predictions import compare_with_search
 from supcore.checking.doubts import noting_doubts
 from supcore.files.tensors import write_tensors
+from supcore.networks import save_weights
 from supcore.ops.convolution_kernels import convolution_backend
 from tests.configurations import REPOSITORY
 
@@ -20,6 +21,7 @@ FILE = Path(__file__).with_name("habits.py")
 NAME = f"{FILE}:Matcher"
 Matcher = runpy.run_path(str(FILE))["Matcher"]  # an import would keep the library from loading it
 HABITS = ["instance norm", "own mode", "view", "cuda", "least size", "one pair", "checkpoint"]
+HABITS += ["merges", "fuses", "part"]
 UNITS = ["pixels", "range", "share", "resized"]
 STREETS = [
     read_pair(*(REPOSITORY / f"resources/streets/{view}/street_{n}.png" for view in ("left", "right"))) for n in (0, 1)
@@ -45,15 +47,23 @@ def by_itself(module, left, right):
 
 
 @pytest.mark.parametrize("seed", range(4))
-def test_predictions_and_gradients_are_those_of_the_module(seed):
+def test_predictions_and_gradients_are_those_of_the_module(seed, tmp_path):
     draw = random.Random(seed)
     chosen = [habit for place, habit in enumerate(HABITS) if place % 4 == seed or draw.random() < 0.4]
     options = {"unit": UNITS[seed], "multiple": (2, 128, 8, 32)[seed]}
-    plain = Matcher([habit for habit in chosen if habit not in ("cuda", "checkpoint")], **options).eval()
+    plain = Matcher([habit for habit in chosen if habit not in ("cuda", "checkpoint")], **options)
+    trained = {name: value.clone() for name, value in plain.state_dict().items() if name != "not_in_file"}
+    for name, weight in (("update", plain.second.weight), ("branch.weight", plain.first.weight)):
+        if name in trained:
+            trained[name] = -0.05 * weight.detach()
+    torch.save(trained, tmp_path / "trained.pth")
+    plain.load_state_dict(trained, strict=False)
+    plain.eval()
     factor = {"range": {"factor": 384.0}, "resized": {"factor": 1.0, "reference_width": 320}}.get(UNITS[seed], {})
-    network = accelerate(
-        load_pretrained(NAME, habits=chosen, sharpness=200, values="0..1", bgr=False, **options, **factor)
-    )
+    given = {"habits": chosen, "sharpness": 200, "values": "0..1", "bgr": False, **options, **factor}
+    # By way of a file of ours, as in the workflow.
+    save_weights(load_pretrained(NAME, tmp_path / "trained.pth", **given), tmp_path / "copy.safetensors")
+    network = accelerate(load_pretrained(NAME, tmp_path / "copy.safetensors"))
 
     with noting_doubts() as doubts:
         for shape in [(2, 64, 96), (1, 64, 96), (1, 45, 131), (2, 45, 131)]:
@@ -66,7 +76,7 @@ def test_predictions_and_gradients_are_those_of_the_module(seed):
             assert (gradient - expected_gradient).norm() < 0.02 * expected_gradient.norm(), (chosen, shape)
     assert all("may have other conventions" in doubt for doubt in doubts)  # it is a weak matcher
     assert network.padding_unit == options["multiple"]
-    assert all(network._foreign_kernels._is_usable.values())
+    assert all(network._foreign.kernels._is_usable.values())
 
 
 def test_a_module_that_resizes_its_images_is_found_out_by_the_probe_or_at_the_size_of_the_run():

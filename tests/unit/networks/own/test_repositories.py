@@ -171,7 +171,7 @@ def test_real_pairs_overrule_a_guessed_range_or_tell_what_another_one_gives():
     )
     network._complete_options()
     network._use_range("imagenet")
-    network._open_ranges = {"imagenet": 1.0, "0..255": 1.0}
+    network._foreign.open_ranges = {"imagenet": 1.0, "0..255": 1.0}
     clean, better = map(float, re.findall(r"([\d.]+) % with (?:it|0..255)", cost_of_guess(network, pairs)))
     assert (network.options.values, clean > better + 1) == ("imagenet", True)
     with noting_doubts() as doubts:

@@ -1,0 +1,87 @@
+"""All that the library does differently for a network from elsewhere: a user's code, or an ONNX file."""
+
+import re
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import AbstractContextManager, nullcontext
+from dataclasses import dataclass, field
+from functools import partial
+from typing import Any
+
+import torch
+from torch import Tensor
+
+from supcore.errors import SupError, sanitized
+from supcore.networks.backward import image_gradients
+
+# How PyTorch's layers say that a feature map has too few cells.
+_TOO_SMALL = re.compile("too small|smaller than|Kernel size can't|more than 1 spatial|greater than 0|Padding size")
+
+
+@dataclass
+class Foreign:
+    """The collaborator ``_foreign`` of every network. For a network of the library, it does nothing.
+
+    Attributes:
+        surroundings: the ``Surroundings`` of a user's code.
+        order: the ``AuthorsOrder`` in which a user's code gets its weights and its mode.
+        kernels: what ``accelerate`` has set to run the method ``estimate``.
+        search_options: the options of predictions that only rank perturbations.
+        saved_part: the module whose names the network's files of weights have.
+        open_ranges: if the range of values is a guess, all that it may be, each with the error in pixels on a pair of
+            known disparity.
+        was_repeated: whether a prediction was repeated, to find state between calls and randomness.
+    """
+
+    surroundings: Any = None
+    order: Any = None
+    kernels: Callable[..., list[Tensor]] | None = None
+    search_options: Mapping[str, bool] = field(default_factory=dict)
+    saved_part: str = ""
+    open_ranges: Mapping[str, float] = field(default_factory=dict)
+    was_repeated: bool = False
+
+    def complete_options(self, network: Any) -> None:
+        """Find the conventions of a plain module, which need its weights. Other networks know theirs."""
+        if hasattr(type(network), "_complete_options"):
+            network._complete_options()
+
+    def surrounded(self, network: Any) -> AbstractContextManager[None]:
+        """The context for a user's code."""
+        context: AbstractContextManager[None] = nullcontext()
+        return context if self.surroundings is None else self.surroundings(network.device)
+
+    def call(self, network: Any, function: Callable[..., Any], *views: Tensor) -> Any:
+        """Call a user's code with some images. It may name a GPU, and open files by paths within its repository."""
+        if self.surroundings is None:
+            return function(*views)
+        self.surroundings.note_on_gpu(network, views)
+        with self.surrounded(network):
+            return self.surroundings.repository.at_home(partial(function, *views))
+
+    def estimate(self, network: Any, left: Tensor, right: Tensor, **options: Any) -> Any:
+        """``network.estimate`` for normalized and padded N×3×H×W images."""
+        estimate = network.estimate if self.kernels is None else partial(self.kernels, network)
+        try:
+            return self.call(network, partial(estimate, **options), left, right)
+        except (RuntimeError, ValueError) as error:
+            if self.surroundings is None or isinstance(error, SupError) or not _TOO_SMALL.search(str(error)):
+                raise
+            raise SupError(
+                f"network {network.architecture}: images of {left.shape[2]}x{left.shape[3]} seem too small for it "
+                f"({sanitized(error, 200)}); resize them, or choose larger crops"
+            ) from error
+
+    def gradients(self, network: Any, loss: Tensor, images: Sequence[Tensor]) -> Sequence[Tensor | None]:
+        """The gradients of a scalar with respect to images; None for the images that it ignores."""
+        if self.surroundings is None or not all(image.is_leaf for image in images):
+            return torch.autograd.grad(loss, images, allow_unused=True)
+        with self.surrounded(network):
+            return image_gradients(loss, images, network)
+
+    def move_constants(self, network: Any, move: Callable[[Tensor], Tensor]) -> None:
+        """Let the tensors that a user's layers have not registered follow the network to another device."""
+        if self.surroundings is None:
+            return
+        for layer in network.modules():
+            tensors = {name: value for name, value in vars(layer).items() if type(value) is Tensor}
+            vars(layer).update({name: value.to(move(value).device) for name, value in tensors.items()})

@@ -1,0 +1,61 @@
+"""Make a prediction repeatable, and doubt a network whose predictions do not repeat by themselves."""
+
+import torch
+from torch import Tensor
+
+from supcore.checking.doubts import Doubt, report
+from supcore.networks.base import StereoNetwork
+from supcore.networks.modes import evaluation_mode
+from supcore.networks.output_checks import is_of_library, network_name
+from supcore.running.device import forked_random_state
+
+_MOST_CHANGE = 0.005  # px on average; a GPU may add numbers in any order
+
+
+def repeatable_prediction(
+    network: StereoNetwork, left: Tensor, right: Tensor, seed: int = 0, *, as_evaluated: bool = False, **options: bool
+) -> Tensor:
+    """N×1×H×W disparities in pixels, in evaluation mode. The random numbers of the caller stay as they are.
+
+    Args:
+        network: the network.
+        left: N×3×H×W in [0, 1].
+        right: the same shape.
+        seed: of the random numbers of PyTorch, NumPy and Python, and of the generator of a network that takes one.
+        as_evaluated: give the network no generator, so that it draws from its own fixed seed.
+        **options: of the prediction.
+    """
+    generator = None if as_evaluated else torch.Generator().manual_seed(seed)
+    with evaluation_mode(network), forked_random_state(network.device, seed):
+        return network.predict(left, right, **network.random_options(generator), **options)
+
+
+def doubt_repetition(network: StereoNetwork, left: Tensor, right: Tensor) -> None:
+    """Warn, once, if a network from outside the library draws random numbers or remembers earlier pairs.
+
+    Args:
+        network: the network.
+        left: N×3×H×W in [0, 1], of which the first pair is predicted several times.
+        right: the same shape.
+    """
+    if is_of_library(network) or network._foreign.was_repeated:
+        return
+    network._foreign.was_repeated = True
+    left, right = left[:1], right[:1]
+    first = repeatable_prediction(network, left, right, as_evaluated=True)
+
+    def change_after_another_pair(seed: int) -> float:
+        repeatable_prediction(network, left.flip(2), right.flip(2), as_evaluated=True)
+        again = repeatable_prediction(network, left, right, seed, as_evaluated=True)
+        return float((again - first).nan_to_num(0, 0, 0).abs().mean())
+
+    change = change_after_another_pair(seed=1)
+    if change <= _MOST_CHANGE:
+        return
+    cause = "it draws random numbers, so its errors are those of one draw; switch that off, as by an option for tests"
+    if change_after_another_pair(seed=0) > _MOST_CHANGE:
+        cause = (
+            "it keeps a state between calls, or has random numbers of its own, so its errors depend on the order of "
+            "our calls; let it start afresh with every pair"
+        )
+    report(Doubt(f"{network_name(network)}: two predictions of the same pair differ by {change:.2g} px: {cause}"))
