@@ -35,7 +35,7 @@ def read_earlier_record(
         return _of_download(result, contents) if file is None and "download_" in result.rule else None
     try:
         provenance = read_provenance(file or result.record_file)
-        return None if "fingerprint" in provenance else _of_provenance(result, provenance, contents)
+        return None if "fingerprint" in provenance else _of_provenance(result, provenance, contents, file)
     except (OSError, ValueError, KeyError, TypeError, AttributeError):
         return None
 
@@ -48,7 +48,7 @@ def _of_download(result: Result, contents: Contents) -> Record | None:
     return replace(result.present(contents), format=_FORMAT)
 
 
-def _of_provenance(result: Result, provenance: Mapping[str, Any], contents: Contents) -> Record:
+def _of_provenance(result: Result, provenance: Mapping[str, Any], contents: Contents, copy: Path | None) -> Record:
     params = provenance["settings"]["params"]
     present = result.present(contents)
     record = replace(present, settings=_settings(provenance["settings"], present.settings), format=_FORMAT)
@@ -56,6 +56,9 @@ def _of_provenance(result: Result, provenance: Mapping[str, Any], contents: Cont
     for name, files in _by_name(provenance["artifacts"]).items():
         if name != "manifest":  # which was written again when its pairs moved
             record.outputs[name] = [file.get("sha256") for file in files]
+    if "weights" in record.outputs:
+        place = str(copy.with_name(Path(result.name).name)) if copy else result.name
+        record.outputs["weights"] = [_todays_hash(record.outputs["weights"][0], place, result.name, contents)]
 
     # Several rules make weights, SUPs and manifests. In a module, their names may have a prefix.
     shorter, longer = sorted([provenance["settings"]["rule"], result.rule], key=len)
@@ -127,12 +130,20 @@ def _inputs(result: Result, provenance: Mapping[str, Any], present: Hashes, cont
             if is_manifest(path):
                 inputs[name][number] = _pairs(file, path, changed_pairs, contents)
                 pairs.append(inputs[name][number] or "")
+            elif path.endswith(".safetensors"):
+                inputs[name][number] = _todays_hash(file.get("sha256"), path, path, contents)
     if "start" in stored and "start" not in present:
         inputs["start"] = [None]
     for change in changed_pairs or ():
         if not any(digest.startswith(change) for digest in pairs):
             inputs["earlier pairs"] = [change]
     return inputs
+
+
+def _todays_hash(stored: str | None, path: str, original: str, contents: Contents) -> str | None:
+    """Today's hash of weights that have a stored SHA-256. It leaves out the path of a user's network."""
+    now = contents.of(path, stands_for=original)
+    return now if now not in (None, stored) and sha256(path) == stored else stored
 
 
 def _pairs(file: Mapping[str, str], path: str, changed_pairs: list[str] | None, contents: Contents) -> str | None:

@@ -47,6 +47,7 @@ def test_a_dry_run_names_each_change_and_writes_no_result(project):
 def test_a_job_that_is_planned_in_vain_keeps_its_result_log_and_time(project):
     before = list(map(project.read, WORK))
     shutil.rmtree(project.path("results") / "weights")
+    project.move("code")  # whose path is in the header of the new copy
     assert f"{SUP}: is kept" in project.make(SUP, "--forcerun", "index_dataset", snakefile=MODULE)
     assert list(map(project.read, WORK)) == before
     assert not [*project.folder.rglob(".kept*"), *project.folder.rglob("replaced*")]
@@ -61,6 +62,15 @@ def test_a_sup_outlasts_a_killed_job_that_was_to_replace_it(project):
     project.change(steps=1)
     assert not optimized(project.make(SUP))
     assert project.read(RECORD) == before
+
+
+def test_records_without_a_fingerprint_are_read_from_their_provenance(project):
+    for record in (RECORD, "results/weights/own/mine.json"):
+        provenance = json.loads(project.read(record))
+        del provenance["fingerprint"]
+        (project.folder / record).write_text(json.dumps(provenance))
+    planned = project.plan(SUP)
+    assert (planned.rules, "no record" in planned.text) == ({}, False)
 
 
 def test_moved_files_need_no_job(project):

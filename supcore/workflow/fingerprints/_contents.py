@@ -4,7 +4,7 @@ import hashlib
 import json
 import os
 import time
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
@@ -15,6 +15,7 @@ from supcore.data.pairing import is_readable_folder
 from supcore.errors import SupError
 from supcore.files import read_json, sha256
 from supcore.files.package_files import resolve_path
+from supcore.networks.registry import is_onnx_file
 from supcore.workflow.planning.configured_files import listed_pairs
 
 # What is there only saves time, and may be deleted between runs.
@@ -105,7 +106,7 @@ class Contents:
         if is_manifest(original):
             with suppress(SupError):  # a damaged list counts by its bytes
                 return self.of_pairs(self.samples(path), original) or sha256(file)
-        return _file_hash(file)
+        return _file_hash(file, _weights_hash if Path(original).match("weights/*/*.safetensors") else sha256)
 
 
 def names_in(folder: str) -> list[str]:
@@ -117,17 +118,33 @@ def names_in(folder: str) -> list[str]:
     return sorted(names)
 
 
-def _file_hash(file: Path) -> str:
-    """The SHA-256 of a file. A large one is read only if it has changed."""
+def _weights_hash(file: Path) -> str:
+    """The SHA-256 of weights, without the path that their header has of a user's code or ONNX file."""
+    with file.open("rb") as stream, suppress(ValueError, KeyError, TypeError, AttributeError):
+        length = int.from_bytes(stream.read(8), "little")
+        entries = json.loads(stream.read(min(length, file.stat().st_size)))
+        header = json.loads(entries.pop("__metadata__")["supcore"])
+        if is_onnx_file(header["architecture"]):
+            header["architecture"] = header["options"]["path"] = "ONNX"
+        elif ".py:" in header["architecture"]:
+            header["architecture"] = header["architecture"].rpartition("/")[2]
+        else:
+            return sha256(file)
+        return _digest([header, entries, hashlib.file_digest(stream, "sha256").hexdigest()])
+    return sha256(file)
+
+
+def _file_hash(file: Path, read: Callable[[Path], str] = sha256) -> str:
+    """The hash of a file. A large one is read only if it has changed."""
     status = file.stat()
     if status.st_size < _LARGE_BYTES:
-        return sha256(file)
+        return read(file)
     state = f"{status.st_ino} {status.st_size} {status.st_mtime_ns} {status.st_ctime_ns}"
     noted = _recall(f"hash of {file}") or {}
     if state in noted:
         return str(noted[state])
     has_settled = time.time_ns() - status.st_ctime_ns > _SETTLED_NS
-    digest = sha256(file)
+    digest = read(file)
     if has_settled:
         _note(f"hash of {file}", {state: digest})
     return digest
