@@ -20,6 +20,7 @@ pytestmark = pytest.mark.workflow
 
 ALL_PAIRS = {"dataset": "streets", "split": "all"}
 SOME_PAIRS = {"dataset": "streets", "split": "some"}
+TEACHER = {"network": "psmnet", "weights": "demo"}
 ONE_SUP = {"sizes": ["tile32"], "epsilons": [0.02]}
 
 # Keys of a source of SUPs: the values before and after, and whether its SUP is made again. Each has its own source.
@@ -72,6 +73,10 @@ RECIPES = {
     "change_at": ([1], [2], True),
     "datasets": ([ALL_PAIRS], [SOME_PAIRS], True),
     "validation": ([ALL_PAIRS], [SOME_PAIRS], True),
+    "teacher": (TEACHER, TEACHER | {"pairs": 2}, True),
+    "features": (TEACHER, TEACHER | {"weights": "other"}, True),
+    "feature_rate": (0, 0.1, True),
+    "offset_rate": (1, 2, True),
 }
 # Keys that only a fine-tuning has, in the same way.
 FINETUNINGS = {
@@ -84,6 +89,8 @@ FINETUNINGS = {
 }
 # What the source or the recipe of a key needs beside it. None takes a key out.
 NEEDED = {
+    "feature_rate": {"teacher": TEACHER},
+    "offset_rate": {"teacher": TEACHER},
     "further_steps": {"epsilons": [0.01, 0.02]},
     "steps": {"epochs": None},
     "learning_rate": {"schedule": "one_cycle", "learning_rates": None, "change_at": None},
@@ -255,6 +262,7 @@ COMMON = [
             "benchmark": "mine 1",
             "studies": {"corruptions": {"corruptions": ["jpeg"]}},
             "datasets__streets__root": "moved",
+            "evaluation__paired_seeds": True,  # no weights here have a seed
             "workers": 1,
             "keep_in_memory": False,
             "despite_doubts": True,
