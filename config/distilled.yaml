@@ -2,7 +2,7 @@
 # DeepPruner, the robust design and a PSMNet that is the design's baseline, three times each. Seed k attacks only seed k.
 #   snakemake --cores all results/tables/{transfer,claims,offsets}.csv --configfile config/distilled.yaml
 #
-# Expect 40 hours of one core; overlays/distilled/ has fewer seeds. For a GPU, add `--config device=cuda`, and ask for
+# Expect 30 hours of one core, and 11 for the first seed alone. For a GPU, add `--config device=cuda`, and ask for
 # results/tables/cost.csv to see its hours. The weights fall under KITTI's non-commercial terms.
 
 mode: corrected

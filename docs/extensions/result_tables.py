@@ -8,6 +8,7 @@ A mark in a page says what the table below it shows:
   with several seeds, the ends are means over them. Rows may
   have the values of two columns, as ``dataset+source``.
 - ``<!-- crops: FRAMES -->`` shows the rows of ``released/crops.csv`` for these frames.
+- ``<!-- students: FOLDER -->`` shows its ``students.csv``.
 - The other marks are described in the modules that :data:`MAKERS` names.
 """
 
@@ -25,7 +26,7 @@ from docs.extensions import (
     speed_table,
     study_tables,
 )
-from supcore.evaluation.labels import SORT_KEYS, label
+from supcore.evaluation.labels import SORT_KEYS, label, published_label
 from supcore.reporting.statistics.intervals import FEWEST_IMAGES
 
 REPOSITORY = Path(__file__).parents[2]
@@ -113,9 +114,17 @@ def crops(frames: str) -> str:
     return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))
 
 
+def students(folder: str) -> str:
+    """The table for a mark ``students``: a row for each file of distilled weights."""
+    rows = pd.read_csv(REPOSITORY / "reference_results" / folder / "students.csv", dtype="str").drop(columns="sha256")
+    rows["network"] = "distilled " + rows["network"].map(published_label)
+    return str(rows.rename(columns=label).to_markdown(index=False, disable_numparse=True))
+
+
 MAKERS = {
     "results": table,
     "crops": crops,
+    "students": students,
     "published": paper_tables.table,
     "claims": claim_table.table,
     "transfer": study_tables.transfer,

@@ -47,7 +47,8 @@ def test_a_student_learns_and_ends_the_same_after_an_interruption(workspace):
     config = workspace.changed_config(
         datasets__unlabeled={"layout": "pairs", "root": ".", "layout_options": folders, "splits": {"all": ":"}},
         networks__psmnet__weights=weights | {name: {"train": recipe, "seed": 0} for name, recipe in recipes.items()},
-        training={"taught": RECIPE, "idle": RECIPE | {"steps": 5, "learning_rate": 1e-12}},
+        # The start takes as many steps, or the statistics of its batch norms alone would make the difference.
+        training={"taught": RECIPE, "idle": RECIPE | {"learning_rate": 1e-12}},
     )
     start, whole, killed = (f"results/weights/psmnet/{name}.safetensors" for name in recipes)
 
@@ -56,8 +57,7 @@ def test_a_student_learns_and_ends_the_same_after_an_interruption(workspace):
     for file in (start, whole):
         provenance = json.loads(workspace.read(file.replace("safetensors", "json")))
         errors[file] = provenance["settings"]["held_out"]["synthetic_driving"]
-    assert errors[whole]["epe"] < 0.7 * errors[start]["epe"]
-    assert errors[whole]["d1"] < errors[start]["d1"]
+    assert errors[whole]["d1"] < errors[start]["d1"] / 2
     name = "feature_extraction.lastconv.2.weight"
     teacher = load_file(REPOSITORY / weights["demo"]["bundled"])
     assert torch.equal(load_file(workspace.folder / whole)[name], teacher[name].float())

@@ -90,6 +90,16 @@ def test_features_and_offsets_learn_at_their_own_rates(feature_rate, pairs, pass
         network.predict(*random_pair(32, 64))
 
 
+@pytest.mark.parametrize("name", ["psmnet", "deeppruner"])
+def test_volumes_follow_the_disparity_from_their_start(name):
+    options = {"identity_smoothing": True, "extra_padding_block": False} if name == "deeppruner" else {}
+    network = untrained(name, base_channels=16, pooling_sizes=(4, 2, 2, 1), **options).train()
+    Distillation().initialize(network)
+    texture, _ = random_pair(32, 152)
+    far, near = (network.predict(texture[..., :128], texture[..., shift : shift + 128]) for shift in (8, 24))
+    assert (near - far)[..., 32:].median() > 8  # of 16 px
+
+
 def test_aanet_matches_from_its_start_and_trains_candidates_beyond_a_crop(pairs, passes, tmp_path):
     network = untrained("aanet", base_channels=16, pyramid_channels=64, max_disparity=96)
     Distillation().initialize(network)
