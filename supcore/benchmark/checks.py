@@ -16,6 +16,7 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from supcore.attack.attacked_networks import frozen
+from supcore.attack.predictions import seeded_prediction
 from supcore.attack.stripe.stripe_patterns import fixed_stripes
 from supcore.attack.stripe.stripes import draw_stripes
 from supcore.data.dataset import StereoPair, stack_pairs
@@ -24,7 +25,6 @@ from supcore.metrics import d1_error, valid_pixels
 from supcore.networks import StereoNetwork
 from supcore.networks.base import stated
 from supcore.networks.finite_differences import slope_ratios
-from supcore.networks.repetition import repeatable_prediction
 from supcore.running.device import forked_random_state, seed_everything
 
 GRAY_LEVEL = 1 / 255
@@ -69,7 +69,8 @@ def predict(network: StereoNetwork, left: Tensor, right: Tensor, draw: int = 0) 
         right: the same shape.
         draw: seed of everything random in the network.
     """
-    return repeatable_prediction(network, left, right, draw)
+    with forked_random_state(left.device, draw):  # in the caller's mode, which a check may be about
+        return seeded_prediction(network, draw, left, right)
 
 
 def change_again(network: StereoNetwork, left: Tensor, right: Tensor) -> float:
