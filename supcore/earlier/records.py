@@ -70,6 +70,19 @@ def convert_records(params: Params) -> int:
     return count
 
 
+def plan_with_copies(workflow: Any, params: Params) -> int:
+    """Let a workflow that makes no results read converted copies if there are records of earlier releases.
+
+    Returns:
+        The number of records of earlier releases.
+    """
+    records = list(_read_records(params))
+    count = sum(record.is_earlier for record in records)
+    if count:
+        workflow.plan_with({record.output: record.today for record in records})
+    return count
+
+
 def _read_records(params: Params) -> Iterator[Record]:
     """All records of the working directory. Damaged ones are left out, since Snakemake ignores them, too."""
     for file, output in recorded_outputs(RECORDS):
