@@ -22,7 +22,7 @@ from tests.workflow.conftest import Workspace
 PAPER = REPOSITORY / "config/paper.yaml"
 OVERLAYS = REPOSITORY / "config/overlays/paper"
 # The paper itself and its overlays, from quick to slow. psmnet.yaml names frames that the miniatures lack.
-CONFIGURATIONS = ("paper", *sorted(path.stem for path in OVERLAYS.glob("*.yaml") if path.stem != "psmnet"))
+CONFIGURATIONS = ("paper", *sorted(path.stem for path in OVERLAYS.glob("*.yaml") if "psmnet" not in path.stem))
 
 # A user who has never had a file of the SUP authors, and gets none.
 WITHOUT_DRIVE = {
