@@ -80,6 +80,8 @@ def unpacked(tensors: Mapping[str, Tensor], header: Mapping[str, Any], image_siz
         LookupError, TypeError, ValueError: it lacks an entry, or has one of another kind.
     """
     epsilon = float(header["epsilon"])
+    if not 0 < epsilon <= 1:
+        raise SupError(f"is damaged: its epsilon is {epsilon:g}, and must be in (0, 1]; {_REMEDY}")
     if "wave" in header:
         stored = [header["wave"], *header.get("added_waves", [])]
         if len(stored) > MOST_WAVES:

@@ -14,7 +14,7 @@ from torch import Tensor
 
 from supcore.checking.inputs import PairCheck
 from supcore.compact_sups import FORMAT, unpacked
-from supcore.errors import SupError
+from supcore.errors import SupError, sanitized
 from supcore.files import atomic_path
 from supcore.files.tensors import is_safetensors, read_tensors, read_torch, write_tensors
 
@@ -276,8 +276,12 @@ _Content = tuple[Tensor, Tensor, int | None, tuple[int, int] | None, float | Non
 
 def _read_safetensors(path: str | Path, image_size: tuple[int, int] | None = None) -> _Content:
     tensors, header = read_tensors(path)
+    is_compact = "left" not in tensors and ("signs" in tensors or "wave" in header)
+    if is_compact and header.get("format") != FORMAT:
+        stated = sanitized(header.get("format"))
+        raise SupError(f"{path}: has the format {stated}, and this version reads {FORMAT}; upgrade supcore")
     try:
-        if "left" not in tensors and header.get("format") == FORMAT:
+        if is_compact:
             tensors["left"], tensors["right"] = unpacked(tensors, header, _size(image_size or header["image_size"]))
         step = header.get("train_step")
         train_step = None if step is None else int(step)
@@ -285,6 +289,9 @@ def _read_safetensors(path: str | Path, image_size: tuple[int, int] | None = Non
     except SupError as error:
         raise SupError(f"{path}: {error}") from error
     except (LookupError, TypeError, ValueError, OverflowError) as error:
+        if is_compact:
+            cause = f"lacks {error}" if isinstance(error, KeyError) else f"has a wrong value ({sanitized(error)})"
+            raise SupError(f"{path}: is damaged: its header {cause}; get the file again") from error
         raise SupError(
             f"{path}: not a perturbation file (without tiles, epsilon or image_size); choose a SUP's file"
         ) from error
