@@ -14,6 +14,7 @@
 #           options: arguments of build_network, as in the authors' evaluation; the defaults are, too.
 #           corrected: changes to these options. Not used with `mode: as_published`, --as-published or
 #           load_pretrained(…, as_published=True).
+#           difference: path and sha256 of what a fine-tuning has added to the checkpoint, see resources/defended_weights.
 #           unlike_paper: why the paper's numbers do not apply to these weights; tables say so.
 #           sha256: hash of the checkpoint, or at least its first eight digits, as in the names of AANet's files. With
 #           `size`, too, a copy in downloads/ or in any folder or link below it is found under any name, and not downloaded.
@@ -620,7 +621,7 @@ weights:
   # Scene Flow first; then 160 pairs of KITTI 2015 or 2012, drawn at random. Of the Scene Flow weights, only the three
   # stages before the propagation were checked.
   anynet:
-    kitti15:
+    kitti15: &anynet_pretrained
       file: anynet_checkpoints.zip
       member: checkpoint/kitti2015_ck/checkpoint.tar
       mirrors:
@@ -650,6 +651,10 @@ weights:
       options: {propagation: false}
       sha256: *anynet_sceneflow
       size: 575496
+    defended:
+      <<: *anynet_pretrained
+      difference: {path: resources/defended_weights/anynet.safetensors, sha256: "3097893dc8151154"}
+      trained_on: {kitti2015: ":", middlebury2006: ":", middeval3: ":"}
   rtstereonet:
     kitti15:  # the split is unknown
       file: rtstereonet_kitti2015.tar

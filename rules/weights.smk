@@ -82,6 +82,7 @@ rule released_weights:
         versions=versions("networks"),
         network=lambda wc: PLAN.built(wc.network, wc.weights),
         parameters=lambda wc: released_weights_entry(wc).parameters,
+        difference=weights_difference,
     script:
         "../workflow_scripts/convert_weights.py"
 

@@ -1,9 +1,11 @@
 """Check weights from elsewhere against their network and store them as safetensors."""
 
+from supcore.attack.sup.seen_pairs import tuning_header
 from supcore.checking.doubts import Doubt, report
 from supcore.errors import SupError
 from supcore.files.package_files import resolve_path
 from supcore.networks import load_weights, save_weights
+from supcore.networks.loading.differences import add_difference
 from supcore.networks.loading.pretrained import verify_hash
 from supcore.networks.own.builders import check_conventions
 from supcore.networks.registry import is_onnx_file, is_own
@@ -25,6 +27,8 @@ with job(snakemake) as running:
     verify_hash(checkpoint)
     is_loaded = is_onnx_file(architecture) and "checkpoint" in snakemake.input.keys()  # noqa: SIM118, no mapping
     unused_entries = [] if is_loaded else load_weights(network, checkpoint, **params.get("reading", {}))
+    if params.get("difference"):
+        add_difference(network, checkpoint, *params.difference)
     if is_own(architecture):
         check_conventions(network)
 
@@ -44,9 +48,10 @@ with job(snakemake) as running:
         )
 
     # Later jobs do not probe again, but must know if the range of values is a guess.
-    save_weights(
-        network,
-        snakemake.output.weights,
-        {"open_ranges": network._foreign.open_ranges} if network._foreign.open_ranges else {},
-    )
+    header: dict[str, object] = {}
+    if network._foreign.open_ranges:
+        header["open_ranges"] = network._foreign.open_ranges
+    if params.get("difference"):
+        header |= tuning_header(network, [])
+    save_weights(network, snakemake.output.weights, header)
     running.log.info("%s: %d parameters, %d unused entries", architecture, count, len(unused_entries))

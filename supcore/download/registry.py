@@ -145,6 +145,14 @@ class Checkpoint:
         return {"origins": origins, "path": None if self.path is None else str(self.path)}
 
 
+@dataclass(frozen=True, config=_STRICT)
+class _Difference:
+    """A file with what a fine-tuning has added to a checkpoint."""
+
+    path: Text
+    sha256: Sha256
+
+
 @dataclass(frozen=True, kw_only=True, config=_STRICT)
 class WeightsEntry(Checkpoint):
     """Released weights, with the options of ``build_network`` for them."""
@@ -154,6 +162,7 @@ class WeightsEntry(Checkpoint):
     corrected: Options = field(default_factory=dict)  # where the release is believed to be wrong
     trained_on: Frames = field(default_factory=dict)
     unlike_paper: Text | None = None  # how these weights differ from those behind the paper's numbers
+    difference: _Difference | None = None
 
     def network_options(self, *, as_published: bool = True) -> Options:
         """The options of ``build_network``, as published or corrected."""

@@ -19,7 +19,7 @@ from supcore.workflow.fingerprints._record import Hashes, Record, Result, select
 
 _FORMAT = 3  # or an earlier one
 # What releases that did not record these settings have used.
-_UNRECORDED: dict[str, Any] = {"threads": 1, "metrics": [], "store_clean": False}
+_UNRECORDED: dict[str, Any] = {"difference": None, "threads": 1, "metrics": [], "store_clean": False}
 # Signs of code whose `eval()` computes from its weights, or that may write into what a GPU would have copied.
 _HABITS = re.compile(r"def (train|eval)\(self|loralib|levit|tiny_?vit|\.cuda\(|\.to\(.cuda", re.IGNORECASE)
 

@@ -16,6 +16,7 @@ from supcore.files.tensors import is_safetensors, read_tensors, write_tensors
 from supcore.networks.base import StereoNetwork, folded_error
 from supcore.networks.foreign import Foreign
 from supcore.networks.layers.deformed import deform_as_stored
+from supcore.networks.loading.differences import BASE
 from supcore.networks.loading.state_dicts import read_state_dict
 from supcore.networks.own.builders import build_own
 from supcore.networks.own.module_network import ModuleNetwork
@@ -106,6 +107,9 @@ def _load(network: nn.Module, path: str | Path, key: str | None, prefix: str) ->
 
     # The weights in the file, by the names that the network has for them.
     stored = read_state_dict(path, key)
+    header = read_tensors(path)[1] if is_safetensors(path) else {}
+    if BASE in header:
+        raise SupError(f"{path}: has only a difference from pretrained weights; give their name, such as defended")
     if isinstance(network, StereoNetwork):
         stored = network.convert_released_weights(stored)
     stored = _renamed(path, stored, getattr(network, "renamed_weights", {}))
@@ -145,7 +149,7 @@ def _load(network: nn.Module, path: str | Path, key: str | None, prefix: str) ->
     network.load_state_dict({**expected, **loaded})
     if isinstance(network, ModuleNetwork):
         network._follow_names([_PYTORCH_WRAPPERS.sub("", name) for name in stored])
-    vars(network)["_weights_header"] = read_tensors(path)[1] if is_safetensors(path) else {}  # names the seen pairs
+    vars(network)["_weights_header"] = header  # names the seen pairs
     return ignored
 
 

@@ -45,7 +45,7 @@ def load_pretrained(
     Args:
         name: see :func:`~supcore.networks.build_network`.
         weights: ``"demo"`` for the small networks that come with the library; the name of released weights in
-            ``config/weights.yaml``, such as ``"kitti15"``; a file; or one on the Hugging Face Hub, as
+            ``config/weights.yaml``, such as ``"kitti15"`` or ``"defended"``; a file; or one on the Hugging Face Hub, as
             ``"hf://owner/name/model.safetensors"``, or with a branch, tag or commit, ``"hf://owner/name@v1/…"``. Files
             by :func:`~supcore.networks.save_weights` state the options of their network. None for a network without
             weights.
@@ -113,7 +113,7 @@ def _compare_with_release(
     """Doubt a released file that lacks options which it gets by its name, unless the user has ``given`` them."""
     digest = sha256(path)
     for weights, entry in releases.items():
-        if not (entry.sha256 and digest.startswith(entry.sha256)):
+        if entry.difference or not (entry.sha256 and digest.startswith(entry.sha256)):
             continue
         lacking = []
         for option, value in entry.network_options(as_published=as_published).items():
@@ -147,12 +147,16 @@ def _released(
     """Build a network with released weights and the options that they need, after downloading them if necessary."""
     from supcore.download import obtain_checkpoint
     from supcore.networks.loading.checkpoints import load_weights
+    from supcore.networks.loading.differences import add_difference
     from supcore.networks.loading.state_dicts import read_state_dict
 
     needed = entry.network_options(as_published=as_published)
     network: StereoNetwork = _awaiting_weights(name, {**needed, **options})
     checkpoint = downloads / "checkpoints" / f"{name}_{weights}.checkpoint"
-    load_weights(network, obtain_checkpoint(entry, checkpoint, downloads=downloads, read=read_state_dict))
+    checkpoint = obtain_checkpoint(entry, checkpoint, downloads=downloads, read=read_state_dict)
+    load_weights(network, checkpoint)
+    if entry.difference:
+        add_difference(network, checkpoint, entry.difference.path, entry.difference.sha256)
 
     # Log the options that differ from those of the paper's code.
     corrected = [f"{option}={value}" for option, value in entry.corrected.items() if option not in options]

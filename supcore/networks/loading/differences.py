@@ -1,0 +1,65 @@
+"""Fine-tuned weights that are stored as their difference from a pretrained checkpoint.
+
+Such a file holds only what the fine-tuning has computed, in float16. Adding it in float32 gives the same bits on every
+processor.
+"""
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+import torch
+from torch import nn
+
+from supcore.errors import SupError
+from supcore.files import sha256
+from supcore.files.package_files import resolve_path
+from supcore.files.tensors import read_tensors, write_tensors
+
+_FORMAT = 6
+BASE = "difference_from"  # the key of the header that has the SHA-256 of the pretrained checkpoint
+
+
+def save_difference(
+    tuned: nn.Module, pretrained: nn.Module, checkpoint_hash: str, path: Path, metadata: Mapping[str, Any]
+) -> None:
+    """Write what a fine-tuning has changed in the floating-point weights of a network.
+
+    Args:
+        tuned: the network after the fine-tuning.
+        pretrained: the network before it.
+        checkpoint_hash: SHA-256 of the file that ``pretrained`` was loaded from.
+        path: a safetensors file.
+        metadata: further entries for its header.
+    """
+    before = pretrained.state_dict()
+    differences = {}
+    for name, after in tuned.state_dict().items():
+        if after.is_floating_point() and not after.equal(before[name]):
+            differences[name] = (after - before[name]).half()
+    write_tensors(path, differences, {**metadata, "format": _FORMAT, BASE: checkpoint_hash})
+
+
+def add_difference(network: nn.Module, checkpoint: str | Path, path: str, expected_hash: str) -> None:
+    """Turn the pretrained weights of a network into the fine-tuned weights.
+
+    Args:
+        network: has just been loaded from ``checkpoint``.
+        checkpoint: the file of the pretrained weights.
+        path: a file that :func:`save_difference` has written.
+        expected_hash: its SHA-256, or the beginning of it. A damaged file would load, and give wrong errors.
+
+    Raises:
+        SupError: the file is damaged, or belongs to another checkpoint.
+    """
+    file = resolve_path(path)
+    differences, header = read_tensors(file)
+    if not sha256(file).startswith(expected_hash):
+        raise SupError(f"{path}: does not match its sha256 in the list of weights; restore it, or reinstall supcore")
+    if header.get(BASE) != sha256(checkpoint):
+        raise SupError(f"{path}: is not a difference from {checkpoint}; correct its entry in the list of weights")
+    with torch.no_grad():
+        for name, weight in network.state_dict().items():
+            if name in differences:
+                weight.add_(differences[name].to(weight))
+    vars(network)["_weights_header"] = header
