@@ -19,6 +19,9 @@ from supcore.attack.attacked_networks import frozen
 from supcore.attack.predictions import seeded_prediction
 from supcore.attack.stripe.stripe_patterns import fixed_stripes
 from supcore.attack.stripe.stripes import draw_stripes
+from supcore.benchmark.result import MOST_ABOVE_WHITE_BOX as MOST_ABOVE_WHITE_BOX
+from supcore.benchmark.result import MOST_TIMES_WHITE_BOX as MOST_TIMES_WHITE_BOX
+from supcore.benchmark.result import is_far_ahead
 from supcore.data.dataset import StereoPair, stack_pairs
 from supcore.errors import NoGradientError
 from supcore.metrics import d1_error, valid_pixels
@@ -42,9 +45,8 @@ NO_ROOM = 90.0  # % of D1
 MOST_IN_FEW_PIXELS = 1 / 3  # networks on street scenes: 0.15 or less, defenses: 0.4 or more
 LEAST_STEADINESS = 0.5  # networks on street scenes: 0.95 or more, defenses: 0.3 or less
 LEAST_EVENNESS = 0.7  # networks: 0.83 or more, a filter that the gradient leaves out: 0.53 or less
-# Attacks without gradients are far ahead if they reach this multiple of the white-box D1, and these points more.
-MOST_TIMES_WHITE_BOX = 1.2
-MOST_ABOVE_WHITE_BOX = 3.0
+_MOST_SATURATED = 0.85  # MC-CNN: about 0.5, other networks: 0, a softmax that is 100 times as sharp: 0.9
+_UNMOVED = 1e-5  # px
 
 
 # A move of the right view, which the disparities must follow.
@@ -178,16 +180,16 @@ def _quantile(values: Tensor, share: float) -> float:
 
 
 # ---- by gradients ----------------------------------------------------------------------------------------------------
-def gradient(network: StereoNetwork, left: Tensor, right: Tensor) -> Tensor:
+def gradient(network: StereoNetwork, left: Tensor, right: Tensor, counted: Tensor | None = None) -> Tensor:
     """The gradient of the mean disparity with respect to both views, N×2×3×H×W.
 
     It is zero if there is none, or if a value is not finite: no attack can follow it then. Everything random in the
-    network is drawn from the same seed in every call.
+    network is drawn from the same seed in every call. Pixels outside the N×1×H×W mask ``counted`` count as zero.
     """
     no_gradient = torch.zeros(len(left), 2, *left.shape[1:], device=left.device)
     gradients = []
     with frozen(network, pixels=left[0, 0].numel()), forked_random_state(left.device):
-        for one_left, one_right in zip(left.split(1), right.split(1), strict=True):
+        for index, (one_left, one_right) in enumerate(zip(left.split(1), right.split(1), strict=True)):
             seed_everything(0)
             views = torch.stack((one_left, one_right), dim=1).requires_grad_()
             random_options = network.random_options(torch.Generator().manual_seed(0))
@@ -197,6 +199,8 @@ def gradient(network: StereoNetwork, left: Tensor, right: Tensor) -> Tensor:
                 return no_gradient
             if not disparity.requires_grad:
                 return no_gradient
+            if counted is not None:
+                disparity = disparity * counted[index]
             (pair_gradient,) = network._foreign.gradients(network, disparity.mean(), [views])
             if pair_gradient is None or not pair_gradient.isfinite().all():
                 return no_gradient
@@ -234,13 +238,32 @@ def steadiness(network: StereoNetwork, left: Tensor, right: Tensor, gradients: T
         right: the same shape.
         gradients: :func:`gradient` of these pairs.
     """
-    generator = torch.Generator().manual_seed(0)
-    noise = 2 * torch.rand(gradients.shape, generator=generator).to(gradients.device) - 1
-    left_noise, right_noise = (GRAY_LEVEL * noise).unbind(1)
-    near_gradients = gradient(network, left + left_noise, right + right_noise)
+    near_gradients = gradient(network, *_with_noise(left, right))
     blocks = F.avg_pool2d(gradients.flatten(0, 1), 4)
     near_blocks = F.avg_pool2d(near_gradients.flatten(0, 1), 4)
     return float(F.cosine_similarity(blocks.flatten(), near_blocks.flatten(), dim=0))
+
+
+def _with_noise(left: Tensor, right: Tensor) -> tuple[Tensor, Tensor]:
+    """N×3×H×W views with uniform noise of up to one gray level, which is the same in every call."""
+    shape = (len(left), 2, *left.shape[1:])
+    noise = 2 * torch.rand(shape, generator=torch.Generator().manual_seed(0)).to(left.device) - 1
+    left_noise, right_noise = (GRAY_LEVEL * noise).unbind(1)
+    return left + left_noise, right + right_noise
+
+
+def _saturation(network: StereoNetwork, left: Tensor, right: Tensor, gradients: Tensor) -> float:
+    """The share of disparities that noise does not move at all, from 0 to 1; see :func:`steadiness` for the arguments.
+
+    Behind a very sharp softmax, an attack sees only the few pixels that are about to jump. An output that is rounded
+    with a straight-through gradient does not move either, but hides nothing, and gives 0.
+    """
+    is_unmoved = (predict(network, *_with_noise(left, right)) - predict(network, left, right)).abs() < _UNMOVED
+    share = float(is_unmoved.float().mean())
+    if share <= _MOST_SATURATED:
+        return share
+    keeps_gradient = gradient(network, left, right, is_unmoved).abs().sum() > 0.1 * gradients.abs().sum()
+    return 0.0 if keeps_gradient else share
 
 
 def evenness(network: StereoNetwork, left: Tensor, right: Tensor, gradients: Tensor, batch: int = 1) -> float:
@@ -293,7 +316,7 @@ def warnings_of(numbers: Mapping[str, float]) -> list[str]:
     """What is wrong, and what to do: a sentence for each check that a network fails.
 
     Args:
-        numbers: of the checks. Those of gradients are missing for a network without any.
+        numbers: of the checks. A network without gradients lacks the numbers about gradients.
 
             - ``change_again``, ``change_by_a_view``, ``share_of_few_pixels``, ``steadiness`` and ``evenness``: see the
               functions, and :func:`following` for ``lagging``;
@@ -301,6 +324,7 @@ def warnings_of(numbers: Mapping[str, float]) -> list[str]:
             - ``lead_of_gradients``: D1 under APGD minus that under stripes, both made for each pair, and
               ``per_image``, that under the stronger one;
             - ``lead_of_longer_attack``: the lead with more steps, which are taken only if APGD :func:`has_stalled`;
+            - ``saturation``: the share of the disparities that small changes of the images do not reach;
             - ``tuned_pairs``: on how many of the tested pairs the weights were fine-tuned;
             - ``found`` and ``transferred``: the largest D1 under the perturbations of this run, and under the fixed
               SUPs of other architectures.
@@ -319,12 +343,17 @@ def warnings_of(numbers: Mapping[str, float]) -> list[str]:
         )
     if not numbers.get("largest_gradient"):
         return sentences
+    if numbers.get("saturation", 0.0) > _MOST_SATURATED:
+        sentences.append(
+            f"vanishing gradient: {100 * numbers['saturation']:.0f} % of the disparities have none, as behind a very "
+            "sharp softmax. Attack a smoother substitute."
+        )
 
     # An attack has failed if one that knows less does more. Universal stripes are no such evidence: they are searched
     # on the network, and lead on many that have no defense.
     found = numbers["found"]
     transferred = numbers["transferred"]
-    if transferred > MOST_TIMES_WHITE_BOX * found + MOST_ABOVE_WHITE_BOX:
+    if is_far_ahead(transferred, found):
         sentences.append(
             f"weak white-box attack: a SUP of another network reaches {transferred:.1f} %, and those optimized on this "
             f"one only {found:.1f} %. Attack a smoother substitute, which may do more than both."

@@ -19,7 +19,7 @@ from supcore.benchmark.pairs import LARGE, image_size_of
 from supcore.benchmark.pool import POOL, Entry
 from supcore.benchmark.progress import Work
 from supcore.benchmark.races.elimination import errors_above
-from supcore.benchmark.races.gradient_race import gradient_passes, race_gradients
+from supcore.benchmark.races.gradient_race import further_starts, gradient_passes, race_gradients
 from supcore.benchmark.races.race import Race, Scenes, scaled
 from supcore.benchmark.races.stripe_race import race_stripes, stripe_predictions
 from supcore.benchmark.races.texture_race import race_textures
@@ -27,7 +27,8 @@ from supcore.benchmark.run import Run
 from supcore.compact_sups import Wave, packed
 from supcore.evaluation.records import evaluate
 from supcore.metrics import valid_pixels
-from supcore.networks import StereoNetwork
+from supcore.networks import NETWORKS, StereoNetwork
+from supcore.networks.acceleration import networks_of_library
 from supcore.running.seeding import numpy_generator
 
 # How many perturbations are measured on all tested pairs of a fold, at an effort of 1.
@@ -135,6 +136,12 @@ class Contest:
         self.controls = self._errors_under_controls()
         self._measure("its own perturbations", finalists)
 
+        # These starts come last and displace no finalist, so that they can only raise the worst error.
+        if effort.gradients:
+            starts = partial(further_starts, scenes, effort.gradients, self._generator("further starts"))
+            further = [self._found(WHITE_BOX, tiles) for tiles in self._once("further starts", starts)]
+            self._measure("the further starts", further)
+
     def try_pool(self, shipped: Sequence[Entry], given: Sequence[Entry], whole: bool) -> None:
         """Measure the fixed SUPs, the user's, this network's earlier winners, and the strongest of the others.
 
@@ -178,18 +185,31 @@ class Contest:
         return [index for index, reference in enumerate(references) if valid_pixels(reference).any()]
 
     def counts_for_newcomer(self, entry: Entry) -> bool:
-        """Whether a perturbation would be there if this network had no stored row."""
-        return entry.source != POOL or not self.is_own(entry)
+        """Whether a perturbation is of this run, or its header shows that it was optimized on other weights."""
+        if entry.source in (STRIPES, WHITE_BOX):
+            return True
+        members = entry.header.get("ensemble")
+        return all(map(self._is_other_network, members if isinstance(members, list) else [entry.header]))
+
+    def _is_other_network(self, header: Any) -> bool:
+        """Whether a header rules out the tested weights. Without their hash, only another architecture does."""
+        if not isinstance(header, dict):
+            return False
+        if "weights_hash" in header:
+            return bool(header["weights_hash"] != self._origin["weights_hash"])
+        architecture = str(header.get("network", header.get("source")))
+        tested = [part.architecture for part in networks_of_library(self._network)]
+        return architecture in NETWORKS and architecture not in tested
 
     def is_own(self, entry: Entry) -> bool:
-        """Whether a benchmark has found a perturbation on these weights."""
+        """Whether a perturbation was optimized on the tested weights, by the hash in its header."""
         return entry.header.get("weights_hash") == self._origin["weights_hash"]
 
     def work(self, shipped: Sequence[Entry], given: Sequence[Entry], whole: bool) -> Work:
         """About how many passes all steps take; for the arguments, see :meth:`try_pool`."""
         effort = self._effort
         pool = self._untried([entry.at(EPSILON) for entry in shipped])
-        measured = 2 + len(self._untried(given)) + sum(entry.source != POOL for entry in pool)
+        measured = 3 + len(self._untried(given)) + sum(entry.source != POOL for entry in pool)
         measured += scaled(STRIPE_FINALISTS + SECOND_FINALISTS + POOL_FINALISTS, effort.finalists)
         predictions = stripe_predictions(effort.stripes) + len(pool) + scaled(POOL_SEMIFINALISTS, effort.finalists**2)
         if whole:  # of which many drop out early
@@ -215,7 +235,7 @@ class Contest:
         return Entry(f"{self._origin['network']}-{source}", source, tensors, header)
 
     def _untried(self, entries: Sequence[Entry], also_measured: bool = False) -> list[Entry]:
-        """Those that have seen no tested pair, and are not measured yet; each content once."""
+        """The perturbations that have seen no tested pair, and are not measured yet; each content once."""
         digests = set() if also_measured else {entry.digest for entry in self.errors}
         untried = []
         for entry in entries:
@@ -267,7 +287,7 @@ class Contest:
         return by_digest
 
     def _keep(self, entries: Sequence[Entry], by_digest: Mapping[str, Any]) -> None:
-        """Add to :attr:`errors` those that :meth:`_errors_above` has returned."""
+        """Add to :attr:`errors` the errors that :meth:`_errors_above` has returned."""
         for entry in entries:
             if entry.digest in by_digest:
                 self.errors[entry] = Errors(**by_digest[entry.digest])

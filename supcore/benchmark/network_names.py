@@ -1,9 +1,9 @@
 """The name of the network in a result of the benchmark, for tables and for the files of its proofs."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from pathlib import PurePath
-from typing import Any
 
+from supcore.benchmark.result import Row
 from supcore.evaluation.labels import network_label
 from supcore.evaluation.miniatures import stored_miniature
 
@@ -11,7 +11,7 @@ from supcore.evaluation.miniatures import stored_miniature
 _NAMES = {"hitnet.onnx": "HITNet", "hitnet_int8.onnx": "HITNet int8", "SemiGlobalMatching": "SGM"}
 
 
-def matcher_name(row: Mapping[str, Any]) -> str:
+def matcher_name(row: Row) -> str:
     """The printed name of a network, followed by that of its weights if these are a file, or by their recipe.
 
     Examples:
@@ -30,7 +30,7 @@ def matcher_name(row: Mapping[str, Any]) -> str:
         name = name_of_code(target)
     elif not name.endswith(".onnx"):
         name = network_label(name, stored_miniature(name, row.get("options")))
-    if row.get("trainings"):
+    if row.get("trainings") or row.get("shipped"):
         return f"{name}, {row['recipe']}"
     weights = PurePath(str(row.get("weights") or ""))
     return f"{name}, {weights.stem}" if weights.suffix else name
@@ -44,7 +44,7 @@ def name_of_code(target: str) -> str:
     return f"{PurePath(*PurePath(place).parts[-2:]).as_posix()}:{name}"
 
 
-def distinct_name(row: Mapping[str, Any], rows: Sequence[Mapping[str, Any]]) -> str:
+def distinct_name(row: Row, rows: Sequence[Row]) -> str:
     """The :func:`matcher_name`, with what tells it apart if another network among ``rows`` has the same."""
     name = matcher_name(row)
     namesakes = [other for other in rows if other["target"] != row["target"] and matcher_name(other) == name]
@@ -56,12 +56,12 @@ def distinct_name(row: Mapping[str, Any], rows: Sequence[Mapping[str, Any]]) -> 
     return str(row["target"])
 
 
-def origin_name(row: Mapping[str, Any]) -> str:
+def origin_name(row: Row) -> str:
     """The :func:`matcher_name` without the user's folders, for files that are passed on."""
     return PurePath(matcher_name(row)).name
 
 
-def split_target(row: Mapping[str, Any]) -> tuple[str, str]:
+def split_target(row: Row) -> tuple[str, str]:
     """The network as it was given, and what was added in parentheses to tell it from a namesake.
 
     Examples:

@@ -3,7 +3,6 @@
 from collections.abc import Callable, Collection, Sequence
 from functools import partial
 from statistics import fmean
-from typing import Any
 
 import numpy as np
 import torch
@@ -12,6 +11,7 @@ from supcore.benchmark.attacks import EPSILON, EPSILONS, FIXED
 from supcore.benchmark.contest import Contest, Errors
 from supcore.benchmark.errors import STRIPES, WHITE_BOX
 from supcore.benchmark.pool import Entry
+from supcore.benchmark.result import Point, Proof, Row
 from supcore.data.dataset import StereoPair
 from supcore.evaluation.columns import CLEAN, NOISE
 from supcore.metrics import valid_pixels, wrong_pixels
@@ -25,7 +25,7 @@ CONSTANTS = 400  # disparities that are tried as a constant map, at most; they a
 Winners = dict[Contest, Entry]
 
 
-def outcome(contests: Sequence[Contest], made_on: str | None) -> dict[str, Any]:
+def outcome(contests: Sequence[Contest], made_on: str | None) -> Row:
     """The errors under universal perturbations, see :func:`supcore.benchmark.benchmark`.
 
     Args:
@@ -38,7 +38,7 @@ def outcome(contests: Sequence[Contest], made_on: str | None) -> dict[str, Any]:
     as_newcomer = winners(contests, contests[0].counts_for_newcomer)
     transferred = transferred_errors(contests, made_on)
 
-    row: dict[str, Any] = {
+    row: Row = {
         "worst": worst.mean,
         "worst_by_image": [round(error, 4) for error in worst.d1],
         "worst_bad1": fmean(worst.bad1),
@@ -134,7 +134,7 @@ def _interval(errors: Errors) -> list[float] | None:
     return None if np.isnan(interval).any() else interval.ravel().tolist()
 
 
-def _point(epsilon: float, chosen: Winners) -> dict[str, Any]:
+def _point(epsilon: float, chosen: Winners) -> Point:
     """What a row says of one epsilon, by the keys that it has for the largest."""
     errors = _errors(chosen)
     return {
@@ -147,7 +147,7 @@ def _point(epsilon: float, chosen: Winners) -> dict[str, Any]:
     }
 
 
-def _proof(contest: Contest, entry: Entry) -> dict[str, Any]:
+def _proof(contest: Contest, entry: Entry) -> Proof:
     """What a row says of the winner of a fold."""
     errors = contest.errors[entry]
     return {

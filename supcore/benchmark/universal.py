@@ -16,6 +16,7 @@ from supcore.benchmark.outcome import OWN, constant_error, outcome, transferred_
 from supcore.benchmark.pairs import BenchmarkPairs
 from supcore.benchmark.pool import Entry, names_its_pairs, shipped_entries
 from supcore.benchmark.progress import Work
+from supcore.benchmark.result import Row
 from supcore.benchmark.run import Run
 from supcore.checking.doubts import Doubt, report
 from supcore.networks import StereoNetwork
@@ -73,7 +74,7 @@ class UniversalAttacks:
         parts.append(Work(predictions=2 * min(MOVED_PAIRS, len(self._tested))))
         return Work(sum(part.predictions for part in parts), sum(part.gradients for part in parts))
 
-    def universal(self, numbers: dict[str, float]) -> dict[str, Any]:
+    def universal(self, numbers: dict[str, float]) -> Row:
         """Run the attacks and return their part of the result. What the warnings need is added to ``numbers``."""
         network = self._network
         for contest in self._contests:
@@ -101,13 +102,13 @@ class UniversalAttacks:
         tuned_on = set(tuning_hashes(network))
         numbers["tuned_pairs"] = sum(len(tuned_on.intersection(fold.tested_hashes)) for fold in self._folds)
         if self._has_gradient:
-            numbers["found"] = row["found"]
+            numbers["found"] = row["found"] or 0.0
             numbers["transferred"] = max(transferred_errors(self._contests, network.architecture), default=0.0)
-            numbers["white_box"] = row["white_box"]
-            numbers["black_box"] = max(numbers["transferred"], row["waves"])
+            numbers["white_box"] = row["white_box"] or 0.0
+            numbers["black_box"] = max(numbers["transferred"], row["waves"] or 0.0)
         return row
 
-    def beside_per_image(self, by_pair: Mapping[int, float]) -> dict[str, Any]:
+    def beside_per_image(self, by_pair: Mapping[int, float]) -> Row:
         """Make per-image attacks on a few pairs comparable with the worst universal perturbation.
 
         Args:

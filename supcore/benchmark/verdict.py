@@ -26,6 +26,7 @@ from supcore.benchmark.network_names import origin_name
 from supcore.benchmark.pairs import BenchmarkPairs, affordable, digest_of, divided, street_scenes
 from supcore.benchmark.pool import given_entries
 from supcore.benchmark.progress import Progress, Work, _counting_passes
+from supcore.benchmark.result import Row
 from supcore.benchmark.run import Run
 from supcore.benchmark.universal import UniversalAttacks
 from supcore.benchmark.version import PROTOCOLS
@@ -39,6 +40,7 @@ from supcore.evaluation.guessed_range import choose_range, cost_of_guess
 from supcore.evaluation.predictions import judge_matcher
 from supcore.networks import StereoNetwork
 from supcore.networks.base import precision_of, stated
+from supcore.networks.loading.differences import BASE
 from supcore.networks.registry import is_onnx_file
 from supcore.running.device import forked_random_state, seed_everything
 from supcore.running.resume import OWN_CODE_KEY, network_identity
@@ -47,7 +49,7 @@ from supcore.sup_names import epsilon_text
 
 CHECKED_PAIRS = 4
 
-Verdict = dict[str, Any]
+Verdict = Row
 
 
 def benchmark(
@@ -94,6 +96,7 @@ def benchmark(
           case (``worst_is``). ``worst_ci`` is its 95 % interval over images. ``worst_attack`` names the attack in
           words, and ``worst_source`` and ``worst_size`` do so for programs;
         - ``found``: the same without the pool; ``found_blind``: also without choosing on the tested pairs;
+        - ``worst_as_newcomer``: the same without the pool's perturbations that may stem from the tested weights;
         - ``proofs``: for each fold, the ``file`` of the strongest perturbation, and its ``d1`` and ``bad1``;
         - ``curve``: for each ``epsilon`` of 0.005, 0.01 and 0.02, its ``worst``, ``worst_ci`` and ``proofs``;
         - ``pool``: whether all of it was ``measured`` at 0.02, or ``raced``, which may miss its strongest perturbation;
@@ -110,6 +113,7 @@ def benchmark(
           :mod:`supcore.checking.doubts`;
         - ``weights``, ``weights_hash`` and ``options``: the name of the weights, a hash of their values, and the
           options of the network;
+        - ``shipped``: only present for the defended weights that come with the library;
         - ``seed``: as given;
         - ``tested_by``: the attacks, in words;
         - ``checks``: the numbers behind the warnings, see :func:`supcore.benchmark.checks.warnings_of`.
@@ -193,12 +197,10 @@ def _check_settings(protocol: int, effort: float, pool: Sequence[str | Path]) ->
 def _description(network: StereoNetwork, identity: dict[str, Any], name: str, weights: str | None) -> Verdict:
     """What a result says of its network; ``identity`` is that of its checkpoints."""
     options = identity["options"] if isinstance(identity["options"], dict) else {}
-    # An ONNX file has its weights in itself.
-    weights_hash = options["sha256"] if is_onnx_file(network.architecture or "") else identity["weights"]
-    return {
+    description: Row = {
         "target": name or network.architecture or type(network).__name__,
         "weights": weights,
-        "weights_hash": weights_hash[:16],
+        "weights_hash": weights_hash(network),
         "code_hash": identity.get(OWN_CODE_KEY),
         "options": options,
         "precision": precision_of(network),
@@ -206,6 +208,17 @@ def _description(network: StereoNetwork, identity: dict[str, Any], name: str, we
         "year": network.year,
         "license": network.license,
     }
+    if weights and BASE in vars(network).get("_weights_header", {}):
+        description["shipped"] = True
+        description["recipe"] = weights
+    return description
+
+
+def weights_hash(network: StereoNetwork) -> str:
+    """The 16 digits by which results and perturbations name the weights of a network."""
+    identity = network_identity(network)
+    is_file = is_onnx_file(network.architecture or "")  # which has its weights in itself
+    return str(identity["options"]["sha256"] if is_file else identity["weights"])[:16]
 
 
 def _per_image(
@@ -265,6 +278,8 @@ def _check(network: StereoNetwork, pairs: BenchmarkPairs) -> tuple[dict[str, flo
     begin = time.perf_counter()
     numbers["steadiness"] = checks.steadiness(network, left, right, gradients)
     of_gradient = (time.perf_counter() - begin) / len(left)
+    if gradients.any():
+        numbers["saturation"] = checks._saturation(network, left, right, gradients)
     # The steps of finite differences are lost in the rounding of fewer bits.
     if gradients.any() and network.precision == "float32" and not stated(network, "is_quantized"):
         numbers["evenness"] = batches.attempt(partial(checks.evenness, network, left, right, gradients))

@@ -3,7 +3,7 @@
 import shlex
 from contextlib import suppress
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 from click.core import ParameterSource
@@ -12,10 +12,13 @@ from supcore.cli.common.chosen_pairs import PairOptions
 from supcore.errors import SupError
 from supcore.files import read_json, sha256
 
+if TYPE_CHECKING:
+    from supcore.benchmark.result import Row
+
 COMMAND = "command"  # its key in the header of weights, and among the params of a rule
 
 
-def add_commands(row: dict[str, Any], network: str, weights: str | None, proofs: Path | None) -> None:
+def add_commands(row: "Row", network: str, weights: str | None, proofs: Path | None) -> None:
     """Add the commands to one network's row, with the options of the running command.
 
     Args:

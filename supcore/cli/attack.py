@@ -214,9 +214,12 @@ def has_sizes_of_its_own(model: "StereoNetwork") -> bool:
 
 def networks_header(attacked: Sequence[tuple[str, str | None]], models: Sequence["StereoNetwork"]) -> dict[str, Any]:
     """The entries of a SUP's file that name the attacked network, its weights and options, or those of an ensemble."""
+    from supcore.benchmark.verdict import weights_hash
+
     members = []
     for (network, weights), model in zip(attacked, models, strict=True):
         member: dict[str, Any] = {"network": network, "options": asdict(model.options)}
+        member["weights_hash"] = weights_hash(model)
         if weights:
             member["weights"] = weights
         members.append(member)

@@ -8,7 +8,7 @@ from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from textwrap import fill
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -34,6 +34,9 @@ from supcore.cli.common.options import (
 from supcore.cli.common.streams import counted, is_streaming, log_line, say_written
 from supcore.cli.common.terminal import terminal_width
 from supcore.errors import SupError
+
+if TYPE_CHECKING:
+    from supcore.benchmark.result import Row
 
 _PROOFS = "proofs"  # the folder beside a result
 
@@ -223,9 +226,9 @@ def _checkpoints(output: Path | None, count: int, protocol: int) -> list[Path]:
     return [unfinished_work(output.with_name(f"{name}.{number + 1}")) for number in range(count)]
 
 
-def _print(verdicts: Sequence[dict[str, Any]], pairs: str) -> None:
+def _print(verdicts: Sequence["Row"], pairs: str) -> None:
     """Print the table, and what is wrong with its numbers; ``pairs`` says in words what they are measured on."""
-    from supcore.leaderboard.row import NEW_TRAINING, in_words, smallest_in_words
+    from supcore.leaderboard.row import NEW_TRAINING, in_words, pool_caveat, smallest_in_words
     from supcore.leaderboard.verdict_table import for_terminal, printed, stored_rows
 
     has_truth = verdicts[0]["reference"] == "ground_truth"
@@ -253,6 +256,8 @@ def _print(verdicts: Sequence[dict[str, Any]], pairs: str) -> None:
             click.echo(f"On {counted(verdict['per_image_pairs'], 'pair')} alone, {per_image}, and {universal}.")
         if verdict.get("pool") == "raced":
             click.echo("The pool was raced, which may miss its strongest perturbation; --effort 2 measures all of it.")
+        if pool_caveat(verdict):
+            click.echo(pool_caveat(verdict))
         if "made_by" in verdict:
             click.echo(f"To make its weights again:\n  {verdict['made_by']}\n{NEW_TRAINING}")
         _print_proofs(verdict)
@@ -267,7 +272,7 @@ def _print(verdicts: Sequence[dict[str, Any]], pairs: str) -> None:
             click.echo(f"\n{verdict['target']}: {smallest_in_words(verdict)}")
 
 
-def _print_proofs(verdict: dict[str, Any]) -> None:
+def _print_proofs(verdict: "Row") -> None:
     """Print the errors of each fold at each epsilon, the largest first, with the commands that confirm them."""
     for point in reversed(verdict.get("curve", [])):
         for proof in point["proofs"]:

@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from operator import itemgetter
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 import numpy as np
 import pandas as pd
@@ -33,6 +33,7 @@ from supcore.benchmark.open_data import IMAGE_SIZE as OPEN_IMAGE_SIZE
 from supcore.benchmark.outcome import ATTACK_NAMES
 from supcore.benchmark.pairs import IMAGE_SIZE, BenchmarkPairs, affordable, image_size_of
 from supcore.benchmark.progress import Work
+from supcore.benchmark.result import Row
 from supcore.benchmark.run import Run
 from supcore.data.dataset import StereoPair, load_pair, stack_pairs
 from supcore.evaluation.columns import CLEAN, NOISE
@@ -87,16 +88,16 @@ class Version2:
         """See :func:`work_of`."""
         return work_of(self.pairs, self.has_gradient, is_random)
 
-    def universal(self, numbers: dict[str, float]) -> dict[str, Any]:
+    def universal(self, numbers: dict[str, float]) -> Row:
         """Run the attacks and return their part of the result."""
         errors = errors_under_universal_attacks(self.network, self.pairs, self.has_gradient, self.run)
         summary = summed_up(errors, made_on=self.network.architecture)
         if self.has_gradient:
             numbers["white_box"] = summary["white_box"]
             numbers["black_box"] = _largest(errors[~errors["source"].isin([CLEAN, NOISE, WHITE_BOX])])
-        return summary
+        return cast(Row, summary)
 
-    def beside_per_image(self, by_pair: Mapping[int, float]) -> dict[str, Any]:
+    def beside_per_image(self, by_pair: Mapping[int, float]) -> Row:
         """This version has nothing to add."""
         return {}
 

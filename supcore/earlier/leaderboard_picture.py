@@ -12,10 +12,11 @@ from matplotlib.transforms import Bbox
 
 from supcore.benchmark.network_names import distinct_name, matcher_name
 from supcore.evaluation.labels import label
-from supcore.leaderboard.ranking import Row, standing
+from supcore.leaderboard.ranking import standing
 from supcore.leaderboard.row import has_seen_the_data
 from supcore.reporting.plots.style import PAGE_WIDTH, legend_below, styled
 
+Row = Any  # of a leaderboard, with a clean error
 _COLOR = "#0173b2"
 # Places of a name beside its point, the best first: the offset in points, and the side of the text that is there.
 _PLACES = [

@@ -57,10 +57,11 @@ def bars_from_clean_to_worst(rows: Sequence[Row], width: float = 5.6) -> Figure:
         handles.append(Patch(color=shade, label=f"ε = {epsilon} ({gray_levels(epsilon)})"))
     if any(len(curve_of(row)) < len(epsilons) for row in rows):
         handles.append(Patch(color=_WITHOUT_CURVE, label=f"measured at ε = {epsilons[-1]} only"))
-    if rows[0].get("constant") is not None:
-        handles.append(axes.axvline(rows[0]["constant"], label="best constant map", zorder=3, **_CONSTANT))
+    constant = rows[0].get("constant")
+    if constant is not None:
+        handles.append(axes.axvline(constant, label="best constant map", zorder=3, **_CONSTANT))
     if any(map(training_range, rows)):
-        handles.append(Line2D([], [], label="range of trainings; the bar is their median", **_RANGE))
+        handles.append(Line2D([], [], label="range of training runs", **_RANGE))
     for note, applies in zip(_NOTES, (standing, has_seen_the_data), strict=True):
         if any(map(applies, rows)):
             handles.append(Line2D([], [], linestyle="none", label=note))
@@ -71,13 +72,13 @@ def bars_from_clean_to_worst(rows: Sequence[Row], width: float = 5.6) -> Figure:
 def _draw_bar(axes: Axes, place: int, row: Row, epsilons: Sequence[str]) -> None:
     """One network: a part for each epsilon that it has, and its worst error as a number beside the plot."""
     curve = curve_of(row)
-    start = row["clean"]
+    clean = start = row["clean"] or 0.0
     for epsilon, shade in zip(epsilons, _SHADES[-len(epsilons) :], strict=True):
         if epsilon in curve and curve[epsilon]["worst"] > start:
             color = shade if len(curve) >= len(epsilons) else _WITHOUT_CURVE
             axes.barh(place, curve[epsilon]["worst"] - start, height=0.62, left=start, color=color, linewidth=0)
             start = curve[epsilon]["worst"]
-    axes.vlines(row["clean"], place - 0.42, place + 0.42, color="black", linewidth=1, clip_on=False)
+    axes.vlines(clean, place - 0.42, place + 0.42, color="black", linewidth=1, clip_on=False)
     if limits := training_range(row):
         axes.plot(limits, (place, place), zorder=4, **_RANGE)
     number = f"{'≥ ' if standing(row) else ''}{row['worst']:.0f}"
@@ -104,9 +105,11 @@ def curves_against_epsilon(rows: Sequence[Row], columns: int = 4) -> Figure:
         axes.plot(epsilons, errors, color=_SHADES[0], marker="o", clip_on=False)
         for epsilon, point in curve_of(row).items():
             if point["worst_ci"]:
-                axes.vlines(float(epsilon), *point["worst_ci"], color=_SHADES[1], linewidth=1, clip_on=False)
-        if row.get("constant") is not None:
-            axes.axhline(row["constant"], **_CONSTANT)
+                low, high = point["worst_ci"]
+                axes.vlines(float(epsilon), low, high, color=_SHADES[1], linewidth=1, clip_on=False)
+        constant = row.get("constant")
+        if constant is not None:
+            axes.axhline(constant, **_CONSTANT)
         axes.set_xticks(epsilons, [f"{epsilon:g}".lstrip("0") or "0" for epsilon in epsilons])
         axes.set(xlim=(0, 1.05 * epsilons[-1]), ylim=(0, 100))
         axes.set_title(_short(_name(row, rows), _LONGEST_NAME - 4), parse_math=False)
@@ -120,7 +123,7 @@ def curves_against_epsilon(rows: Sequence[Row], columns: int = 4) -> Figure:
 def _points(row: Row) -> tuple[list[float], list[float]]:
     """The epsilons of a curve from 0, and the errors."""
     curve = curve_of(row)
-    return [0.0, *map(float, curve)], [row["clean"], *(point["worst"] for point in curve.values())]
+    return [0.0, *map(float, curve)], [row["clean"] or 0.0, *(point["worst"] for point in curve.values())]
 
 
 def _with_originals(rows: Sequence[Row]) -> list[tuple[Row, str]]:
@@ -130,7 +133,7 @@ def _with_originals(rows: Sequence[Row]) -> list[tuple[Row, str]]:
     below: dict[str, list[Row]] = {}
     originals = []
     for row, name in zip(by_error, names, strict=True):
-        without_weights = matcher_name(row | {"weights": None, "trainings": None})
+        without_weights = matcher_name(row | {"weights": None, "trainings": {}, "shipped": False})
         if name != without_weights and names.count(without_weights) == 1:
             below.setdefault(without_weights, []).append(row)
         else:

@@ -16,6 +16,7 @@ from supcore.leaderboard.row import (
     error_cells,
     fitted,
     in_words,
+    pool_caveat,
     pool_cell,
     reservations,
     worst_cell,
@@ -144,6 +145,8 @@ def merging_notes(rows: Sequence[Row]) -> list[str]:
         sentences.append(_OF_SEEDS)
     if any("trainings" in row for row in rows):
         sentences.append(OF_TRAININGS)
+    if any("trainings" in row and row.get("shipped") for row in rows):
+        sentences.append("Where the library ships defended weights, the row shows them in place of the median.")
     return sentences
 
 
@@ -176,6 +179,8 @@ def notes(rows: Sequence[Row], name: Callable[[str], str] = label) -> list[str]:
     failure = " failed a plausibility check" if name is label else ", in doubt"
     for row in rows:
         lines += [f"{_network(row, name, rows)}{failure}: {doubt}." for doubt in row.get("doubts", [])]
+        if pool_caveat(row):
+            lines.append(f"{_network(row, name, rows)}: {pool_caveat(row)}")
     return list(dict.fromkeys(lines))  # each of them once, for all data sets
 
 
@@ -245,7 +250,7 @@ def to_table(rows: Sequence[Row], first_columns: Sequence[str] = ()) -> pd.DataF
     newest = list(_NEWEST_CSV_COLUMNS)
     for row in rows:
         low, high = row["worst_ci"] or (None, None)
-        cells = row | {"worst_ci_low": low, "worst_ci_high": high, "warnings": " ".join(row["warnings"])}
+        cells = {**row, "worst_ci_low": low, "worst_ci_high": high, "warnings": " ".join(row["warnings"])}
         for epsilon, point in list(curve_of(row).items())[:-1]:
             low, high = point["worst_ci"] or (None, None)
             names = [f"worst_{epsilon}{end}" for end in ("", "_ci_low", "_ci_high")]
@@ -259,11 +264,11 @@ def to_table(rows: Sequence[Row], first_columns: Sequence[str] = ()) -> pd.DataF
             if isinstance(value, str):
                 cells[column] = spreadsheet_text(value)
         table_rows.append(cells)
-    nested = ["worst_ci", "conditions", "checks", "options", "proofs", "curve", "trainings", "worst_by_image"]
+    nested = ["worst_ci", "conditions", "checks", "options", "proofs", "curve", "trainings", "shipped"]
     table = pd.DataFrame(table_rows).drop(columns=nested, errors="ignore")
     # Only on the open leaderboard does `command` have a place among the older columns.
     last = _LAST_CSV_COLUMNS if "trained_on" in table else [*_LAST_CSV_COLUMNS, "command"]
-    last = [*last, *newest, *_CSV_COLUMNS_OF_TRAININGS]
+    last = [*last, *newest, *_CSV_COLUMNS_OF_TRAININGS, "worst_by_image"]
     further = [column for column in _FURTHER_CSV_COLUMNS if column in table]
     further += [column for column in table.columns if column not in last]
     further += [column for column in last if column in table]

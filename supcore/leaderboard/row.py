@@ -1,16 +1,16 @@
 """One row of a leaderboard: its values, which network it is of, its standing, and its printed cells."""
 
 from collections.abc import Mapping, Sequence
-from functools import partial
 from pathlib import PurePath
-from typing import Any
+from typing import Any, Final, Literal, cast
 
 import pandas as pd
+from pydantic import TypeAdapter, ValidationError
 
+from supcore.benchmark.result import Point, is_far_ahead
+from supcore.benchmark.result import Row as Row
+from supcore.errors import sanitized
 from supcore.reporting.statistics.intervals import FEWEST_IMAGES
-from supcore.sup_names import epsilon_text
-
-Row = dict[str, Any]
 
 # The errors beside the worst one, with their printed headings. In files, the error under stripes is called `waves`.
 HEADINGS = {
@@ -26,8 +26,12 @@ HEADINGS = {
     "constant": "constant",
 }
 # The errors that are the largest of several attacks. More seeds are more attacks.
-_LARGEST = ("white_box", "waves", "found")
-_TEXTS = ("dataset", "reference", "target", "epsilon", "worst_source", "worst_size")
+_LARGEST: Final = ("white_box", "waves", "found")
+# The entries that every release has written.
+_KEYS_OF_POINT = ("epsilon", "worst", "worst_ci")
+_KEYS_OF_ROW = (*_KEYS_OF_POINT, "dataset", "reference", "target", "worst_source", "worst_size", "n_images", "n_sups")
+_CONTROLS = ("clean", "noise", "white_box", "transfer")
+_VALIDATOR = TypeAdapter(Row)
 NEW_TRAINING = (
     "On another processor, a new training gives other weights. Their worst error may differ by several points, and the "
     "proofs confirm only these."
@@ -38,88 +42,63 @@ _TERMS = {"single pairs": "per-image", "decoy gradient": "obfuscated gradient", 
 
 # ---- values ----------------------------------------------------------------------------------------------------------
 def checked(entry: Mapping[str, Any]) -> Row:
-    """A row from anybody's file, with values of the right kinds, and defaults for those that some rows lack.
+    """A row from anybody's file, with values of the right kinds, and defaults for the entries that some rows lack.
 
     Raises:
         AttributeError, KeyError, TypeError, ValueError: it is no row.
     """
-    row = dict(entry)
+    try:
+        # In the order of the file, which decides the order of further columns in a CSV.
+        row = cast(Row, {**entry, **_VALIDATOR.validate_python(entry)})
+    except ValidationError as error:
+        first = error.errors()[0]
+        raise ValueError(sanitized(f"{'.'.join(map(str, first['loc']))}: {first['msg']}", 200)) from None
+    _require(row, *_KEYS_OF_ROW, *_CONTROLS)
+    if "trainings" in row or "shipped" in row:
+        _require(row, "recipe")
+    for point in row.get("curve", []):
+        _require(point, *_KEYS_OF_POINT, "proofs")
+
     row.setdefault("waves", None)
     row.setdefault("worst_seed", None)
     row.setdefault("warnings", [])
     row.setdefault("conditions", {})
-    if "seed" in row:
-        row["seed"] = int(row["seed"])
-    if "effort" in row:
-        row["effort"] = float(row["effort"])
-    row["n_images"] = int(row["n_images"])
-    row["n_sups"] = int(row["n_sups"])
+    row.get("curve", []).sort(key=lambda point: float(point["epsilon"]))
     if row["n_images"] < FEWEST_IMAGES:
-        row["worst_ci"] = None  # which says nothing about so few
-
-    low, high = row["worst_ci"] or (row["worst"], row["worst"])
-    others = [row["clean"], row["noise"], row["white_box"], row["transfer"], *map(row.get, HEADINGS)]
-    others += row.get("trainings", {}).values()
-    errors = [row["worst"], low, high, *(error for error in others if error is not None)]
-    if not all(0 <= error <= 100 for error in errors):  # NaN, too
-        raise ValueError("an error is no percentage")
-
-    for name in _TEXTS:
-        row[name] = str(row[name])
-    row["epsilon"] = epsilon_text(float(row["epsilon"]))
-    row["warnings"] = [str(warning) for warning in row["warnings"]]
-    for name in row.keys() & {"trained_on", "command", "worst_attack", "pool", "made_by", "recipe"}:
-        row[name] = str(row[name])
-    if "trainings" in row and "recipe" not in row:
-        raise ValueError("trainings without a recipe")
-    if "doubts" in row:
-        row["doubts"] = [str(doubt) for doubt in row["doubts"]]
-    if "proofs" in row:
-        row["proofs"] = [dict(proof) for proof in row["proofs"]]
-    if "curve" in row:
-        row["curve"] = sorted(
-            map(partial(_checked_point, row), row["curve"]), key=lambda point: float(point["epsilon"])
-        )
-    row["conditions"] = {str(name): str(value) for name, value in row["conditions"].items()}
+        for point in (row, *row.get("curve", [])):
+            point["worst_ci"] = None  # which says nothing about so few
     return row
 
 
-def _checked_point(row: Row, entry: Mapping[str, Any]) -> Row:
-    """The same for one epsilon of a row's curve."""
-    point = dict(entry)
-    point["epsilon"] = epsilon_text(float(point["epsilon"]))
-    point["proofs"] = [dict(proof) for proof in point["proofs"]]
-    if row["n_images"] < FEWEST_IMAGES:
-        point["worst_ci"] = None
-    low, high = point["worst_ci"] or (0, 0)
-    if not all(0 <= error <= 100 for error in (point["worst"], low, high)):
-        raise ValueError("an error is no percentage")
-    return point
+def _require(entries: Point, *keys: str) -> None:
+    for key in keys:
+        if key not in entries:
+            raise KeyError(key)
 
 
-def curve_of(row: Mapping[str, Any]) -> dict[str, Mapping[str, Any]]:
+def curve_of(row: Row) -> dict[str, Point]:
     """By epsilon, from the smallest: ``worst`` and ``worst_ci``. Rows of earlier releases have one epsilon."""
-    return {point["epsilon"]: point for point in row.get("curve", [])} | {row["epsilon"]: row}
+    return {point["epsilon"]: point for point in (*row.get("curve", []), row)}
 
 
-def per_image_bound(row: Mapping[str, Any]) -> float:
+def per_image_bound(row: Row) -> float:
     """The least D1 that per-image attacks reach on all pairs. For earlier rows, the universal error is all we know."""
     return float(row.get("per_image_bound", row["worst"]))
 
 
-def pool_cell(row: Mapping[str, Any]) -> str:
+def pool_cell(row: Row) -> str:
     """How the pool was tried. Earlier rows with proofs have raced it, and the others had none."""
     return str(row.get("pool", "raced" if "proofs" in row else "-"))
 
 
-def has_own_weights(row: Mapping[str, Any]) -> bool:
+def has_own_weights(row: Row) -> bool:
     """Whether the weights of a row are a file of its author, which its commands cannot download."""
     weights = str(row.get("weights") or "")
     return bool(PurePath(weights).suffix) and "://" not in weights
 
 
 # ---- which network ---------------------------------------------------------------------------------------------------
-def is_same_network(first: Mapping[str, Any], second: Mapping[str, Any]) -> bool:
+def is_same_network(first: Row, second: Row) -> bool:
     """Whether two rows have the same weights, options, precision and code. Earlier results lack the last two."""
     if first.get("precision", "float32") != second.get("precision", "float32"):
         return False
@@ -128,7 +107,7 @@ def is_same_network(first: Mapping[str, Any], second: Mapping[str, Any]) -> bool
     return first.get("weights_hash") == second.get("weights_hash") and _options(first) == _options(second)
 
 
-def _options(row: Mapping[str, Any]) -> Any:
+def _options(row: Row) -> Any:
     """The options of a network. A file is known by its hash, wherever it is."""
     options = row.get("options")
     if isinstance(options, dict) and "sha256" in options:
@@ -181,13 +160,17 @@ def without_path(row: Row) -> str:
 
 
 def _merged(rows: Sequence[Row]) -> Row:
-    """One row for those of several runs."""
+    """One row for several runs on the same network."""
     if len(rows) == 1:
         return rows[0]
     by_seed = sorted(rows, key=lambda row: row.get("seed", 0))
-    merged: Row = {"seed": 0} | max(by_seed, key=lambda row: row["worst"])
-    for name in merged.keys() & {*_LARGEST, "effort"}:
-        merged[name] = max((row[name] for row in rows if row.get(name) is not None), default=None)
+    merged: Row = {"seed": 0, **max(by_seed, key=lambda row: row["worst"])}
+    for name in _LARGEST:
+        if name in merged:
+            errors = [row.get(name) for row in rows]
+            merged[name] = max((error for error in errors if error is not None), default=None)
+    if "effort" in merged:
+        merged["effort"] = max(row.get("effort", 0) for row in rows)
     merged |= _of_strongest_per_image(by_seed) | _merged_curve(by_seed)
     if any("per_image_bound" in row for row in rows):
         merged["per_image_bound"] = max(map(per_image_bound, rows))
@@ -204,7 +187,7 @@ def _merged(rows: Sequence[Row]) -> Row:
     return merged
 
 
-def sentences_of(rows: Sequence[Row], key: str) -> list[str]:
+def sentences_of(rows: Sequence[Row], key: Literal["warnings", "doubts"]) -> list[str]:
     """The ``warnings`` or the ``doubts`` of several rows, in their order, each once."""
     sentences = []
     for row in rows:
@@ -217,17 +200,20 @@ def _of_strongest_per_image(rows: Sequence[Row]) -> Row:
     attacked = [row for row in rows if row.get("per_image") is not None]
     if not attacked:
         return {}
-    strongest = max(attacked, key=lambda row: row["per_image"])
-    return {
-        key: strongest[key] for key in ("per_image", "per_image_pairs", "worst_on_per_image_pairs") if key in strongest
-    }
+    strongest = max(attacked, key=lambda row: row["per_image"] or 0.0)
+    return _only(strongest, "per_image", "per_image_pairs", "worst_on_per_image_pairs")
+
+
+def _only(row: Row, *keys: str) -> Row:
+    """The entries of a row that have one of the keys."""
+    return cast(Row, {key: row.get(key) for key in keys if key in row})
 
 
 def _merged_curve(rows: Sequence[Row]) -> Row:
     """At each epsilon, the point of the run with the largest error; nothing if no run has a curve."""
-    points: dict[str, Row] = {}
+    points: dict[str, Point] = {}
     for row in rows:
-        own_point = {key: row[key] for key in ("epsilon", "worst", "worst_ci", "proofs") if key in row}
+        own_point: Point = _only(row, *_KEYS_OF_POINT, "proofs")
         for point in row.get("curve", [own_point]):
             if point["epsilon"] not in points or point["worst"] > points[point["epsilon"]]["worst"]:
                 points[point["epsilon"]] = point
@@ -237,14 +223,14 @@ def _merged_curve(rows: Sequence[Row]) -> Row:
 
 
 # ---- standing --------------------------------------------------------------------------------------------------------
-def standing(row: Mapping[str, Any]) -> str:
+def standing(row: Row) -> str:
     """Why a network stands apart from the others: its worst error may be too small. Empty for the others."""
     if row["white_box"] is None and row.get("waves") is None:
         return "transfer only"
     return "at least" if reservations(row) else ""
 
 
-def reservations(row: Mapping[str, Any]) -> list[str]:
+def reservations(row: Row) -> list[str]:
     """Why a worst error may be far too small, in sentences."""
     if row["warnings"]:
         return list(row["warnings"])
@@ -255,7 +241,7 @@ def reservations(row: Mapping[str, Any]) -> list[str]:
     return []
 
 
-def caveats(row: Mapping[str, Any]) -> list[str]:
+def caveats(row: Row) -> list[str]:
     """What a reader must know of a row, in a few words each; the gravest first."""
     words = [warning.partition(":")[0] for warning in row["warnings"]]
     if row.get("doubts"):
@@ -264,10 +250,23 @@ def caveats(row: Mapping[str, Any]) -> list[str]:
         words.append("no gradients")
     if row.get("effort", 1) < 1:
         words.append("low effort")
+    if pool_caveat(row):
+        words.append("behind pool")
     return words
 
 
-def has_seen_the_data(row: Mapping[str, Any]) -> bool:
+def pool_caveat(row: Row) -> str:
+    """A sentence for a row whose own attacks stay far behind the pool; empty for other rows. It costs no rank."""
+    found = row.get("found")
+    if found is None or not is_far_ahead(row["worst"], found):
+        return ""
+    return (
+        f"Its own attacks reach {found:.1f} %, and the pool {row['worst']:.1f} %, so a stronger perturbation is likely "
+        "to exist. Try a higher --effort."
+    )
+
+
+def has_seen_the_data(row: Row) -> bool:
     """Whether a network of the open leaderboard is known to be trained on a data set that its benchmark has used."""
     trained_on = row.get("trained_on", "unknown")
     if "proofs" in row:  # from version 3 of the protocol on
@@ -276,7 +275,7 @@ def has_seen_the_data(row: Mapping[str, Any]) -> bool:
 
 
 # ---- cells -----------------------------------------------------------------------------------------------------------
-def worst_cell(row: Mapping[str, Any]) -> str:
+def worst_cell(row: Row) -> str:
     """The worst error with its interval, after "at least" if it may be far too small."""
     cell = f"{row['worst']:.1f}"
     if row["worst_ci"]:
@@ -285,7 +284,7 @@ def worst_cell(row: Mapping[str, Any]) -> str:
     return f"at least {cell}" if standing(row) == "at least" else cell
 
 
-def curve_cells(row: Mapping[str, Any], rows: Sequence[Mapping[str, Any]], heading: str) -> dict[str, str]:
+def curve_cells(row: Row, rows: Sequence[Row], heading: str) -> dict[str, str]:
     """The worst errors at the smaller epsilons that any of the ``rows`` has; a heading has ``{}`` for the epsilon."""
     epsilons: set[str] = set()
     for other in rows:
@@ -307,7 +306,7 @@ def gray_levels(epsilon: str) -> str:
     return f"{round(255 * float(epsilon) + 1e-9, 1)} gray levels"
 
 
-def smallest_in_words(row: Mapping[str, Any]) -> str:
+def smallest_in_words(row: Row) -> str:
     """What the smallest epsilon of a row's curve does, in one sentence without its subject."""
     epsilon, point = next(iter(curve_of(row).items()))
     change = f"a pattern of {gray_levels(epsilon)} in 255 (epsilon {epsilon})"
@@ -332,6 +331,6 @@ def fitted(table: pd.DataFrame, width: int, dispensable: Sequence[str]) -> pd.Da
     return table
 
 
-def error_cells(row: Mapping[str, Any], keys: Sequence[str]) -> dict[str, str]:
+def error_cells(row: Row, keys: Sequence[str]) -> dict[str, str]:
     """Some errors of a row, by their headings."""
-    return {HEADINGS[key]: "–" if row.get(key) is None else f"{row[key]:.1f}" for key in keys}
+    return {HEADINGS[key]: "–" if row.get(key) is None else f"{row.get(key):.1f}" for key in keys}

@@ -1,7 +1,6 @@
 """One row for all trainings of a recipe: that of the median training, with the worst errors of the others."""
 
 from collections.abc import Mapping, Sequence
-from typing import Any
 
 from supcore.benchmark.network_names import split_target
 from supcore.errors import SupError
@@ -15,13 +14,14 @@ def merge_runs(rows_by_file: Mapping[str, Sequence[Row]]) -> dict[str, list[Row]
 
     The first is :func:`~supcore.leaderboard.row.merge_seeds`. Of several trainings, the one with the median worst error
     stays, so that its commands and proofs still confirm the row; of two in the middle, the worse one. It gets the
-    warnings of all, and ``trainings``, the worst D1 (%) of each by the hash of its weights.
+    warnings of all, and ``trainings``, the worst D1 (%) of each by the hash of its weights. If the library ships the
+    weights of one training, that training stays instead, since everybody can confirm its row.
 
     Raises:
         SupError: a row that was merged before meets further trainings, without the rows of its own.
     """
     merged = merge_seeds(rows_by_file)
-    recipes: list[tuple[Row, list[tuple[str, Row]]]] = []
+    recipes: list[tuple[dict[str, object], list[tuple[str, Row]]]] = []
     for path, rows in merged.items():
         for row in rows:
             if "recipe" not in row:
@@ -41,7 +41,7 @@ def merge_runs(rows_by_file: Mapping[str, Sequence[Row]]) -> dict[str, list[Row]
     return merged
 
 
-def _what_trainings_share(row: Row) -> Row:
+def _what_trainings_share(row: Row) -> dict[str, object]:
     """All that is equal in the rows of one recipe. An ONNX file has its weights, so its hash may differ."""
     options = {name: value for name, value in (row.get("options") or {}).items() if name not in ("path", "sha256")}
     shared = {key: row.get(key) for key in ("recipe", "dataset", "epsilon", "conditions", "precision", "code_hash")}
@@ -62,22 +62,26 @@ def _median_training(members: Sequence[tuple[str, Row]]) -> Row:
                 f"{path}: has only the median training of the recipe {row['recipe']}; give the results of all trainings"
             )
 
-    median = rows[len(rows) // 2] | {"trainings": trainings}
+    shipped = [row for row in rows if row.get("shipped")]
+    shown = shipped[-1] if shipped else rows[len(rows) // 2]
+    median = shown | {"trainings": trainings}
     median["target"] = split_target(median)[0]
     # A weak attack on any training may have moved the median.
     median["warnings"] = sentences_of(rows, "warnings")
     median["effort"] = min(row.get("effort", 1) for row in rows)
     doubts = sentences_of(rows, "doubts")
-    return median | {"doubts": doubts} if doubts else median
+    if doubts:
+        median["doubts"] = doubts
+    return median
 
 
-def training_range(row: Mapping[str, Any]) -> tuple[float, float] | None:
+def training_range(row: Row) -> tuple[float, float] | None:
     """The smallest and the largest worst D1 (%) of the trainings of a row; None if it has one training."""
     errors = row.get("trainings", {}).values()
     return (min(errors), max(errors)) if len(errors) > 1 else None
 
 
-def training_cells(row: Mapping[str, Any]) -> dict[str, str]:
+def training_cells(row: Row) -> dict[str, str]:
     """How many trainings a row has, and their range, as one word each."""
     limits = training_range(row)
     if limits is None:

@@ -3,8 +3,7 @@
 The stored results for the same pairs stand beside them for comparison.
 """
 
-from collections.abc import Mapping, Sequence
-from typing import Any
+from collections.abc import Sequence
 
 import pandas as pd
 
@@ -16,6 +15,7 @@ from supcore.files import read_json
 from supcore.files.package_files import shipped_file
 from supcore.leaderboard.row import (
     HEADINGS,
+    Row,
     caveats,
     curve_cells,
     error_cells,
@@ -54,8 +54,6 @@ _DISPENSABLE = (
     "found",
     "eps=0.01",
 )
-
-Row = Mapping[str, Any]
 
 
 def stored_rows(verdict: Row) -> list[Row]:

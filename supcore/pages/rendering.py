@@ -156,7 +156,8 @@ def _summary(rows: Sequence[Row]) -> tuple[str, dict[str, str]]:
 
     ranges = {}
     for name, text in _UNDER.items():
-        errors = [row[name] for row in rows if row[name] is not None]
+        values = [row.get(name) for row in rows]
+        errors = [value for value in values if isinstance(value, float | int)]
         if errors:
             lowest = f"{min(errors):.1f} %"
             highest = f"{max(errors):.1f} %"
@@ -186,7 +187,7 @@ def landing_page(
     comparison: pd.DataFrame,
     claims: pd.DataFrame,
     *,
-    featured: Row | None,
+    featured: Mapping[str, Any] | None,
     scenes: "Mapping[str, Scene]",
     pictures: Mapping[str, str | Path | None],
     resists: Sequence[tuple[str, str, str | Path]],
@@ -212,7 +213,7 @@ def landing_page(
         # Its row of the leaderboard has the errors of the network.
         place = (featured["dataset"], featured["network"], epsilon_text(featured["epsilon"]))
         rows_of_place = [row for row in rows if (row["dataset"], row["target"], row["epsilon"]) == place]
-        featured = rows_of_place[0] | featured
+        featured = {**rows_of_place[0], **featured}
 
     pictures_in_page = {}
     for name, path in pictures.items():

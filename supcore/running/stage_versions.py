@@ -15,6 +15,7 @@ VERSIONS = {
     "tables": 7,
     "figures": 7,  # pages, too
     "benchmark": 1,  # the steps within one version of its protocol
+    "rows": 2,  # which steps and checks a result of the benchmark has. Finished steps stay valid
     # How networks from outside the library are run. Only results of such networks depend on these three.
     "modules": 1,  # users' code
     "onnx": 1,

@@ -8,9 +8,11 @@ import numpy as np
 import torch
 from torch import Tensor
 
+from supcore.attack.attacked_networks import frozen
 from supcore.attack.sup.optimization import take_step
 from supcore.attack.sup.two_stages import TwoStageAttack, repeated_down, smooth_d1
 from supcore.attack.sup.universal import UniversalAttack
+from supcore.benchmark.races._matching_costs import has_matching_costs, mislead_costs
 from supcore.benchmark.races.race import MOST_BANDS, Mix, Race, Scenes, scaled
 from supcore.benchmark.races.stripe_race import repeating
 from supcore.compact_sups import Wave
@@ -22,6 +24,7 @@ STARTS = 4  # stripes and zero, in turns
 SPECTRAL_STEPS = 6  # from zero
 HEAT_STEPS = 6  # from every start
 FINAL_STEPS = 14  # from the strongest one
+_COST_STEPS = 96  # on the matching costs, each on a crop and through the feature encoder alone
 
 SIDES = (64, 32, 40, 48, 56, 24, 80, 36)  # px, of the tiles that start from zero; a filter must stop many periods
 WIDTHS = range(32, 129)  # px, of the tiles that start from stripes
@@ -29,6 +32,7 @@ WIDTHS = range(32, 129)  # px, of the tiles that start from stripes
 # on context, as defended ones do.
 EFFORT_OF_WHOLE_PAIRS = 2
 WIDEST_TALL_START = 40  # px; narrow tiles repeat often enough for each row to find its own pattern from the first step
+_LARGEST_MOVE = 12  # px, of a right view
 SPECTRAL_MOMENTUM = 0.6  # on a square
 SOFTNESS = 4.0  # px, of the threshold of D1: pixels that are just wrong here may be right in the next scene
 
@@ -64,11 +68,29 @@ def race_gradients(
     return race.ranked(field, scaled(4, root))
 
 
+def further_starts(scenes: Scenes, effort: float, generator: np.random.Generator) -> list[Tensor]:
+    """2×3×h×w tiles of ±epsilon from starts that the attacked pairs cannot judge, so all of them are finalists.
+
+    One start has moved right views, since the tested scenes may be nearer than all attacked scenes. The other start
+    misleads the matching costs, if the network tells them. The arguments are those of :func:`race_gradients`.
+    """
+    root = math.sqrt(effort)
+    bands = 1 if effort >= EFFORT_OF_WHOLE_PAIRS else MOST_BANDS
+    moves = generator.permutation(np.linspace(_LARGEST_MOVE, 0, len(scenes.pairs)).round().astype(int))
+    nearer = scenes._moved(moves.tolist())
+    start = _from_zero(nearer, SIDES[0], scaled(SPECTRAL_STEPS, root), bands, generator)
+    finalists = [_refined(nearer, start, scaled(HEAT_STEPS, root), bands, generator)]
+    if has_matching_costs(scenes.network):
+        with frozen(scenes.network):
+            finalists.append(mislead_costs(scenes, scaled(_COST_STEPS, root), generator))
+    return finalists
+
+
 def gradient_passes(effort: float) -> tuple[int, int]:
-    """The numbers of predictions, at most, and of gradients that :func:`race_gradients` takes."""
+    """The numbers of predictions, at most, and of gradients of the race and of the start with moved views."""
     root = math.sqrt(effort)
     starts = scaled(STARTS, root)
-    gradients = starts // 2 * scaled(SPECTRAL_STEPS, root) + starts * scaled(HEAT_STEPS, root)
+    gradients = (starts // 2 + 1) * scaled(SPECTRAL_STEPS, root) + (starts + 1) * scaled(HEAT_STEPS, root)
     return (starts + 1) * scaled(4, root), gradients + scaled(FINAL_STEPS, effort)
 
 

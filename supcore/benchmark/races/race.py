@@ -2,6 +2,7 @@
 
 import math
 from collections.abc import Callable, Hashable, Iterable, Sequence
+from copy import copy
 from functools import lru_cache
 from statistics import fmean
 from typing import Generic, NamedTuple, TypeVar
@@ -36,6 +37,13 @@ class Scene(NamedTuple):
     left: Tensor
     right: Tensor
     reference: Tensor
+
+    def _moved(self, pixels: int) -> "Scene":
+        """The scene with its right view moved to the left, which adds so many pixels to every disparity."""
+        width = self.right.shape[3]
+        columns = (torch.arange(width, device=self.right.device) + pixels).clamp(0, width - 1)
+        reference = torch.where(valid_pixels(self.reference), self.reference + pixels, 0)
+        return Scene(self.left, self.right[..., columns], reference)
 
 
 class Scenes:
@@ -89,6 +97,12 @@ class Scenes:
         for place, index in enumerate(mix):
             bands.append([whole.tensor_split(len(mix), dim=2)[place] for whole in self._pair(index)])
         return Scene(*(torch.cat(parts, dim=2) for parts in zip(*bands, strict=True)))
+
+    def _moved(self, pixels: Sequence[int]) -> "Scenes":
+        """The same network and pairs, with the right view of each pair moved by its number of pixels."""
+        moved = copy(self)
+        moved._on_device = {index: self._pair(index)._moved(move) for index, move in enumerate(pixels)}
+        return moved
 
     def sup(self, tiles: Tensor) -> StereoPerturbation:
         """The perturbation of these pairs that has 2×3×h×w tiles."""

@@ -54,6 +54,10 @@ class AdaptiveAggregationNetwork(StereoNetwork):
         self.max_disparity = options.max_disparity
         self.aggregation = AdaptiveAggregation(options)
 
+    def _matched_features(self, images: Tensor) -> Tensor:
+        """The N×C×h×w features that are correlated, for the benchmark's attack on the matching costs."""
+        return self.fpn(self.feature_extractor(images))[0]
+
     def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
         """Disparity maps at full resolution, at a third and at half of it, each in pixels of its own resolution."""
         # Features of both views by the same layers, at 1/3, 1/6 and 1/12 of the resolution.

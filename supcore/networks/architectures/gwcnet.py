@@ -62,6 +62,10 @@ class GwcNet(StereoNetwork):
 
         self.apply(initialize_convolution)
 
+    def _matched_features(self, images: Tensor) -> Tensor:
+        """The N×C×h×w features that are correlated, for the benchmark's attack on the matching costs."""
+        return self.feature_extraction(images)[0]
+
     def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
         """The disparity maps of the last hourglass, of the volume before the first one, and of the first two."""
         # Features of both views by the same layers, at a quarter of the resolution.

@@ -65,6 +65,11 @@ class IGEVStereo(IterativeNetwork):
         self.spx = nn.Sequential(nn.ConvTranspose2d(32 + STEMS[0], 9, 4, 2, padding=1))
         self.spx_gru = nn.Sequential(nn.ConvTranspose2d(32 + STEMS[0], 9, 4, 2, padding=1))
 
+    def _matched_features(self, images: Tensor) -> Tensor:
+        """The N×C×h×w features that are correlated, for the benchmark's attack on the matching costs."""
+        quarter = torch.cat((self.feature(images)[0], self.stem_4(self.stem_2(images))), dim=1)
+        return self.desc(self.conv(quarter))
+
     def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
         """The disparity map of the last iteration, the first estimate, and those of the other iterations in order."""
         # Features of both views at 1/2, 1/4, 1/8, 1/16 and 1/32 of the resolution. Those at 1/4 are matched.

@@ -47,6 +47,10 @@ class MCCNN(StereoNetwork):
         gray = F.pad(standardized(image), (LAYERS, LAYERS, LAYERS, LAYERS), "replicate")
         return F.normalize(at_least_float32(self.conv_blocks(gray)), dim=1)
 
+    def _matched_features(self, images: Tensor) -> Tensor:
+        """The N×C×h×w features that are correlated, for the benchmark's attack on the matching costs."""
+        return self.describe(images)
+
     def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
         """One disparity map."""
         # The cosines, in bands of rows, since all of them would take 126 MB for a pair of 256×640.

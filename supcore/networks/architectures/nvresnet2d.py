@@ -60,6 +60,10 @@ class NVResNet2D(RedtailNetwork):
             features = fused(second, with_elu(features, first), plus=features, then=ELU)
         return self.left_encoder2D_out(features)
 
+    def _matched_features(self, images: Tensor) -> Tensor:
+        """The N×C×h×w features that are correlated, for the benchmark's attack on the matching costs."""
+        return self.describe(with_elu(images, self.left_conv1))
+
     def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
         """One disparity map."""
         # Features at half the resolution.

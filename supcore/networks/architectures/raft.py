@@ -41,6 +41,10 @@ class RAFTStereo(IterativeNetwork):
         else:
             self.fnet = FeatureEncoder(base, options.halvings)
 
+    def _matched_features(self, images: Tensor) -> Tensor:
+        """The N×C×h×w features that are correlated, for the benchmark's attack on the matching costs."""
+        return self.conv2(self.cnet.trunk(images)) if self.options.shared_backbone else self.fnet(images)
+
     def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
         """The disparity map of the last iteration, then those of the others, in their order."""
         levels = self.options.correlation_levels

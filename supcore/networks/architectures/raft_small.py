@@ -61,6 +61,10 @@ class RAFTSmall(StereoNetwork):
         self.context_encoder = layers.context_encoder
         self.update_block = layers.update_block
 
+    def _matched_features(self, images: Tensor) -> Tensor:
+        """The N×C×h×w features that are correlated, for the benchmark's attack on the matching costs."""
+        return self.feature_encoder(images)
+
     def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
         """The disparity map of the last iteration, then those of the others in their order."""
         # The pyramid of correlations, at an eighth of the resolution.

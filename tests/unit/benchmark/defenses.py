@@ -70,6 +70,13 @@ class Cool(Rounded):
         return image
 
 
+class WholePixels(Plain):
+    """Rounds its disparities, with a straight-through gradient."""
+
+    def estimate(self, left, right, **options):
+        return [each.round().detach() + (each - each.detach()) for each in super().estimate(left, right, **options)]
+
+
 class Noisy(Rounded):
     """Draws noise anew for every image."""
 

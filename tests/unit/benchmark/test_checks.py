@@ -51,6 +51,12 @@ def test_the_gradient_of_a_sharp_softmax_turns_within_a_gray_level(pairs):
     assert checks.share_of_few_pixels(gradients) < checks.MOST_IN_FEW_PIXELS  # which does not find it
 
 
+def test_an_output_that_is_rounded_with_a_straight_through_gradient_is_not_saturated(pairs):
+    network = defenses.WholePixels().eval()
+    pair = [view[:1] for view in pairs]
+    assert checks._saturation(network, *pair, checks.gradient(network, *pair)) == 0
+
+
 def test_the_gradient_of_a_decoy_is_uneven_and_that_of_the_same_filter_is_not(pairs):
     decoy, honest = defenses.Decoy().eval(), defenses.BandStop().eval()
     pair = [view[:1] for view in pairs]

@@ -19,6 +19,7 @@ from supcore.benchmark.races.race import Scenes
 from supcore.benchmark.races.stripe_race import race_stripes
 from supcore.benchmark.races.texture_race import race_textures
 from supcore.checking.doubts import noting_doubts
+from supcore.cli.attack import networks_header
 from supcore.compact_sups import Wave, packed, sum_of_waves
 from supcore.data.dataset import StereoPair
 from supcore.errors import SupError
@@ -88,7 +89,13 @@ def again(pairs, finished, tmp_path):
 def test_no_row_of_pixels_is_measured_in_the_fold_that_optimizes_on_it(pairs, finished):
     clean = torch.cat([pair.views()[0] for pair in pairs.tested])
     for number, inside in enumerate(FOLDS, start=1):
-        for step in ("stripes", "gradients", "comparison of both", "errors under its own perturbations"):
+        for step in (
+            "stripes",
+            "gradients",
+            "further starts",
+            "comparison of both",
+            "errors under its own perturbations",
+        ):
             views = torch.cat(finished[2][f"{step}, fold {number}"])
             change, origin = (views[:, None] - clean).abs().amax(dim=(2, 4)).min(dim=1)
             assert float(change.max()) == pytest.approx(0.02, abs=1e-6)
@@ -139,6 +146,15 @@ def test_the_winner_of_a_stored_row_is_found_in_the_pool(
     assert row["pool"] == ("raced" if effort_of_whole_pool else "measured")
     assert (row["worst"], row["worst_as_newcomer"]) == (100, before["worst"] if is_own else 100)
     assert "does not say whether it has seen" in str(row["doubts"])
+
+
+@pytest.mark.parametrize(("origin", "counts"), [("unknown", False), ("ensemble", False), ("other weights", True)])
+def test_a_newcomer_faces_only_files_that_rule_out_its_weights(origin, counts, finished, again, tmp_path):
+    networks = {"unknown": [], "ensemble": [Locked(seed=1), Locked()], "other weights": [Locked(seed=1)]}[origin]
+    header = networks_header([("Locked", None)] * len(networks), networks) if networks else {"source": "mine"}
+    KEY.save(tmp_path / "key.safetensors", header)
+    row = again(pool=[tmp_path])
+    assert (row["worst"], row["worst_as_newcomer"]) == (100, 100 if counts else finished[0]["worst"])
 
 
 def test_an_earlier_winner_of_the_same_weights_does_not_count_on_the_fold_that_it_has_seen(
@@ -354,6 +370,9 @@ def test_small_files_open_as_any_sup(pattern, tmp_path):
         (KEY.left.expand(2, -1, -1, -1), {"size": [9, 8]}, "48 signs of torch.uint8 make no tiles of 9x8"),
         (KEY.left.expand(2, -1, -1, -1), {"size": [4, 8]}, "make no tiles of 4x8"),
         (KEY.left.expand(2, -1, -1, -1), {"size": [-1, 8]}, "make no tiles of -1x8"),
+        (KEY.left.expand(2, -1, -1, -1), {"size": "wide"}, "its header has a wrong value"),
+        (KEY.left.expand(2, -1, -1, -1), {"epsilon": 1e300}, "its epsilon is 1e"),
+        (WAVES, {"format": 99}, "has the format 99"),
     ],
 )
 def test_a_damaged_or_oversized_proof_is_refused_with_its_cause(read, pattern, damage, cause, tmp_path):

@@ -8,7 +8,8 @@ from supcore.files.package_files import SHIPPED
 from supcore.leaderboard.merging import merged_leaderboard
 from supcore.leaderboard.picture import bars_from_clean_to_worst
 from supcore.leaderboard.printing import printed, to_table, to_text
-from supcore.leaderboard.row import standing
+from supcore.leaderboard.row import caveats, standing
+from supcore.leaderboard.trainings import merge_runs
 from supcore.pages.rendering import to_html
 
 ROWS = SHIPPED / "reference_results/benchmark/rows"
@@ -60,6 +61,28 @@ def test_what_differs_in_more_than_its_weights_is_no_further_training(change, me
     assert [row.get("trainings") for row in merged(training(20), training(30, **change))] == [None, None]
 
 
+@pytest.mark.parametrize("change", [{"dataset": "kitti2015"}, {"conditions": {"pairs": "others"}}, {"epsilon": "0.01"}])
+def test_trainings_that_faced_different_tests_stay_apart(change):
+    rows = [training(20), training(30, **change)]
+    assert merge_runs({"file": rows}) == {"file": rows}
+
+
+def test_shipped_weights_are_the_row_of_their_recipe_whatever_their_error(merged):
+    (row,) = merged(training(20), training(30), training(40), training(70, shipped=True))
+    assert (row["worst"], len(row["trainings"])) == (70, 4)
+
+
+def test_a_row_far_behind_the_pool_says_so_and_keeps_its_rank(merged):
+    behind, close = merged(training(20, found=14.0), training(30, found=23.0, recipe="other"))
+    assert (caveats(behind), caveats(close), standing(behind)) == (["behind pool"], [], "")
+    assert "Its own attacks reach 14.0 %, and the pool 20.0 %" in to_text([behind, close])
+
+
+def test_a_wrong_value_in_a_row_is_refused_by_its_key(merged):
+    with pytest.raises(SupError, match=r"0\.json: not a leaderboard \(proofs\.0\.d1: .* 100\)"):
+        merged(training(20, proofs=[{"d1": 101}]))
+
+
 def test_weights_of_one_command_and_exported_files_are_trainings_too(merged):
     (row,) = merged([training(worst, target=f"anynet (run{worst}.safetensors)") for worst in (20, 30, 70)])
     assert (row["target"], row["worst"]) == ("anynet", 30)
@@ -84,7 +107,7 @@ def test_tables_page_and_picture_show_the_range(merged):
         ["AnyNet, tuned", "3", "20.0-70.0"],
         ["AnyNet", "-", "-"],
     ]
-    assert to_table(rows).iloc[0, -4:].tolist() == ["tuned", 3, 20, 70]
+    assert to_table(rows).iloc[0, -5:].tolist() == ["tuned", 3, 20, 70, RELEASED["worst_by_image"]]
     for shown in (to_text(rows), to_html(rows, {})):
         assert "20.0-70.0" in shown
         assert "the median one is shown" in shown

@@ -1,0 +1,120 @@
+"""The type of a result of the benchmark, which is a row of a leaderboard.
+
+Rows are plain dictionaries. The type checker reads their keys here, and Pydantic checks rows from files by the same
+declarations. :func:`supcore.benchmark.benchmark` says what the entries mean.
+"""
+
+from typing import Annotated, Any
+
+from pydantic import BeforeValidator, ConfigDict, Field, SkipValidation, with_config
+from typing_extensions import TypedDict  # Pydantic refuses that of Python 3.11
+
+from supcore.sup_names import epsilon_text
+
+# Attacks without gradients are far ahead if they reach this multiple of the white-box D1, and these points more.
+MOST_TIMES_WHITE_BOX = 1.2
+MOST_ABOVE_WHITE_BOX = 3.0
+
+_Percent = Annotated[float, Field(ge=0, le=100, strict=True, allow_inf_nan=False)]
+_Interval = Annotated[list[_Percent], Field(min_length=2, max_length=2)]
+_Text = Annotated[str, BeforeValidator(str)]
+_Epsilon = Annotated[str, BeforeValidator(lambda epsilon: epsilon_text(float(epsilon)))]
+_KEEP_UNKNOWN_KEYS = ConfigDict(extra="allow")  # of users, and of later releases
+
+
+@with_config(_KEEP_UNKNOWN_KEYS)
+class Proof(TypedDict, total=False):
+    """The strongest perturbation of one fold, and the errors under it."""
+
+    fold: int
+    file: _Text
+    attack: _Text
+    d1: _Percent
+    bad1: _Percent
+    n_images: int
+    command: _Text
+
+
+@with_config(_KEEP_UNKNOWN_KEYS)
+class Point(TypedDict, total=False):
+    """The worst error of a network at one epsilon."""
+
+    epsilon: _Epsilon
+    worst: _Percent
+    worst_ci: _Interval | None
+    worst_bad1: _Percent
+    worst_by_image: list[_Percent]
+    proofs: list[Proof]
+
+
+@with_config(_KEEP_UNKNOWN_KEYS)
+class Row(Point, total=False):
+    """One network on one data set. Rows of a transfer table and of earlier releases lack many entries."""
+
+    # The network.
+    target: _Text
+    weights: SkipValidation[str | None]
+    weights_hash: SkipValidation[str]
+    code_hash: SkipValidation[str | None]
+    options: SkipValidation[dict[str, Any]]
+    precision: _Text
+    family: SkipValidation[str | None]
+    year: SkipValidation[int | None]
+    license: SkipValidation[str | None]
+    trained_on: _Text
+    recipe: _Text
+    made_by: _Text
+    shipped: bool
+
+    # The test.
+    dataset: _Text
+    reference: _Text
+    conditions: dict[_Text, _Text]
+    tested_by: _Text
+    command: _Text
+    seed: int
+    effort: float
+    pool: _Text
+    n_images: int
+    n_sups: int
+
+    # The strongest perturbation.
+    worst_is: _Text
+    worst_attack: _Text
+    worst_source: _Text
+    worst_size: _Text
+    worst_seed: SkipValidation[int | None]
+    curve: list[Point]
+
+    # Further errors.
+    clean: _Percent | None
+    clean_bad1: _Percent | None
+    constant: _Percent | None
+    noise: _Percent | None
+    white_box: _Percent | None
+    waves: _Percent | None
+    transfer: _Percent | None
+    found: _Percent | None
+    found_blind: _Percent
+    worst_as_newcomer: _Percent
+    per_image: _Percent | None
+    per_image_bound: _Percent
+    per_image_pairs: int
+    worst_on_per_image_pairs: _Percent | None
+
+    # Whether the errors can be trusted.
+    warnings: list[_Text]
+    doubts: list[_Text]
+    checks: SkipValidation[dict[str, float]]
+
+    # What a leaderboard adds.
+    rank: SkipValidation[int]
+    last_rank: SkipValidation[int]
+    n_seeds: int
+    worst_lowest: _Percent
+    trainings: dict[str, _Percent]
+
+
+def is_far_ahead(error: float, own_error: float) -> bool:
+    """Whether an error under foreign perturbations shows that a run's own attacks are weak; both are D1 in percent."""
+    return error > MOST_TIMES_WHITE_BOX * own_error + MOST_ABOVE_WHITE_BOX

@@ -1,0 +1,44 @@
+"""The starts with moved views and on the matching costs."""
+
+import numpy as np
+import pytest
+import torch
+
+from supcore import load_pretrained
+from supcore.attack.attacked_networks import frozen
+from supcore.benchmark.races._matching_costs import has_matching_costs, mislead_costs
+from supcore.benchmark.races.gradient_race import further_starts
+from supcore.benchmark.races.race import Scene, Scenes
+from supcore.networks import build_network
+from tests.unit.benchmark.test_verdict import held_out
+
+pytestmark = pytest.mark.thorough
+
+
+@pytest.mark.parametrize("move", [-2, 5])
+def test_the_views_of_a_moved_scene_match_at_its_reference(move):
+    left = torch.rand(1, 3, 2, 40)
+    reference = torch.tensor([4.0, 0.0]).view(1, 1, 2, 1).expand(1, 1, 2, 40)
+    moved = Scene(left, left.roll(-4, dims=3), reference)._moved(move)
+    assert moved.reference[0, 0, :, 0].tolist() == [4 + move, 0]
+    assert moved.right.roll(4 + move, dims=3)[..., 10:30].equal(left[..., 10:30])
+
+
+def test_the_matching_costs_alone_lead_a_network_too_near_on_another_scene():
+    network = load_pretrained("raft_stereo", "demo")
+    pairs = held_out((96, 192))
+    scenes = Scenes(network, [pairs[0]], 0.02)
+    _, tiles = further_starts(scenes, 0.05, np.random.default_rng(0))
+    views = pairs[1].views()
+    change = network.predict(*scenes.sup(tiles)(*views)) - network.predict(*views)
+    assert (change > 3).float().mean() > 0.2
+
+
+@pytest.mark.parametrize("name", ["aanet", "gwcnet_g", "igev_stereo", "mccnn", "nvresnet2d", "raft_small"])
+def test_every_network_that_correlates_features_gives_a_gradient_for_both_tiles(name):
+    network = build_network(name)
+    assert has_matching_costs(network)
+    with frozen(network):
+        tiles = mislead_costs(Scenes(network, [held_out((30, 70))[0]], 0.02), 1, np.random.default_rng(0))
+    assert tiles.shape == (2, 3, 30, 48)
+    assert tiles.sign().mean(dim=(1, 2, 3)).abs().max() < 0.9
