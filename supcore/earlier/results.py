@@ -3,6 +3,7 @@
 Up to 0.2.0, each source of SUPs had a file of errors of its own.
 """
 
+import re
 from collections.abc import Callable, Mapping, Sequence
 from copy import copy
 from itertools import zip_longest
@@ -24,6 +25,16 @@ def unfinished_work(shared: str) -> list[Path]:
         shared: folder of unfinished work.
     """
     return sorted(Path(shared, "checkpoints").glob("*.pt"))
+
+
+def corrected_since(results: str, networks: Sequence[str]) -> list[str]:
+    """The networks that have clean errors of a release before 0.6.0 in a folder of results."""
+    found = set()
+    for record in Path(results).glob("evaluations/*/*/*/clean.json"):
+        network = record.parent.parent.name
+        if network in networks and re.search(r'"supcore": "0\.[0-5]\.', record.read_text(encoding="utf-8")):
+            found.add(network)
+    return sorted(found)
 
 
 def write_one_source(source: str, perturbed: Sequence[str], files: Sequence[str]) -> None:

@@ -42,7 +42,9 @@ def finished_jobs(said):
     return Counter(re.findall(r"^Finished jobid: \d+ \(Rule: (\w+)\)", said, re.MULTILINE))
 
 
-@pytest.fixture(params=[*WITH_A_FILE_PER_SOURCE, "45200deb", "124fd536", "6019e7b7", "088b2c62", "b26a94f2"])
+@pytest.fixture(
+    params=[*WITH_A_FILE_PER_SOURCE, "45200deb", "124fd536", "6019e7b7", "088b2c62", "b26a94f2", "9171a4e5"]
+)
 def release(request, tmp_path, monkeypatch):
     """The name of a release; the working directory is one that it has left."""
     with tarfile.open(STORED / f"{request.param}.tar.xz") as archive:
@@ -73,7 +75,7 @@ def test_files_open_whole(release):
         assert fact in described
 
 
-@pytest.mark.parametrize("release", ["b26a94f2"], indirect=True)
+@pytest.mark.parametrize("release", ["b26a94f2", "9171a4e5"], indirect=True)
 def test_networks_that_were_saved_whole_predict_the_same(release):
     """The file names private modules, and a class of the library's networks by its earlier path."""
     saved = torch.load("networks.pt", weights_only=False)
@@ -84,7 +86,7 @@ def test_networks_that_were_saved_whole_predict_the_same(release):
         )
 
 
-@pytest.mark.parametrize("release", ["b26a94f2"], indirect=True)
+@pytest.mark.parametrize("release", ["b26a94f2", "9171a4e5"], indirect=True)
 def test_an_interrupted_benchmark_and_defense_resume(release):
     """Their checkpoints name the class of a user's module."""
     given = ["--network", "plain.py:Plain", "--weights", "plain.pth", "--left", "left", "--right", "right"]
@@ -117,7 +119,9 @@ def test_runs_go_on(release, tmp_path):
 
 
 @pytest.mark.workflow
-@pytest.mark.parametrize("release", ["45200deb", "124fd536", "6019e7b7", "088b2c62", "b26a94f2"], indirect=True)
+@pytest.mark.parametrize(
+    "release", ["45200deb", "124fd536", "6019e7b7", "088b2c62", "b26a94f2", "9171a4e5"], indirect=True
+)
 def test_a_run_with_one_file_for_all_sources_only_finishes_what_it_has_begun(release, tmp_path):
     finished = [f"{SUP}.safetensors", f"{EVALUATION}/clean.csv"]
     workspace = Workspace(tmp_path)
