@@ -29,10 +29,10 @@ nav:
   - Guide:
       - Start: index.md
       - The demo: tutorial/demo.md
-      - Released networks: tutorial/released.md
+      - Pretrained networks: tutorial/released.md
       - The studies: tutorial/studies.md
       - The paper:
-          - Reproduce the paper: how-to/reproduce.md
+          - Reproduce the results: how-to/reproduce.md
           - Data sets: how-to/data-sets.md
       - GPUs and clusters:
           - Environments, GPUs and caches: how-to/machines.md
@@ -46,12 +46,24 @@ nav:
   - Method:
       - The method: explanation/method.md
       - Reading the tables: explanation/metrics.md
+      - The benchmark's protocol: explanation/protocol.md
       - Differences from the authors' code: explanation/quirks.md
   - Results:
       - The paper, reproduced: explanation/results.md
       - The benchmark and the defense: explanation/benchmark.md
       - Further measurements: explanation/measurements.md
+      - Methods and full tables:
+          - reference_results/README.md
+          - reference_results/claims/README.md
+          - reference_results/paper_psmnet/README.md
+          - reference_results/distilled_trial/README.md
+          - reference_results/full_depth/README.md
+          - reference_results/benchmark/README.md
+          - reference_results/sensor/README.md
+          - reference_results/exports/README.md
+          - reference_results/speed/README.md
   - Reference:
+      - Glossary: reference/glossary.md
       - Networks:
           - reference/networks.md
           - PSMNet: reference/networks/psmnet.md
@@ -64,6 +76,9 @@ nav:
           - AnyNet and RTStereoNet: reference/networks/cascades.md
           - NVTiny and ResNet-18 2D: reference/networks/redtail.md
           - RAFT small: reference/networks/raft_small.md
+      - Conventions of your network: reference/conventions.md
+      - Layouts of data sets: reference/layouts.md
+      - The paper's grid: reference/paper-grid.md
       - Configuration: reference/configuration.md
       - Commands: reference/commands.md
       - Files and columns: reference/files.md
@@ -80,7 +95,7 @@ nav:
 extra:
   polyfills: [iframe-worker.js]  # in place of one that the plugin offline would load from elsewhere
 
-hooks: [docs/extensions/equations.py, docs/extensions/version.py]
+hooks: [docs/extensions/equations.py, docs/extensions/stored_pages.py, docs/extensions/version.py]
 
 plugins:
   - search

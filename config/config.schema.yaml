@@ -686,7 +686,7 @@ $defs:
         additionalProperties:
           type: [integer, string, array, object]
       layout_options:  # names and types are those of the layout's function
-        description: options of the layout, such as `occlusions`; `docs/how-to/data-sets.md` lists them
+        description: options of the layout, such as `occlusions`; `docs/reference/layouts.md` lists them
         type: object
         additionalProperties: {minItems: 1, if: {type: string}, then: {$ref: "#/$defs/path"}}
       exclude:

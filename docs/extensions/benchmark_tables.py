@@ -5,7 +5,17 @@ import pandas as pd
 from docs.extensions.stored_runs import REPOSITORY, STORED
 from supcore.benchmark.network_names import matcher_name
 from supcore.files import read_json, write_json
-from supcore.leaderboard.row import Row, caveats, curve_cells, error_cells, in_words, pool_cell, standing, worst_cell
+from supcore.leaderboard.row import (
+    Row,
+    caveats,
+    curve_cells,
+    error_cells,
+    has_seen_the_data,
+    in_words,
+    pool_cell,
+    standing,
+    worst_cell,
+)
 from supcore.leaderboard.trainings import merge_runs, training_range
 
 FOLDER = STORED / "benchmark"
@@ -31,18 +41,30 @@ def ranking(name: str) -> str:
     for row in sorted(rows, key=lambda row: (standing(row), row["worst"])):
         cells: dict[str, str | None] = {"network": matcher_name(row), **error_cells(row, ["clean"])}
         cells |= curve_cells(row, rows, "ε = {}")
-        cells["worst"] = worst_cell(row)
+        cells["ε = 0.02"] = worst_cell(row)
         limits = training_range(row)
-        cells["range of trainings"] = f"{limits[0]:.1f} to {limits[1]:.1f}" if limits else None
-        cells |= error_cells(row, ["worst_bad1", "noise", "found", "waves", "white_box"])
-        cells["pool"] = pool_cell(row)
-        cells["trained on"] = row.get("trained_on")
-        cells["caveat"] = in_words(", ".join(caveats(row))) or None
+        cells["range of training runs"] = f"{limits[0]:.1f} to {limits[1]:.1f}" if limits else None
+        seen = ["trained on ETH3D"] if has_seen_the_data(row) else []
+        cells["caveat"] = in_words(", ".join([*caveats(row), *seen])) or None
         printed.append(cells)
     constant = f"{rows[0]['constant']:.1f}"
-    printed.append({"network": "*constant map*", "worst": constant, "clean": constant})
+    printed.append({"network": "*constant map*", "ε = 0.02": constant, "clean": constant})
     table = pd.DataFrame(printed).dropna(axis="columns", how="all").fillna("")
     return str(table.to_markdown(index=False, disable_numparse=True))
+
+
+def details(name: str) -> str:
+    """Further errors of every run in a file, without merging, for the mark ``<!-- details: NAME -->``."""
+    printed = []
+    for row in read_json(FOLDER / f"{name}.json"):
+        cells = {"network": matcher_name(row) + (" (shipped)" if row.get("shipped") else "")}
+        cells |= error_cells(row, ["clean", "noise", "waves", "white_box", "found"])
+        cells["worst"] = f"{row['worst']:.1f}"
+        cells["its bad-1"] = f"{row['worst_bad1']:.1f}"
+        cells["pool"] = pool_cell(row)
+        cells["caveat"] = in_words(", ".join(caveats(row)))
+        printed.append(cells)
+    return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))
 
 
 def trials(name: str) -> str:
@@ -52,6 +74,7 @@ def trials(name: str) -> str:
     """
     tried = [read_json(file) for file in FOLDER.glob(f"trials/{name}-*.json")]
     runs = sorted([*rows_of(name), *tried], key=lambda row: str(row["weights"]))
+    runs = [row for row in runs if not row.get("shipped")]
     cells = pd.DataFrame(
         {
             "network": [_tried_name(row) for row in runs],

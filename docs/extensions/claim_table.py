@@ -35,6 +35,25 @@ EVIDENCE = {
 }
 
 
+# Shorter words for claims whose text in files has to stay.
+TITLES = {
+    "5": "A design with deformable convolutions and explicit matching resists SUPs better than PSMNet",
+    "6": "That design resists common image corruptions better, too",
+    "7a": "Adversarial fine-tuning protects against the SUPs used in training",
+    "7b": "Adversarial fine-tuning protects against new SUPs, too",
+}
+# What a reader of the short table must know beside a verdict.
+CAVEATS = {
+    "2": ", but less than half as strong",
+    "3": ", on ETH3D",
+    "4": ": our five networks disagree",
+    "5": ": we lack the weights of this design",
+    "7a": " on two small networks, but weaker",
+    "7b": " on two small networks",
+    "8": ": they helped one of two small networks; in a single run, they harmed PSMNet",
+}
+
+
 @cache
 def claims() -> pd.DataFrame:
     """One row per claim: its ``number``, the columns of a run's ``claims.csv``, and the ``folder`` of its errors."""
@@ -107,6 +126,25 @@ def table(description: str) -> str:
     """The table for the mark, without padding: the columns of evidence are long. ``short`` leaves them out."""
     printed = printed_claims(claims())
     if description == "short":
-        printed = printed.loc[:, :"verdict"]
+        printed = _in_four_columns(printed)
     lines = [printed.columns, ["---"] * printed.shape[1], *printed.to_numpy()]
     return "\n".join(f"| {' | '.join(cells)} |" for cells in lines)
+
+
+def _in_four_columns(printed: pd.DataFrame) -> pd.DataFrame:
+    """Each claim of the paper, both numbers with their units, and the verdict with its caveat."""
+    rows = []
+    numbers = claims().set_index("number")
+    for number, claim, verdict in printed[["", "claim", "verdict"]].to_numpy():
+        row = numbers.loc[number]
+        if pd.isna(row["published"]):
+            continue
+        effect = "error {:+.0f} points" if row["unit"] == "points" else "{:.0f} % less error"
+        if number == "6":
+            effect = "{:.0f} % less added error"
+        ours = "–"
+        if pd.notna(row["ours"]):
+            ours = f"{effect.format(row['ours'])} ({row['ours_ci_low']:.0f} to {row['ours_ci_high']:.0f})"
+        title = f"{number}. {TITLES.get(number, claim)}"
+        rows.append([title, effect.format(row["published"]), ours, verdict + CAVEATS.get(number, "")])
+    return pd.DataFrame(rows, columns=["claim", "the paper", "our result (95 % interval)", "verdict"])

@@ -62,8 +62,8 @@ def finetuning(folder: str) -> str:
         for networks in ([released], [name for name in sorted(worst) if name.startswith(f"{released}_on_sups")]):
             columns = {
                 "clean": [errors[network, CLEAN] for network in networks],
-                "SUPs of the released weights": [errors[network, released] for network in networks],
-                "those of the other network": [errors[network, other] for network in networks],
+                "SUPs of the original weights": [errors[network, released] for network in networks],
+                "SUPs of the other network": [errors[network, other] for network in networks],
                 "new SUPs": [errors[network, network] for network in networks if network != released],
                 "worst error of the benchmark": [worst[network] for network in networks],
             }
@@ -122,7 +122,7 @@ def cost(folder: str) -> str:
     for network, rows in errors.groupby(errors["target"].str.partition("_defended")[0]):
         for dataset, on_dataset in rows.groupby("dataset"):
             is_released = on_dataset["target"] == network
-            cells = {"network": label(str(network)), "trainings": str((~is_released).sum())}
+            cells = {"network": label(str(network)), "training runs": str((~is_released).sum())}
             cells["measured on"] = label(str(dataset))
             for heading, column in {"D1": "d1_mean", "bad-1": "bad1_mean", "EPE (px)": "epe_mean"}.items():
                 before, after = (
@@ -172,5 +172,5 @@ def sensor(folder: str) -> str:
             mean, low, high = errors.loc[network].loc[name, ["d1_mean", "d1_ci_low", "d1_ci_high"]]
             cells[row] = f"{mean:.1f} ({low:.0f} to {high:.0f})"
         cells["its periods"] = f"`{waves[network]['worst wave'].removeprefix('sensor_ripple_')}`"
-        columns[_name(network)] = cells
+        columns[_name(network).replace("defended", "tuned on stripes")] = cells
     return str(pd.DataFrame(columns).rename_axis("pattern").to_markdown(disable_numparse=True))

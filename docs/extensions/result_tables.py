@@ -32,6 +32,7 @@ from supcore.reporting.statistics.intervals import FEWEST_IMAGES
 REPOSITORY = Path(__file__).parents[2]
 PAGES = [REPOSITORY / "README.md", REPOSITORY / "tests/benchmarks/README.md"]
 PAGES += [REPOSITORY / f"docs/explanation/{page}.md" for page in ("results", "benchmark", "measurements")]
+PAGES += sorted(REPOSITORY.glob("reference_results/*/README.md"))
 # A mark, the table below it, and the line that ends the table.
 TABLE = re.compile(r"(<!-- (\w+): ([^\n]+) -->\n).*?(<!-- end of results -->\n)", re.DOTALL)
 
@@ -134,6 +135,7 @@ MAKERS = {
     "finetuning": defense_tables.finetuning,
     "sensor": defense_tables.sensor,
     "benchmark": benchmark_tables.ranking,
+    "details": benchmark_tables.details,
     "trials": benchmark_tables.trials,
     "methods": defense_tables.methods,
     "cost": defense_tables.cost,

@@ -30,6 +30,8 @@ RUNS = {
     "claims/design_psmnet": (*_DESIGN, "overlays/claims/design_psmnet.yaml"),
     "claims/design_rtstereonet": (*_DESIGN, "overlays/claims/design_rtstereonet.yaml"),
     "claims/step_rule": ("claims.yaml", "overlays/claims/step_rule.yaml"),
+    "claims/defense": ("claims.yaml", "overlays/claims/defense.yaml"),
+    "paper_psmnet": ("paper.yaml", "overlays/paper/psmnet.yaml"),
     "released": _KITTI,
     "released_eth3d": ("released.yaml", "overlays/released/open_data.yaml"),
     "released_across": (

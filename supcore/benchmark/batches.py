@@ -30,7 +30,7 @@ class Batches:
 
     @classmethod
     def suiting(cls, network: StereoNetwork, pairs: Sequence[StereoPair]) -> "Batches":
-        """Those for a network and pairs of one size. A network whose pairs affect each other gets one at a time."""
+        """The batches for a network and pairs of one size. Pairs that would affect each other go one at a time."""
         height, width = image_size_of(pairs)
         if network.device.type == "cpu":
             return cls(ON_CPU if network._has_few_channels and height * width <= MOST_PIXELS_ON_CPU else 1)

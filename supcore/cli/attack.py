@@ -87,7 +87,7 @@ GRADIENT_OPTIONS = ("steps", "step_rule", "alpha", "batch", "shift", "scale")
     "--stripes",
     type=click.IntRange(1),
     metavar="N",
-    help="Search among stripes, with N predictions, instead of using gradients. [400 for a matcher without gradients]",
+    help="Search among stripes, with N predictions, instead of using gradients. [400 for a network without gradients]",
 )
 @click.option("--batch", type=click.IntRange(1), default=1, show_default=True, help="Pairs per step.")
 @click.option("--shift", type=float, help="Target: disparities shifted by this many pixels (positive is nearer).")
@@ -120,8 +120,8 @@ def attack(
 
     With several --network, one SUP is optimized on all of them, an ensemble.
 
-    A matcher without gradients, such as a program, is attacked by stripes, which need nothing but its predictions. So
-    is an ensemble with such a matcher.
+    A network without gradients, such as a program, is attacked by stripes, which need nothing but its predictions. So
+    is an ensemble with such a network.
     """
     from supcore.data.dataset import StereoDataset, cropped, whole_tiles
     from supcore.evaluation.guessed_range import JUDGED_PAIRS, choose_range, doubt_guess
@@ -171,7 +171,7 @@ def attack(
     if crop_size:
         header["crop_size"] = crop_size
 
-    # A matcher without gradients is attacked by stripes.
+    # A network without gradients is attacked by stripes.
     if stripes is None and any(model.target_only for model in models):
         stripes = STRIPE_PREDICTIONS
     if stripes is not None:

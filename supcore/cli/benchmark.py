@@ -104,12 +104,12 @@ def benchmark(
     evaluate` confirms from the files in proofs/. Warnings name what makes a network look more robust than it is, such
     as gradient masking or guessing.
 
-    With --open-data, the network is printed among released ones. By default, the pairs are the demo's street scenes,
-    and it is printed among miniatures. Of your own pairs or a data set, up to 40 from all over the first half are
+    With --open-data, the network is printed among pretrained networks. By default, it is tested on the demo's streets,
+    and printed among miniatures. Of your own pairs or a data set, up to 40 from all over the first half are
     attacked, and errors are measured on up to 16 from all over the second. Without ground truth, errors are against the
     network's own clean prediction.
 
-    An interrupted run resumes after its last finished attack. `supcore leaderboard` merges several seeds and trainings.
+    An interrupted run resumes after its last finished attack. `supcore leaderboard` merges seeds and training runs.
     """
     from supcore.benchmark import benchmark as verdict_on
     from supcore.benchmark.open_data import open_folds, trained_on

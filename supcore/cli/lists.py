@@ -94,7 +94,7 @@ def doctor(
     code is 1 if there is a problem.
 
     NETWORKS that you name, or --all, also run forward and backward at their full size on a random pair, and the results
-    are compared with stored values. With --weights, they load released weights and predict a street instead.
+    are compared with stored values. With --weights, they load pretrained weights and predict a street instead.
     """
     import torch
 

@@ -77,7 +77,7 @@ def cost_of_guess(network: StereoNetwork, pairs: Pairs, most_pairs: int = MOST_P
 
 
 def _plausible_ranges(network: StereoNetwork, pairs: Pairs) -> list[str]:
-    """Those that neither the probe nor some of these pairs rule out, the best first; none if the range is known."""
+    """The ranges that neither the probe nor these pairs rule out, the best first; none if the range is known."""
     network._foreign.complete_options(network)
     errors = dict(network._foreign.open_ranges)
     judged = _with_truth(_spread(pairs, JUDGED_PAIRS)) if errors else []

@@ -86,10 +86,15 @@ PLANNED_ELSEWHERE = (
 )
 
 
+COMMANDS = [
+    pytest.param(command, marks=[pytest.mark.promise] if "config/claims.yaml" in command else [])
+    for command in snakemake_commands()
+    if " ".join(command) not in PLANNED_ELSEWHERE
+]
+
+
 @pytest.mark.workflow
-@pytest.mark.parametrize(
-    "command", [command for command in snakemake_commands() if " ".join(command) not in PLANNED_ELSEWHERE], ids=" ".join
-)
+@pytest.mark.parametrize("command", COMMANDS, ids=" ".join)
 def test_every_command_can_be_planned(command, dry_run):
     dry_run(*command)
 

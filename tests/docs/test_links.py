@@ -10,7 +10,12 @@ import pytest
 
 from tests.docs.blocks import PAGES, REPOSITORY
 
-ALL = [*PAGES, REPOSITORY / "CONTRIBUTING.md", REPOSITORY / "CHANGELOG.md"]
+ALL = [
+    *PAGES,
+    REPOSITORY / "CONTRIBUTING.md",
+    REPOSITORY / "CHANGELOG.md",
+    *sorted(REPOSITORY.glob("reference_results/**/README.md")),
+]
 
 
 def text_of(page):
@@ -27,14 +32,10 @@ def anchors(page):
     return named | set(re.findall(r'<a id="([\w-]+)">', text_of(page)))
 
 
-def test_sections_of_results_that_releases_had_keep_their_addresses():
-    released = """
-        corruptions deformable-convolutions-alone exported-networks fine-tuning hitnet-and-quantization
-        how-it-was-measured leaderboard-of-released-networks limits one-view precision related-work speed step-rules
-        stripes the-claims the-defense the-demos-networks-and-defenses the-design the-leaderboard the-papers-numbers
-        tile-sizes transfer-between-data-sets transfer-between-networks with-explicit-matching without-an-attacker
-    """
-    assert set(released.split()) <= anchors(REPOSITORY / "docs/explanation/results.md")
+def test_sections_that_releases_had_keep_their_addresses():
+    for line in (REPOSITORY / "tests/docs/released_addresses.txt").read_text(encoding="utf-8").splitlines():
+        page, *released = line.split()
+        assert set(released) <= anchors(REPOSITORY / "docs" / page), page
 
 
 @pytest.mark.parametrize("page", ALL, ids=lambda page: str(page.relative_to(REPOSITORY)))

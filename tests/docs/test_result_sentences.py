@@ -1,5 +1,7 @@
 """What the pages conclude holds in the stored tables, however it is worded."""
 
+import re
+
 import numpy as np
 import pandas as pd
 import pytest
@@ -26,8 +28,8 @@ def test_the_verdicts_on_the_papers_numbers_follow_from_the_stored_errors_of_eve
 
     counts = ours[ours["ours"].notna()].drop_duplicates(KEY)["verdict"].value_counts()
     readme = " ".join((REPOSITORY / "README.md").read_text(encoding="utf-8").split())
-    assert f"measured {counts.sum()} of its {len(ours.drop_duplicates(KEY))} distinct numbers" in readme
-    assert f"{counts['agrees']} agree, {counts['undecided']} are undecided" in readme
+    assert f"check {counts.sum()} of the paper's {len(ours.drop_duplicates(KEY))} numbers" in readme
+    assert f"{counts['agrees']} agree, and {counts['differs']} differ" in readme
 
 
 def test_the_interval_of_the_claim_on_transfer_is_the_one_that_the_manual_describes():
@@ -86,3 +88,31 @@ def test_the_stored_cost_of_a_defense_is_of_the_networks_and_data_sets_of_its_co
     stored = pd.read_csv(STORED / folder / "transfer.csv")
     assert set(stored["target"]) == set(config["networks"])
     assert set(stored["dataset"]) == set(config["evaluation"]["datasets"])
+
+
+COMMANDS = re.findall(
+    r"^# .* hours? \((\S+)\)\nsnakemake --cores all (\S+) --configfile (.+)$",
+    (REPOSITORY / "docs/how-to/reproduce.md").read_text(encoding="utf-8"),
+    re.MULTILINE,
+)
+
+
+def test_every_run_that_decides_a_claim_has_a_command():
+    assert {folder for folder, _, _ in COMMANDS} >= set().union(*claim_table.EVIDENCE.values())
+
+
+@pytest.mark.parametrize(("folder", "target", "files"), COMMANDS, ids=[folder for folder, _, _ in COMMANDS])
+def test_the_command_for_a_result_has_the_networks_and_sups_of_its_stored_table(folder, target, files):
+    """test_commands.py lets Snakemake plan the same commands."""
+    assert files.split() == [f"config/{file}" for file in RUNS[folder]]
+    assert (STORED / folder / target.rpartition("/")[2]).is_file()
+    plan = plan_of(*RUNS[folder])
+    tables = [STORED / folder / f"{name}.csv" for name in ("transfer", "sampling_efficiency", "image_errors")]
+    stored = pd.read_csv(next(table for table in tables if table.exists())).query("target != 'hitnet_int8'")
+    networks = {dataset: set(plan.targets(dataset)) for dataset in plan.transfer_datasets}
+    assert stored.groupby("dataset")["target"].agg(set).to_dict() == networks
+    if "source" in stored:
+        key = ["source", "size", "epsilon", "seed"]
+        planned_sups = pd.DataFrame(plan.all_sups).astype({"epsilon": float, "seed": int})
+        stored_sups = stored.query("source not in ('none', 'noise')")
+        assert set(stored_sups.groupby(key).groups) == set(planned_sups.groupby(key).groups)

@@ -1,4 +1,4 @@
-"""Every row of "The release's commands" in docs/how-to/reproduce.md does what that command does, and no more."""
+"""Every row of "The release's commands" in docs/reference/paper-grid.md does what that command does, and no more."""
 
 import re
 import subprocess
@@ -11,7 +11,7 @@ from tests.workflow.conftest import Workspace
 
 pytestmark = pytest.mark.workflow
 
-PAGE = "docs/how-to/reproduce.md"
+PAGE = "docs/reference/paper-grid.md"
 # Jobs that run a network. SUPs and evaluations take clean predictions, which have a job of their own, and one job draws
 # all scenes.
 RUNS_NETWORK = r"(train|finetune|predict|evaluate|save)_\w+|draw_scenes"

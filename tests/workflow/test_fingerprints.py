@@ -7,7 +7,11 @@ import shutil
 import time
 
 import pytest
+import torch
 
+from supcore import load_pretrained
+from supcore.attack.sup.seen_pairs import tuning_hashes
+from tests.unit.networks.test_differences import by_name, write_difference
 from tests.workflow.conftest import REPOSITORY
 from tests.workflow.project import MODULE, SUP, TABLE, Project, optimized
 
@@ -184,3 +188,15 @@ def test_a_renamed_data_set_keeps_its_sups_trainings_and_errors(project):
     assert "trained.safetensors: is kept" in said
     assert "own: 1 perturbations, 1 of them measured before" in said
     assert b"\nyours," in project.read(TABLE)
+
+
+def test_weights_that_are_a_difference_follow_their_file(tmp_path):
+    project = Project(tmp_path)
+    network = {"architecture": "anynet", "weights": {"mine": {"registry": "tuned"}}}
+    project.more = {"weights_registry": "weights.yaml", "networks": {"own": network}}
+    for seed in (1, 2):
+        write_difference(tmp_path, seed)
+        project.make("results/weights/own/mine.safetensors")
+        made = load_pretrained("anynet", tmp_path / "results/weights/own/mine.safetensors")
+        torch.testing.assert_close(made.state_dict(), by_name(tmp_path).state_dict(), atol=0, rtol=0)
+        assert tuning_hashes(made) == ["abc"]

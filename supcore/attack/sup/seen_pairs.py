@@ -77,7 +77,7 @@ def pair_hash(sample: StereoSample) -> str:
 
 
 def pixel_hash(image: np.ndarray) -> str:
-    """The same for an image in memory, H×W×3 uint8."""
+    """The :func:`pair_hash` of an image in memory, H×W×3 uint8."""
     return sha256(image.tobytes()).hexdigest()[:12]
 
 

@@ -17,7 +17,7 @@ def doubts_option(command: Command) -> Command:
         with noting_doubts(despite_doubts):
             return command(**given)
 
-    text = "Only warn, if a check infers that pairs, ground truth or the output of a matcher are wrong."
+    text = "Only warn, if a check infers that pairs, ground truth or the output of a network are wrong."
     return click.option("--despite-doubts", is_flag=True, help=text)(noting)
 
 

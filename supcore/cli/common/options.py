@@ -130,7 +130,7 @@ def network_options(command: Command, *, required: bool = True, several: bool = 
         click.option(
             "--as-published",
             is_flag=True,
-            help="Run released weights as the paper's code does, even where that differs from their training.",
+            help="Run pretrained weights as the paper's code does, even where that differs from their training.",
         ),
         click.option("--key", help="Entry of the weights file with the state dict, if it has several."),
         click.option("--cache", type=PATH, help="Download folder. [~/.cache/supcore]"),

@@ -35,7 +35,7 @@ class CascadeNetwork(StereoNetwork):
     feature_extraction: nn.Module
 
     def _features(self, left: Tensor, right: Tensor) -> tuple[Sequence[Tensor], Sequence[Tensor]]:
-        """Those of both views. Calling such small layers costs as much as their sums, so the kernels get one batch."""
+        """The features of both views. The kernels get one batch, since a call costs as much as such a small layer."""
         if not self._uses_kernels(left) or self.training or has_altered_part(self.feature_extraction):
             return self.feature_extraction(left), self.feature_extraction(right)
         scales = self.feature_extraction(torch.cat((left, right)))

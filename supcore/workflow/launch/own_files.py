@@ -121,7 +121,7 @@ def _folder_of_archives(layout: str, top: Path) -> Path | None:
 
 
 def _present(names: tuple[str, ...]) -> dict[str, Path]:
-    """Those of these data sets that :data:`FRAMES` has."""
+    """The data sets among the given layouts that :data:`FRAMES` has."""
     places = {name: FRAMES / name for name in names}
     for place in (FRAMES, *places.values()):
         if place.is_symlink() and not place.exists():

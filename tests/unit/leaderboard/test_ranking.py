@@ -382,7 +382,7 @@ def test_a_json_file_that_is_no_leaderboard_is_refused(entries):
     listed, newcomer = entries()
     rows = json.loads(newcomer.read_text())
     for content, reason in [
-        ([entry | {"worst": float("nan")} for entry in rows], "an error is no percentage"),
+        ([entry | {"worst": float("nan")} for entry in rows], "worst: Input should be a finite number"),
         ([{"target": "newcomer"}], "not a leaderboard"),
         ({"rows": rows}, "not a leaderboard"),
         ([entry | {"conditions": {}} for entry in rows], "not of a benchmark"),

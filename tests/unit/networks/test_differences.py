@@ -1,0 +1,71 @@
+"""Fine-tuned weights that are stored as a difference from a checkpoint."""
+
+import shlex
+
+import pandas as pd
+import pytest
+import torch
+import yaml
+
+from supcore import load_pretrained
+from supcore.attack.sup.seen_pairs import tuning_hashes
+from supcore.errors import SupError
+from supcore.files import read_json, sha256
+from supcore.networks import build_network, save_weights
+from supcore.networks.loading.differences import save_difference
+from tests.configurations import REPOSITORY
+from tests.released import released_folders
+from tests.unit.cli.command import supcore
+
+
+def write_difference(folder, seed=1):
+    """Writes weights.yaml with the weights `tuned` of AnyNet, and returns that network before rounding."""
+    torch.manual_seed(0)
+    pretrained = build_network("anynet")
+    torch.manual_seed(seed)
+    tuned = build_network("anynet")
+    checkpoint, difference = folder / "pretrained.safetensors", folder / "difference.safetensors"
+    save_weights(pretrained, checkpoint)
+    save_difference(tuned, pretrained, sha256(checkpoint), difference, {"seen_pairs": ["abc"]})
+    entry = {"path": str(checkpoint), "difference": {"path": str(difference), "sha256": sha256(difference)}}
+    (folder / "weights.yaml").write_text(yaml.safe_dump({"weights": {"anynet": {"tuned": entry}}}))
+    return tuned
+
+
+def by_name(folder):
+    return load_pretrained("anynet", "tuned", registry=folder / "weights.yaml", cache=folder / "cache")
+
+
+def test_the_name_gives_the_tuned_weights_up_to_rounding_and_the_pairs_that_they_have_seen(tmp_path):
+    tuned = write_difference(tmp_path)
+    loaded = by_name(tmp_path)
+    torch.testing.assert_close(loaded.state_dict(), tuned.state_dict(), atol=2e-3, rtol=0)
+    assert tuning_hashes(loaded) == ["abc"]
+
+
+def test_a_difference_is_refused_alone_on_another_checkpoint_and_with_a_changed_bit(tmp_path):
+    tuned = write_difference(tmp_path)
+    file = tmp_path / "difference.safetensors"
+    with pytest.raises(SupError, match="has only a difference"):
+        load_pretrained("anynet", file)
+    save_weights(tuned, tmp_path / "pretrained.safetensors")
+    with pytest.raises(SupError, match="is not a difference from"):
+        by_name(tmp_path)
+    *kept, last = file.read_bytes()
+    file.write_bytes(bytes([*kept, last ^ 1]))
+    with pytest.raises(SupError, match="does not match its sha256"):
+        by_name(tmp_path)
+
+
+@pytest.mark.real
+@pytest.mark.parametrize("name", ["anynet", "nvresnet2d", "raft_small"])
+def test_the_commands_in_the_row_of_shipped_weights_confirm_it(name, tmp_path):
+    weights, frames = released_folders()
+    (tmp_path / "copies").symlink_to(weights)
+    row = read_json(REPOSITORY / f"reference_results/benchmark/rows/open_data-{name}_shipped.json")
+    for proof in row["proofs"]:
+        supcore(*shlex.split(proof["command"])[1:], "--cache", tmp_path, "--root", frames, "-o", tmp_path / "d1.csv")
+        errors = pd.read_csv(tmp_path / "d1.csv").query(
+            "reference == 'ground_truth' and source not in ('none', 'noise')"
+        )
+        assert errors["d1"].mean() == pytest.approx(proof["d1"], abs=0.05)
