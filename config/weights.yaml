@@ -15,6 +15,7 @@
 #           corrected: changes to these options. Not used with `mode: as_published`, --as-published or
 #           load_pretrained(…, as_published=True).
 #           difference: path and sha256 of what a fine-tuning has added to the checkpoint, see resources/defended_weights.
+#           The defended weights have seen ten scenes of MiddEval3, but their `trained_on` counts all.
 #           unlike_paper: why the paper's numbers do not apply to these weights; tables say so.
 #           sha256: hash of the checkpoint, or at least its first eight digits, as in the names of AANet's files. With
 #           `size`, too, a copy in downloads/ or in any folder or link below it is found under any name, and not downloaded.

@@ -19,6 +19,7 @@ dependencies:
       - pyyaml>=6
       - jsonschema>=4.20
       - pydantic>=2.10
+      - typing-extensions>=4.12
       - gdown>=6.5
       - requests>=2.32
       - pypi-simple>=1.6

@@ -53,5 +53,6 @@ with job(snakemake) as running:
         header["open_ranges"] = network._foreign.open_ranges
     if params.get("difference"):
         header |= tuning_header(network, [])
+        header["shipped"] = vars(network)["_weights_header"]["shipped"]
     save_weights(network, snakemake.output.weights, header)
     running.log.info("%s: %d parameters, %d unused entries", architecture, count, len(unused_entries))

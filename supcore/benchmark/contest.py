@@ -105,6 +105,7 @@ class Contest:
         self.image_size = image_size_of(fold.tested)
         self.controls: dict[str, Errors] = {}
         self.errors: dict[Entry, Errors] = {}
+        self._further: list[Entry] = []  # of the further starts
         self._network = network
         self._effort = effort
         self._run = run
@@ -139,8 +140,8 @@ class Contest:
         # These starts come last and displace no finalist, so that they can only raise the worst error.
         if effort.gradients:
             starts = partial(further_starts, scenes, effort.gradients, self._generator("further starts"))
-            further = [self._found(WHITE_BOX, tiles) for tiles in self._once("further starts", starts)]
-            self._measure("the further starts", further)
+            self._further = [self._found(WHITE_BOX, tiles) for tiles in self._once("further starts", starts)]
+            self._measure("the further starts", self._further)
 
     def try_pool(self, shipped: Sequence[Entry], given: Sequence[Entry], whole: bool) -> None:
         """Measure the fixed SUPs, the user's, this network's earlier winners, and the strongest of the others.
@@ -164,9 +165,10 @@ class Contest:
     def try_smaller_epsilons(self, shipped: Sequence[Entry]) -> None:
         """Scale all perturbations down, and measure the winner so far, and the winner of a race at each epsilon."""
         smaller = [epsilon for epsilon in EPSILONS if epsilon < EPSILON]
-        winner = max(self.errors, key=lambda entry: self.errors[entry].mean)
+        raced = [entry for entry in self.errors if entry not in self._further]
+        winners = [max(entries, key=lambda entry: self.errors[entry].mean) for entries in (raced, list(self.errors))]
         factor = self._effort.finalists
-        field = self._untried([entry.at(EPSILON) for entry in (*self.errors, *shipped)], also_measured=True)
+        field = self._untried([entry.at(EPSILON) for entry in (*raced, *shipped)], also_measured=True)
         between = {entry.at(fmean(smaller)): entry for entry in field}
         first_round = [(scaled(1, factor), scaled(SMALLER_SEMIFINALISTS, factor))]
         leaders = self._strongest("race at smaller epsilons", self._tested, list(between), first_round)
@@ -174,7 +176,7 @@ class Contest:
             semifinalists = [between[leader].at(epsilon) for leader in leaders]
             finalists = self._strongest(f"race at {epsilon}", self._tested, semifinalists, [(scaled(2, factor), 1)])
             earlier = [entry for entry in shipped if self.is_own(entry) and entry.epsilon == epsilon]
-            self._measure(f"epsilon {epsilon}", [winner.at(epsilon), *finalists, *earlier])
+            self._measure(f"epsilon {epsilon}", [*(winner.at(epsilon) for winner in winners), *finalists, *earlier])
 
     @cached_property
     def counted(self) -> list[int]:
@@ -197,8 +199,9 @@ class Contest:
             return False
         if "weights_hash" in header:
             return bool(header["weights_hash"] != self._origin["weights_hash"])
-        architecture = str(header.get("network", header.get("source")))
         tested = [part.architecture for part in networks_of_library(self._network)]
+        # The workflow writes a name of its configuration, where a user's own code may be called psmnet, too.
+        architecture = str(header.get("network", header.get("source") if tested else None))
         return architecture in NETWORKS and architecture not in tested
 
     def is_own(self, entry: Entry) -> bool:
@@ -269,13 +272,14 @@ class Contest:
         self._keep(entries, self._once(f"errors under {name}", measure, entries))
 
     def _measure_stronger(self, name: str, entries: Sequence[Entry]) -> None:
-        """Add the errors under all those perturbations that beat the strongest one so far, of a newcomer."""
-        of_newcomer = [errors for entry, errors in self.errors.items() if self.counts_for_newcomer(entry)]
+        """Add the errors under all perturbations that beat the best which a newcomer has so far."""
+        raced = [entry for entry in self.errors if entry not in self._further]
+        of_newcomer = [self.errors[entry] for entry in raced if self.counts_for_newcomer(entry)]
         best = max(of_newcomer, key=lambda errors: errors.mean)
         # On pairs that resist, a weaker one falls behind soonest.
         stages = [[index] for _, index in sorted(zip(best.d1, self.counted, strict=True))]
         measure = partial(self._errors_above, entries, stages, best.mean)
-        self._keep(entries, self._once(f"errors under {name}", measure, [*entries, *self.errors]))
+        self._keep(entries, self._once(f"errors under {name}", measure, [*entries, *raced]))
 
     def _errors_above(self, entries: Sequence[Entry], stages: Sequence[list[int]], limit: float = -1) -> dict[str, Any]:
         """:func:`~supcore.benchmark.races.elimination.errors_above` on the tested pairs, by digest."""

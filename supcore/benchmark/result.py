@@ -42,7 +42,7 @@ class Point(TypedDict, total=False):
     epsilon: _Epsilon
     worst: _Percent
     worst_ci: _Interval | None
-    worst_bad1: _Percent
+    worst_bad1: _Percent | None
     worst_by_image: list[_Percent]
     proofs: list[Proof]
 
@@ -95,8 +95,8 @@ class Row(Point, total=False):
     waves: _Percent | None
     transfer: _Percent | None
     found: _Percent | None
-    found_blind: _Percent
-    worst_as_newcomer: _Percent
+    found_blind: _Percent | None
+    worst_as_newcomer: _Percent | None
     per_image: _Percent | None
     per_image_bound: _Percent
     per_image_pairs: int

@@ -40,7 +40,6 @@ from supcore.evaluation.guessed_range import choose_range, cost_of_guess
 from supcore.evaluation.predictions import judge_matcher
 from supcore.networks import StereoNetwork
 from supcore.networks.base import precision_of, stated
-from supcore.networks.loading.differences import BASE
 from supcore.networks.registry import is_onnx_file
 from supcore.running.device import forked_random_state, seed_everything
 from supcore.running.resume import OWN_CODE_KEY, network_identity
@@ -95,7 +94,7 @@ def benchmark(
         - ``worst``: the largest error under any universal perturbation that was tried, so a lower bound of the worst
           case (``worst_is``). ``worst_ci`` is its 95 % interval over images. ``worst_attack`` names the attack in
           words, and ``worst_source`` and ``worst_size`` do so for programs;
-        - ``found``: the same without the pool; ``found_blind``: also without choosing on the tested pairs;
+        - ``found``: the same without the pool; ``found_blind``: under the winner of the races on the attacked pairs;
         - ``worst_as_newcomer``: the same without the pool's perturbations that may stem from the tested weights;
         - ``proofs``: for each fold, the ``file`` of the strongest perturbation, and its ``d1`` and ``bad1``;
         - ``curve``: for each ``epsilon`` of 0.005, 0.01 and 0.02, its ``worst``, ``worst_ci`` and ``proofs``;
@@ -208,9 +207,9 @@ def _description(network: StereoNetwork, identity: dict[str, Any], name: str, we
         "year": network.year,
         "license": network.license,
     }
-    if weights and BASE in vars(network).get("_weights_header", {}):
+    if weights and vars(network).get("_weights_header", {}).get("shipped"):
         description["shipped"] = True
-        description["recipe"] = weights
+        description["recipe"] = "defended"
     return description
 
 

@@ -177,6 +177,8 @@ def _merged(rows: Sequence[Row]) -> Row:
     for row in rows:
         if "recipe" in row:  # any run may have named it
             merged.setdefault("recipe", row["recipe"])
+    if any(row.get("shipped") for row in rows):
+        merged["shipped"] = True
     if any(row.get("pool") == "measured" for row in rows):
         merged["pool"] = "measured"
     merged["warnings"] = sentences_of(by_seed, "warnings")

@@ -13,6 +13,7 @@ from supcore.evaluation.labels import label, miniature_note, network_label
 from supcore.evaluation.miniatures import stored_miniature
 from supcore.files import sha256
 from supcore.files.tensors import is_safetensors, read_tensors
+from supcore.networks.loading.differences import BASE
 from supcore.perturbation import StereoPerturbation
 from supcore.running.provenance import network_options, settings_of
 from supcore.sup_names import epsilon_text, size_text
@@ -113,6 +114,8 @@ def _describe(path: Path) -> Description:
     tensors, header = read_tensors(path)
     if not tensors or tensors.keys() in ({"left", "right"}, {"signs"}):
         return _describe_sup(path, header)
+    if BASE in header:
+        raise SupError(f"{path}: has only a difference from pretrained weights; save the whole network by save_weights")
     if "architecture" in header:
         count = sum(tensor.numel() for tensor in tensors.values())
         return _describe_weights(path, header, count)

@@ -59,7 +59,11 @@ def street():
     return *pair.views(), pair.disparity[None]
 
 
-@pytest.mark.parametrize(("name", "weights"), [(name, weights) for name in FILES for weights in REGISTRY.weights[name]])
+# test_differences.py holds the defended weights to their stored rows.
+@pytest.mark.parametrize(
+    ("name", "weights"),
+    [(name, weights) for name in FILES for weights in REGISTRY.weights[name] if weights != "defended"],
+)
 def test_every_entry_of_the_registry_finds_its_copy_and_matches_a_street(name, weights, cache, street):
     left, right, truth = street
     disparity = load_pretrained(name, weights, cache=cache).predict(left, right)

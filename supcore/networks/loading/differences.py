@@ -62,4 +62,5 @@ def add_difference(network: nn.Module, checkpoint: str | Path, path: str, expect
         for name, weight in network.state_dict().items():
             if name in differences:
                 weight.add_(differences[name].to(weight))
+    header["shipped"] = path.startswith("resources/defended_weights/")
     vars(network)["_weights_header"] = header

@@ -135,8 +135,8 @@ def claimed_run(plan: Plan) -> dict[str, Any]:
     students = finished_students(plan)
     unfinished = distilled_networks(plan).keys() - students.keys()
     names = claimed_names(plan)
-    for network in [*unfinished, *_repeated_weights(plan)]:
-        del names["networks"][network]
+    for network in [*unfinished, *_repeated_weights(plan), *_shipped_defenses(plan)]:
+        names["networks"].pop(network, None)
     if students:  # Released SUPs are their controls, and may have been optimized on the tested frames.
         for source in plan.sources_made_by("release"):
             names["sources"].pop(source, None)
@@ -149,6 +149,16 @@ def claimed_run(plan: Plan) -> dict[str, Any]:
         "fitted": _fitted(plan),
         "students": students,
     }
+
+
+def _shipped_defenses(plan: Plan) -> list[str]:
+    """Networks whose weights from the registry are fine-tuned, and so say nothing about their architecture."""
+    networks = []
+    for network, weights in plan.used_weights:
+        is_listed = "registry" in plan.config["networks"][network]["weights"][weights]
+        if is_listed and plan.released_weights(network, weights).difference:
+            networks.append(network)
+    return networks
 
 
 def _repeated_weights(plan: Plan) -> list[str]:

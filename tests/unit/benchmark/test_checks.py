@@ -123,7 +123,7 @@ def test_an_unsteady_gradient_that_makes_most_pixels_wrong_needs_no_lead():
     assert benchmark_2.warnings(HONEST | {"steadiness": 0.1, "white_box": 80.0, "black_box": 91.0}) == []
 
 
-@pytest.mark.parametrize("table", ["supcore_benchmark_2", "defend", "defenses"])
+@pytest.mark.parametrize("table", ["supcore_benchmark_2", "defend", "defenses_2"])
 def test_stored_results_of_version_2_have_the_warnings_of_its_limits_and_one_is_a_close_call(table, monkeypatch):
     """Five released networks are beyond the limits of share or steadiness. The lead of their gradients decides."""
     rows = read_json(REPOSITORY / f"reference_results/benchmark/{table}.json")

@@ -99,5 +99,5 @@ def test_of_several_runs_the_largest_error_counts_at_each_epsilon_with_its_proof
     assert [point["worst"] for point in row["curve"]] == [9, 30, 70]
     assert [point["proofs"] for point in row["curve"]] == [[{"file": "9.0"}], [{"file": "30.0"}], ROW["proofs"]]
     assert to_table([row])[["worst_0.005", "worst_0.01", "worst"]].to_numpy().tolist() == [[9, 30, 70]]
-    with pytest.raises(SupError, match="an error is no percentage"):
+    with pytest.raises(SupError, match=r"curve\.0\.worst"):
         merged(tmp_path, with_curve(ROW, -1.0, 20.0, 60.0))

@@ -13,7 +13,8 @@ from supcore.errors import SupError
 from supcore.files import read_json, sha256
 from supcore.networks import build_network, save_weights
 from supcore.networks.loading.differences import save_difference
-from tests.configurations import REPOSITORY
+from supcore.workflow.planning.paper import claimed_run
+from tests.configurations import REPOSITORY, merged, planned
 from tests.released import released_folders
 from tests.unit.cli.command import supcore
 
@@ -55,6 +56,12 @@ def test_a_difference_is_refused_alone_on_another_checkpoint_and_with_a_changed_
     file.write_bytes(bytes([*kept, last ^ 1]))
     with pytest.raises(SupError, match="does not match its sha256"):
         by_name(tmp_path)
+
+
+def test_defended_weights_decide_no_claim_of_the_paper():
+    networks = {"anynet": {"weights": {"released": {"registry": "defended"}}}}
+    claimed = claimed_run(planned(merged(["config/claims.yaml"], networks=networks)))["networks"]
+    assert set(claimed) == {"rtstereonet", "raft_small", "nvresnet2d", "nvtiny"}
 
 
 @pytest.mark.real
