@@ -1,5 +1,7 @@
 """Instance norm that keeps the channels last."""
 
+from typing import Any
+
 import torch
 from torch import Tensor, nn
 
@@ -16,7 +18,31 @@ class InstanceNorm2d(nn.InstanceNorm2d):
         """Give each channel of each of N×C×H×W features the mean 0 and the variance 1."""
         if not kernels_apply(features) or features.dim() != 4:
             return super().forward(features)
-        centered = features - features.mean(dim=(2, 3), keepdim=True)
-        variance = (centered * centered).mean(dim=(2, 3), keepdim=True)
-        factor = torch.rsqrt(variance + self.eps)
-        return centered * factor if centered.requires_grad else centered.mul_(factor)
+        return _Normalize.apply(features, self.eps)
+
+
+class _Normalize(torch.autograd.Function):
+    """Has the gradient in closed form. Autograd would take longer for it than for the convolutions around the layer."""
+
+    @staticmethod
+    def forward(context: Any, features: Tensor, eps: float) -> Tensor:
+        mean = _mean(features)
+        centered = features - mean
+        factor = torch.rsqrt(_mean(centered * centered) + eps)
+        context.save_for_backward(features, mean, factor)  # not the result, which a ReLU may overwrite
+        context.eps = eps
+        return centered.mul_(factor)
+
+    @staticmethod
+    def backward(context: Any, gradient: Tensor) -> tuple[Tensor, None]:
+        features, mean, factor = context.saved_tensors
+        if torch.is_grad_enabled():  # for a second derivative
+            mean = _mean(features)
+            factor = torch.rsqrt(_mean((features - mean).square()) + context.eps)
+        centered = features - mean
+        slope = -(factor**3) * _mean(centered * gradient)
+        return (centered * slope).addcmul_(gradient, factor).sub_(factor * _mean(gradient)), None
+
+
+def _mean(features: Tensor) -> Tensor:
+    return features.mean(dim=(2, 3), keepdim=True)

@@ -10,6 +10,7 @@ from torch import nn
 from torch.autograd.profiler import profile
 
 from supcore.networks.acceleration.batch_norm import fold_batch_norm
+from supcore.networks.acceleration.instance_norm import _Normalize
 from supcore.networks.exported import recording
 from supcore.networks.fast import soft_argmin as soft_argmin_module
 from supcore.networks.fast.concatenation_convolution import convolve_concatenation_volume
@@ -251,3 +252,9 @@ def test_batch_norm_in_training_is_not_folded():
     pair = nn.Sequential(nn.Conv2d(3, 5, 3), nn.BatchNorm2d(5)).train()
     fold_batch_norm(pair)
     assert isinstance(pair[1], nn.BatchNorm2d)
+
+
+def test_the_instance_norm_has_the_right_first_and_second_derivative():
+    features = torch.randn(2, 2, 3, 4, dtype=torch.float64, generator=torch.Generator().manual_seed(0))
+    assert torch.autograd.gradcheck(_Normalize.apply, (features.requires_grad_(), 0.1))
+    assert torch.autograd.gradgradcheck(_Normalize.apply, (features, 0.1))
