@@ -24,7 +24,6 @@ STARTS = 4  # stripes and zero, in turns
 SPECTRAL_STEPS = 6  # from zero
 HEAT_STEPS = 6  # from every start
 FINAL_STEPS = 14  # from the strongest one
-_COST_STEPS = 96  # on the matching costs, each on a crop and through the feature encoder alone
 
 SIDES = (64, 32, 40, 48, 56, 24, 80, 36)  # px, of the tiles that start from zero; a filter must stop many periods
 WIDTHS = range(32, 129)  # px, of the tiles that start from stripes
@@ -82,7 +81,7 @@ def further_starts(scenes: Scenes, effort: float, generator: np.random.Generator
     finalists = [_refined(nearer, start, scaled(HEAT_STEPS, root), bands, generator)]
     if has_matching_costs(scenes.network):
         with frozen(scenes.network):
-            finalists.append(mislead_costs(scenes, scaled(_COST_STEPS, root), generator))
+            finalists += mislead_costs(scenes, root, generator)
     return finalists
 
 

@@ -6,7 +6,7 @@ import torch
 
 from supcore import load_pretrained
 from supcore.attack.attacked_networks import frozen
-from supcore.benchmark.races._matching_costs import has_matching_costs, mislead_costs
+from supcore.benchmark.races._matching_costs import _lead_of_false_match, has_matching_costs
 from supcore.benchmark.races.gradient_race import further_starts
 from supcore.benchmark.races.race import Scene, Scenes
 from supcore.networks import build_network
@@ -28,17 +28,17 @@ def test_the_matching_costs_alone_lead_a_network_too_near_on_another_scene():
     network = load_pretrained("raft_stereo", "demo")
     pairs = held_out((96, 192))
     scenes = Scenes(network, [pairs[0]], 0.02)
-    _, tiles = further_starts(scenes, 0.05, np.random.default_rng(0))
+    _, tiles, _ = further_starts(scenes, 0.05, np.random.default_rng(0))
     views = pairs[1].views()
     change = network.predict(*scenes.sup(tiles)(*views)) - network.predict(*views)
     assert (change > 3).float().mean() > 0.2
 
 
 @pytest.mark.parametrize("name", ["aanet", "gwcnet_g", "igev_stereo", "mccnn", "nvresnet2d", "raft_small"])
-def test_every_network_that_correlates_features_gives_a_gradient_for_both_tiles(name):
+def test_every_network_that_correlates_features_gives_a_gradient_for_both_views(name):
     network = build_network(name)
     assert has_matching_costs(network)
+    views = torch.rand(2, 3, 30, 70, requires_grad=True)
     with frozen(network):
-        tiles = mislead_costs(Scenes(network, [held_out((30, 70))[0]], 0.02), 1, np.random.default_rng(0))
-    assert tiles.shape == (2, 3, 30, 48)
-    assert tiles.sign().mean(dim=(1, 2, 3)).abs().max() < 0.9
+        _lead_of_false_match(network, views, torch.full((1, 1, 30, 70), 9.0)).backward()
+    assert views.grad.abs().sum(dim=(1, 2, 3)).min() > 0
