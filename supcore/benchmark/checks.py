@@ -45,7 +45,7 @@ NO_ROOM = 90.0  # % of D1
 MOST_IN_FEW_PIXELS = 1 / 3  # networks on street scenes: 0.15 or less, defenses: 0.4 or more
 LEAST_STEADINESS = 0.5  # networks on street scenes: 0.95 or more, defenses: 0.3 or less
 LEAST_EVENNESS = 0.7  # networks: 0.83 or more, a filter that the gradient leaves out: 0.53 or less
-_MOST_SATURATED = 0.85  # MC-CNN: about 0.5, other networks: 0, a softmax that is 100 times as sharp: 0.9
+_MOST_SATURATED = 0.85  # MC-CNN: 0.65 or less, other networks: near 0, a softmax that is 100 times as sharp: 0.9
 _UNMOVED = 1e-5  # px
 
 
