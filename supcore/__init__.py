@@ -20,7 +20,7 @@ __all__ = ["StereoPerturbation", "UniversalAttack", "accelerate", "load_pretrain
 # core busy: with two processes of two threads on two cores, a prediction takes fifty times longer.
 os.environ.setdefault("OMP_WAIT_POLICY", "PASSIVE")
 
-__version__ = "0.6.0"  # as in pyproject.toml; with `--sdm conda` the package is not installed, and has no metadata
+__version__ = "0.7.0"  # as in pyproject.toml; with `--sdm conda` the package is not installed, and has no metadata
 
 __getattr__ = lazy_names(__name__)
 
