@@ -37,7 +37,9 @@ rule benchmark_network:
             "protocol": config.get("benchmark"),
             "target_only": PLAN.target_only(wc.network),
         },
-        versions=versions("images", "networks", "attack", "evaluation", "benchmark", "rows"),
+        versions=versions(
+            "images", "networks", "attack", "evaluation", "benchmark", "rows"
+        ),
         is_sequence=lambda wc: bool(config["datasets"][wc.dataset].get("sequence")),
         # The finished attacks of an interrupted job, as for train_sup.
         checkpoint=lambda wc, output: (
