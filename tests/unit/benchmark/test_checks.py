@@ -156,6 +156,12 @@ def test_a_rough_gradient_is_a_warning_only_where_an_attack_has_failed(changes, 
     assert [warning.partition(":")[0] for warning in checks.warnings_of(numbers)] == expected
 
 
+def test_todays_limits_warn_of_the_stored_sharp_softmax_and_decoy_alone():
+    rows = read_json(REPOSITORY / "reference_results/benchmark/defenses.json")
+    warned = [row["target"].partition(":")[2] for row in rows if checks.warnings_of(row["checks"])]
+    assert warned == ["Cool", "Decoy"]
+
+
 def test_guessing_is_told_from_a_bias_of_scale():
     folder = REPOSITORY / "resources/streets"
     pair = StereoDataset(find_pairs(folder / "left", folder / "right", folder / "disparity"), (96, 192))[0]
