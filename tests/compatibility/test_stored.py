@@ -86,7 +86,7 @@ def test_networks_that_were_saved_whole_predict_the_same(release):
         )
 
 
-@pytest.mark.parametrize("release", ["b26a94f2", "9171a4e5"], indirect=True)
+@pytest.mark.parametrize("release", ["b26a94f2", pytest.param("9171a4e5", marks=pytest.mark.promise)], indirect=True)
 def test_an_interrupted_benchmark_and_defense_resume(release):
     """Their checkpoints name the class of a user's module."""
     given = ["--network", "plain.py:Plain", "--weights", "plain.pth", "--left", "left", "--right", "right"]

@@ -94,7 +94,7 @@ def test_the_page_has_five_parts_with_the_numbers_of_the_tables(page, published)
         "clean images: 1.0 % to 2.0 % random noise: 1.1 % to 2.4 % "
         "the strongest SUP optimized on the network: 30.0 % to 48.0 %",
         "rank network D1 (%) street, ε = 0.02 1 AANet 30.0 [26.0, 33.0] 2 PSMNet 48.0 [47.0, 49.0]",
-        "over images, not over repeated trainings of a network",
+        "over images, not over repeated training runs of a network",
         "SUPs fool. +53.3 +28.1 (23.3 to 32.8) – reproduced",
         "Tuning helps. 94.6 % – – not tested needs studies.finetuning",
         f"None of the {len(compare(published, []))} published numbers was measured",
