@@ -258,7 +258,7 @@ def caveats(row: Row) -> list[str]:
 
 
 def pool_caveat(row: Row) -> str:
-    """A sentence for a row whose own attacks stay far behind the pool; empty for other rows. It costs no rank."""
+    """A caveat if the attacks of a run stay far behind the pool, or else empty text. The row keeps its rank."""
     found = row.get("found")
     if found is None or not is_far_ahead(row["worst"], found):
         return ""

@@ -243,7 +243,7 @@ class StereoNetwork(nn.Module, ABC):
         return self._estimate_normalized(left, right, extra_block, **options)
 
     def _estimate_normalized(self, left: Tensor, right: Tensor, extra_block: bool, **options: Any) -> list[Tensor]:
-        """The maps of :meth:`estimate` for normalized images, which are padded for it."""
+        """Pad normalized images, call :meth:`estimate`, and crop the disparity maps to the size of the images."""
         # Pad.
         height, width = map(int, left.shape[-2:])  # they are tensors while a graph is traced
         padding = self._padding(height, width, extra_block)

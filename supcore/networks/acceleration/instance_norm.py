@@ -22,7 +22,7 @@ class InstanceNorm2d(nn.InstanceNorm2d):
 
 
 class _Normalize(torch.autograd.Function):
-    """Has the gradient in closed form. Autograd would take longer for it than for the convolutions around the layer."""
+    """Instance norm with a closed-form gradient, since autograd is slower here than the surrounding convolutions."""
 
     @staticmethod
     def forward(context: Any, features: Tensor, eps: float) -> Tensor:
