@@ -172,9 +172,9 @@ sups:
     psmnet_corrected: {transfer: false}
     # A control that shares no teacher with the students. It was optimized on the frames 1 to 29, so on 18 tested ones.
     rtstereonet: {released: kitti2015, epsilons: [0.02]}
-    psmnet_distilled_0: {seeds: [0]}
-    psmnet_distilled_1: {seeds: [1]}
-    psmnet_distilled_2: {seeds: [2]}
+    psmnet_distilled_0: {seeds: [0], transfer: false}  # only a baseline; the released PSMNet is the table's source
+    psmnet_distilled_1: {seeds: [1], transfer: false}
+    psmnet_distilled_2: {seeds: [2], transfer: false}
     deeppruner_distilled_0: {seeds: [0]}
     deeppruner_distilled_1: {seeds: [1]}
     deeppruner_distilled_2: {seeds: [2]}
@@ -202,7 +202,10 @@ evaluation:
         design_distilled_0, design_distilled_1, design_distilled_2, design_distilled_halfway,
         aanet_distilled_0, aanet_distilled_1, aanet_distilled_2, aanet_distilled_halfway,
       ]
-      own_sups_only: [psmnet_distilled_halfway, deeppruner_distilled_halfway, design_distilled_halfway, aanet_distilled_halfway]
+      own_sups_only: [
+        psmnet_corrected,
+        psmnet_distilled_halfway, deeppruner_distilled_halfway, design_distilled_halfway, aanet_distilled_halfway,
+      ]
     driving_stereo:
       split: test
       weights: [distilled, released]
@@ -214,6 +217,7 @@ evaluation:
         design_distilled_0, design_distilled_1, design_distilled_2,
         aanet_distilled_0, aanet_distilled_1, aanet_distilled_2,
       ]
+      own_sups_only: [psmnet_corrected]
 
 studies:
   corruptions:

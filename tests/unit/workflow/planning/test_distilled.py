@@ -16,12 +16,12 @@ def plan():
 
 
 def test_a_student_faces_its_own_seed_and_the_controls(plan):
-    students = [f"{name}_distilled_1" for name in ("psmnet", "deeppruner", "design", "aanet")]
+    students = [f"{name}_distilled_1" for name in ("deeppruner", "design", "aanet")]
     expected = [[source, "tile64", "0.02", 1] for source in ("psmnet", *students, "noise")]
     expected.append(["rtstereonet", "tile64", "0.02", 0])
     assert sorted(plan.perturbations("driving_stereo", "aanet_distilled_1")) == sorted(expected)
-    assert len(plan.perturbations("kitti2015", "aanet_distilled_1")) == 6 * 4 + 1
-    assert len(plan.perturbations("kitti2015", "psmnet")) == 3 * 6 * 4 + 1
+    assert len(plan.perturbations("kitti2015", "aanet_distilled_1")) == 5 * 4 + 1
+    assert len(plan.perturbations("kitti2015", "psmnet")) == 3 * 5 * 4 + 1
     assert plan.attacking("kitti2015", "design_distilled_halfway") == ["design_distilled_halfway"]
 
 
