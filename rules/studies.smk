@@ -270,6 +270,7 @@ rule paper_figures:
     params:
         versions=versions("figures"),
         plots=PLOTS,
+        claims=CLAIMED_RUN,
         miniatures=MINIATURES,
         published=PUBLISHED,
     script:
