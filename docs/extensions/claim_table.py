@@ -48,7 +48,7 @@ CAVEATS = {
     "3": ", on ETH3D",
     "4": ": our five networks disagree",
     "5": ": we lack the weights of this design",
-    "7a": " on two small networks, but weaker",
+    "7a": " on two small networks, with a smaller effect than in the paper",
     "7b": " on two small networks",
     "8": ": they helped one of two small networks; in a single run, they harmed PSMNet",
 }

@@ -18,7 +18,7 @@ def our_evidence(pairs: pd.DataFrame) -> str:
     if pairs.empty:
         return ""
     targets = _targets(pairs)
-    networks = _listed(targets) if len(targets) <= 2 else f"{len(targets)} matchers"
+    networks = _listed(targets) if len(targets) <= 2 else f"{len(targets)} networks"
     students = _targets(pairs[pairs["is_distilled"]])
     if students == targets:
         networks += " (distilled)"

@@ -85,11 +85,11 @@ class StripeSearch:
         for left, right in pairs:
             for function in functions:
                 clean = disparity_of(function, left, right)
-                check_finite("the attacked matcher", clean)
+                check_finite("the attacked network", clean)
                 self._trials.append(_Trial(function, left, right, clean))
         for first in range(len(functions)):
             of_function = self._trials[first :: len(functions)]
-            check_any_positive("the attacked matcher", any(bool((trial.clean > 0).any()) for trial in of_function))
+            check_any_positive("the attacked network", any(bool((trial.clean > 0).any()) for trial in of_function))
         if self.attempts:
             self._show(self.best)
 
