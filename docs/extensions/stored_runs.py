@@ -32,6 +32,7 @@ RUNS = {
     "claims/step_rule": ("claims.yaml", "overlays/claims/step_rule.yaml"),
     "claims/defense": ("claims.yaml", "overlays/claims/defense.yaml"),
     "paper_psmnet": ("paper.yaml", "overlays/paper/psmnet.yaml"),
+    "paper_psmnet_longer": ("paper.yaml", "overlays/paper/psmnet.yaml", "overlays/paper/psmnet_longer.yaml"),
     "released": _KITTI,
     "released_eth3d": ("released.yaml", "overlays/released/open_data.yaml"),
     "released_across": (
