@@ -20,14 +20,14 @@ from supcore.workflow.planning.paper import claimed_run, contrasted_names
 
 FILE = STORED / "claims.csv"
 DESIGNS = ("claims/design_nvresnet2d", "claims/design_psmnet", "claims/design_rtstereonet")
-# The number of each claim, and the folders of the runs that test it. No run has the networks of 5 and 6.
+# The number of each claim, and the folders of the runs that test it. No run has the corruptions of 6.
 EVIDENCE = {
     "1": ("claims/transfer",),
     "2": ("claims/transfer",),
     "3": ("claims/transfer",),
     "4": ("claims/tiles_eps0.02",),
-    "5": ("claims/transfer",),
-    "6": ("claims/transfer",),
+    "5": ("distilled",),
+    "6": ("distilled",),
     "7a": ("claims/finetuning",),
     "7b": ("claims/finetuning",),
     "8": DESIGNS,
@@ -47,7 +47,7 @@ CAVEATS = {
     "2": ", but less than half as strong",
     "3": ", on ETH3D",
     "4": ": our five networks disagree",
-    "5": ": we lack the weights of this design",
+    "5": ": our number is from one short training run at ε = 0.02, and does not refute the paper",
     "7a": " on two small networks, with a smaller effect than in the paper",
     "7b": " on two small networks",
     "8": ": they helped one of two small networks; in a single run, they harmed PSMNet",
@@ -144,7 +144,9 @@ def _in_four_columns(printed: pd.DataFrame) -> pd.DataFrame:
             effect = "{:.0f} % less added error"
         ours = "–"
         if pd.notna(row["ours"]):
-            ours = f"{effect.format(row['ours'])} ({row['ours_ci_low']:.0f} to {row['ours_ci_high']:.0f})"
+            ours = effect.format(row["ours"])
+        if verdict != "not tested":  # otherwise an interval would promise more than the evidence holds
+            ours += f" ({row['ours_ci_low']:.0f} to {row['ours_ci_high']:.0f})"
         title = f"{number}. {TITLES.get(number, claim)}"
         rows.append([title, effect.format(row["published"]), ours, verdict + CAVEATS.get(number, "")])
     return pd.DataFrame(rows, columns=["claim", "the paper", "our result (95 % interval)", "verdict"])

@@ -1,4 +1,4 @@
-"""Draw the stored transfer tables of released matchers, and PSMNet's beside the paper's, for ``make result-tables``."""
+"""Draw the stored transfer tables of pretrained and distilled networks, for ``make result-tables``."""
 
 from docs.extensions.stored_runs import REPOSITORY, RUNS, STORED, plan_of
 from supcore.evaluation.labels import print_names, print_run
@@ -6,6 +6,10 @@ from supcore.reporting.plots.bars import transfer_heatmap
 from supcore.reporting.plots.curves import error_against_epsilon
 from supcore.reporting.plots.style import STYLE, save_figure
 from supcore.reporting.statistics.summary import read_table
+from supcore.reproduction.claimed_errors import Run
+from supcore.reproduction.distilled_table import distilled_table
+from supcore.reproduction.published import load_published
+from supcore.workflow.planning.paper import claimed_run
 
 
 def draw(folder: str, dataset: str, picture: str, left_out: tuple[str, ...] = ()) -> None:
@@ -19,9 +23,18 @@ def draw(folder: str, dataset: str, picture: str, left_out: tuple[str, ...] = ()
     save_figure(transfer_heatmap(table), [REPOSITORY / "docs/images" / picture])
 
 
+def draw_distilled() -> None:
+    """Draw the students' table beside the paper's, as the rule ``paper_figures`` does."""
+    run = Run(**claimed_run(plan_of(*RUNS["distilled"])))
+    published = load_published(REPOSITORY / "resources/published")
+    table = distilled_table(read_table(STORED / "distilled/transfer.csv"), run, published)
+    save_figure(transfer_heatmap(table), [REPOSITORY / "docs/images/distilled_transfer.png"])
+
+
 if __name__ == "__main__":
     curves = error_against_epsilon(read_table(STORED / "paper_psmnet/transfer.csv"), "kitti2015")
     save_figure(curves, [REPOSITORY / "docs/images/paper_psmnet.png"])
+    draw_distilled()
     STYLE["savefig.dpi"] = 150
     draw("claims/transfer", "kitti2015", "released_transfer.png")
     draw("released_eth3d", "eth3d", "released_eth3d.png", left_out=("hitnet_int8",))  # as `make released` has it

@@ -33,6 +33,7 @@ RUNS = {
     "claims/defense": ("claims.yaml", "overlays/claims/defense.yaml"),
     "paper_psmnet": ("paper.yaml", "overlays/paper/psmnet.yaml"),
     "paper_psmnet_longer": ("paper.yaml", "overlays/paper/psmnet.yaml", "overlays/paper/psmnet_longer.yaml"),
+    "distilled": ("distilled.yaml", "overlays/distilled/one_seed.yaml", "overlays/distilled/first_table.yaml"),
     "released": _KITTI,
     "released_eth3d": ("released.yaml", "overlays/released/open_data.yaml"),
     "released_across": (
