@@ -47,10 +47,10 @@ CAVEATS = {
     "2": ", but less than half as strong",
     "3": ", on ETH3D",
     "4": ": our five networks disagree",
-    "5": ": our number is from one short training run at ε = 0.02, and does not refute the paper",
+    "5": " well enough for a verdict: we have one short training run, at ε = 0.02",
     "7a": " on two small networks, with a smaller effect than in the paper",
     "7b": " on two small networks",
-    "8": ": they helped one of two small networks; in a single run, they harmed PSMNet",
+    "8": ": they helped one of two small networks, and a single run on PSMNet was mixed",
 }
 
 
