@@ -15,19 +15,20 @@ from supcore.reproduction.claimed_errors import Run, errors_of_run
 from supcore.reproduction.claims import DETAIL_COLUMNS, claims_table, paper_errors, printed_claims
 from supcore.reproduction.contrasts import COLUMNS as CONTRAST_COLUMNS
 from supcore.reproduction.contrasts import design_contrasts, tile_contrasts
+from supcore.reproduction.image_errors import CORRUPTION
 from supcore.reproduction.published import load_published
 from supcore.workflow.planning.paper import claimed_run, contrasted_names
 
 FILE = STORED / "claims.csv"
 DESIGNS = ("claims/design_nvresnet2d", "claims/design_psmnet", "claims/design_rtstereonet")
-# The number of each claim, and the folders of the runs that test it. No run has the corruptions of 6.
+# The number of each claim, and the folders of the runs that test it.
 EVIDENCE = {
     "1": ("claims/transfer",),
     "2": ("claims/transfer",),
     "3": ("claims/transfer",),
     "4": ("claims/tiles_eps0.02",),
     "5": ("distilled",),
-    "6": ("distilled",),
+    "6": ("distilled/corruptions",),
     "7a": ("claims/finetuning",),
     "7b": ("claims/finetuning",),
     "8": DESIGNS,
@@ -48,6 +49,7 @@ CAVEATS = {
     "3": ", on ETH3D",
     "4": ": our five networks disagree",
     "5": " well enough for a verdict: we have one short training run, at ε = 0.02",
+    "6": " well enough for a verdict: we have the same single run",
     "7a": " on two small networks, with a smaller effect than in the paper",
     "7b": " on two small networks",
     "8": ": they helped one of two small networks, and a single run on PSMNet was mixed",
@@ -83,6 +85,10 @@ def _stored_errors(folder: str) -> pd.DataFrame:
         clean = errors[errors["condition"] == CLEAN].assign(source=CLEAN, size="", epsilon=0.0)
         own = errors[errors["condition"] == f"own SUP, epsilon {epsilon}"]
         errors = pd.concat([clean, own.assign(source=own["target"], size=size, epsilon=epsilon, seed=seed)])
+    if folder == "distilled/corruptions":
+        # The conditions of a verdict need the students' own SUPs, which the run with the same weights has.
+        plan = plan_of(*RUNS["distilled"])
+        errors = pd.concat([image_errors("distilled"), errors[errors["source"].str.startswith(CORRUPTION)]])
     if "reference" not in errors:
         errors = errors.assign(reference="ground_truth")
     return errors_of_run(errors, Run(**claimed_run(plan)))

@@ -17,6 +17,7 @@ REPOSITORY = Path(__file__).parents[2]
 STORED = REPOSITORY / "reference_results"
 _KITTI = ("released.yaml", "overlays/released/kitti2015.yaml")
 _DESIGN = ("claims.yaml", "overlays/claims/design.yaml")
+_FIRST_SEED = ("distilled.yaml", "overlays/distilled/one_seed.yaml")
 # The files in config/ of the runs that the manual shows.
 RUNS = {
     "demo": ("config.yaml", "overlays/demo/studies.yaml"),
@@ -33,7 +34,8 @@ RUNS = {
     "claims/defense": ("claims.yaml", "overlays/claims/defense.yaml"),
     "paper_psmnet": ("paper.yaml", "overlays/paper/psmnet.yaml"),
     "paper_psmnet_longer": ("paper.yaml", "overlays/paper/psmnet.yaml", "overlays/paper/psmnet_longer.yaml"),
-    "distilled": ("distilled.yaml", "overlays/distilled/one_seed.yaml", "overlays/distilled/first_table.yaml"),
+    "distilled": (*_FIRST_SEED, "overlays/distilled/first_table.yaml"),
+    "distilled/corruptions": (*_FIRST_SEED, "overlays/distilled/corruptions.yaml"),
     "released": _KITTI,
     "released_eth3d": ("released.yaml", "overlays/released/open_data.yaml"),
     "released_across": (

@@ -63,6 +63,16 @@ def test_the_claim_on_sizes_compares_the_papers_tile_with_the_whole_image():
     assert ours == pytest.approx(means["tile64"] - means["full"], abs=0.01)
 
 
+def test_the_corruptions_were_measured_on_the_weights_of_the_distilled_table():
+    hashes, clean = {}, {}
+    for folder in ("distilled", "distilled/corruptions"):
+        hashes[folder] = set((STORED / folder / "weights.sha256").read_text(encoding="utf-8").splitlines())
+        errors = claim_table.image_errors(folder).query("source == 'none'")
+        clean[folder] = set(errors[["target", "image", "d1"]].itertuples(index=False))
+    for stored in (hashes, clean):
+        assert set() < stored["distilled/corruptions"] <= stored["distilled"]
+
+
 @pytest.mark.parametrize("folder", ["full_depth", "released_tiles"])
 def test_a_run_that_is_to_test_a_claim_has_what_the_claim_needs(folder):
     plan = plan_of(*RUNS[folder])
