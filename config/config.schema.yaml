@@ -567,6 +567,9 @@ $defs:
           rounding
         $ref: "#/$defs/count"
         default: 1
+      optimizer:
+        description: by default `adam`. The steps of `soap` take longer, but a short training ends with a lower error
+        enum: [adam, soap]
       schedule:
         description: "`one_cycle` rises to `learning_rate` and falls again; `piecewise` uses `learning_rates` in turn"
         enum: [one_cycle, piecewise]

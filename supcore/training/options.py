@@ -4,7 +4,7 @@ import math
 from bisect import bisect_right
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, fields
-from typing import Any
+from typing import Any, Literal
 
 import torch
 from torch.optim.lr_scheduler import LambdaLR, LRScheduler, OneCycleLR
@@ -88,6 +88,8 @@ class TrainingOptions:
         processes: the number of processes that share each batch, on one GPU each if the network is on one.
         workers: threads per process that decode and augment images ahead; 0 uses none. The result does not depend
             on it.
+        optimizer: ``adam``, as published, or ``soap`` (Vyas et al., 2024), which is Adam in the eigenvectors of each
+            layer's gradients. Its steps take longer, but a short training ends with a lower error.
     """
 
     batch: int
@@ -104,8 +106,11 @@ class TrainingOptions:
     checkpoint_every: int = 250
     processes: int = 1
     workers: int = 0
+    optimizer: Literal["adam", "soap"] = "adam"
 
     def __post_init__(self) -> None:
+        if self.optimizer not in ("adam", "soap"):
+            raise SupError(f"optimizer must be adam or soap, got {self.optimizer!r}")
         if (self.steps is None) == (self.epochs is None):
             raise SupError("a training needs either steps or epochs")
         if self.batch < self.processes:
@@ -151,4 +156,8 @@ class TrainingOptions:
 
     def identity(self) -> dict[str, Any]:
         """Everything that the result depends on."""
-        return {name: value for name, value in asdict(self).items() if name != "workers"}
+        identity = asdict(self)
+        del identity["workers"]
+        if self.optimizer == "adam":  # so that the checkpoints of earlier releases, which name none, resume
+            del identity["optimizer"]
+        return identity

@@ -67,6 +67,7 @@ RECIPES = {
     "batch_norm_groups": (1, 2, True),
     "checkpoint_every": (2, 1, False),
     "steps": (1, 2, True),
+    "optimizer": ("adam", "soap", True),
     "schedule": ("piecewise", "one_cycle", True),
     "learning_rate": (0.001, 0.002, True),
     "learning_rates": ([1e-4, 1e-5], [1e-4, 2e-5], True),

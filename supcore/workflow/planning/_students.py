@@ -7,7 +7,7 @@ from supcore.workflow.planning.plan import Plan
 from supcore.workflow.planning.recipes import start_of
 
 # The keys of a recipe that two students must share, so that only their architectures differ.
-_SCHEDULE = ("teacher", "features", "datasets", "image_size", "crop_size", "batch", "steps", "epochs")
+_SCHEDULE = ("teacher", "features", "datasets", "image_size", "crop_size", "batch", "steps", "epochs", "optimizer")
 
 _Weights = tuple[str, str]  # a network, and the name of its weights
 
