@@ -72,6 +72,7 @@ def remove_dependents(config: dict[str, Any], removed: Removed) -> None:
     if removed == Removed():
         return
 
+    removed_by_name = sorted(removed.sources)  # the sources of removed networks join them below
     _remove_weights(config, removed)
     # A fine-tuned network needs the SUPs of a source, and may itself be the network of another source.
     count = None
@@ -80,6 +81,8 @@ def remove_dependents(config: dict[str, Any], removed: Removed) -> None:
         _remove_sources(config, removed)
         _remove_recipes(config, removed)
     _remove_evaluations(config, removed)
+    if removed_by_name and not config["sups"]["sources"]:
+        raise SupError(f"sups.sources: without {', '.join(removed_by_name)}, no source is left; keep one of these")
     if not config["sups"]["sources"] or not config["evaluation"]["datasets"] or not config["networks"]:
         weights = {f"the weights {name} of {network}" for network, name in removed.weights}
         names = ", ".join(sorted(removed.networks | removed.datasets | weights))

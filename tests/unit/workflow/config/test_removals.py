@@ -41,6 +41,15 @@ def test_sources_go_with_their_data_set_and_come_back_with_another():
         planned(merged([RELEASED, OPEN], datasets={"eth3d": None}))
 
 
+def test_the_removal_of_the_last_source_is_blamed_on_it_and_not_on_the_networks():
+    files = [
+        "config/distilled.yaml",
+        *(f"config/overlays/distilled/{name}.yaml" for name in ("one_seed", "corruptions")),
+    ]
+    with pytest.raises(SupError, match=r"^sups.sources: without .*psmnet_distilled_halfway, no source is left"):
+        planned(merged(files, sups={"sources": {"psmnet_distilled_halfway": None}}))
+
+
 PAPER = "config/paper.yaml"
 
 
