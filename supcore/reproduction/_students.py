@@ -40,7 +40,7 @@ def failed_conditions(pair: Mapping[Any, Any]) -> list[str]:
     """Why a pair of errors of two students says nothing about their designs; empty if it does."""
     failures = []
     if pair["schedule"] != pair["schedule_less"]:
-        failures.append("the students differ in their teacher, data, steps, batches or range of disparities")
+        failures.append("the students differ in their teacher, data, optimizer, steps, batches or range of disparities")
 
     clean_gap = abs(pair["clean"] - pair["clean_less"])
     if not clean_gap <= LIMIT_OF_CLEAN_GAP:

@@ -73,6 +73,16 @@ def test_the_corruptions_were_measured_on_the_weights_of_the_distilled_table():
         assert set() < stored["distilled/corruptions"] <= stored["distilled"]
 
 
+@pytest.mark.parametrize("folder", [folder for folder in RUNS if (STORED / folder / "students.csv").exists()])
+def test_stored_students_have_the_steps_of_their_configuration(folder):
+    plan = plan_of(*RUNS[folder])
+    lines = (STORED / folder / "weights.sha256").read_text(encoding="utf-8").splitlines()
+    files = dict(map(str.split, lines))
+    for student in pd.read_csv(STORED / folder / "students.csv").itertuples():
+        network = files[student.sha256].split("/")[-2]
+        assert student.steps == plan.recipe(network, student.weights)["steps"]
+
+
 @pytest.mark.parametrize("folder", ["full_depth", "released_tiles"])
 def test_a_run_that_is_to_test_a_claim_has_what_the_claim_needs(folder):
     plan = plan_of(*RUNS[folder])

@@ -27,6 +27,7 @@ RECIPE = {
     "validation": TRAINING["validation"],
     "crop_size": [32, 64],  # smaller than the pooling
     "batch": 2,
+    "optimizer": "soap",
     "steps": 80,
     "learning_rate": 0.01,
     "checkpoint_every": 5,

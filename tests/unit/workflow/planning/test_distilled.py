@@ -32,6 +32,11 @@ def test_the_design_and_its_baseline_have_one_schedule_and_are_attacked_halfway(
         assert students[f"{name}_distilled_0"]["halfway"] == f"{name}_distilled_halfway"
 
 
+def test_a_student_with_another_optimizer_has_another_schedule():
+    students = claimed_run(planned(merged([FILE], training={"design_second_0": {"optimizer": "adam"}})))["students"]
+    assert students["design_distilled_0"]["schedule"] != students["psmnet_distilled_0"]["schedule"]
+
+
 def test_settings_are_chosen_on_other_frames_and_the_teachers_frames_are_named(plan):
     for dataset in plan.evaluated:
         splits = plan.config["datasets"][dataset]["splits"]
@@ -48,7 +53,8 @@ def test_further_seeds_change_nothing_of_the_first(plan, overlay, seeds):
     )
 
 
-def test_the_options_of_a_teacher_are_part_of_the_recipe(plan):
+def test_the_options_of_a_teacher_are_part_of_the_recipe():
+    plan = planned(merged([FILE, "config/overlays/distilled/adam.yaml"]))
     assert plan.recipe("aanet_distilled_1", "halfway")["teacher"]["built"]["options"]["max_disparity"] == 96
 
 
