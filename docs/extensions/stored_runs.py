@@ -35,6 +35,7 @@ RUNS = {
     "paper_psmnet": ("paper.yaml", "overlays/paper/psmnet.yaml"),
     "paper_psmnet_longer": ("paper.yaml", "overlays/paper/psmnet.yaml", "overlays/paper/psmnet_longer.yaml"),
     "distilled": (*_FIRST_SEED, "overlays/distilled/first_table.yaml", "overlays/distilled/adam.yaml"),
+    "distilled/choosing": _FIRST_SEED,
     "distilled/corruptions": (*_FIRST_SEED, "overlays/distilled/corruptions.yaml", "overlays/distilled/adam.yaml"),
     "released": _KITTI,
     "released_eth3d": ("released.yaml", "overlays/released/open_data.yaml"),
