@@ -568,7 +568,7 @@ $defs:
         $ref: "#/$defs/count"
         default: 1
       optimizer:
-        description: by default `adam`. The steps of `soap` take longer, but a short training ends with a lower error
+        description: by default `adam`. The steps of `soap` take longer, but may suit a short training
         enum: [adam, soap]
       schedule:
         description: "`one_cycle` rises to `learning_rate` and falls again; `piecewise` uses `learning_rates` in turn"

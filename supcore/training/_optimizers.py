@@ -1,4 +1,4 @@
-"""The optimizers of a training: Adam, as published, and SOAP, which learns more in a few hundred steps."""
+"""The optimizers of a training: Adam, as published, and SOAP, for trainings of a few hundred steps."""
 
 from typing import Any
 

@@ -89,7 +89,7 @@ class TrainingOptions:
         workers: threads per process that decode and augment images ahead; 0 uses none. The result does not depend
             on it.
         optimizer: ``adam``, as published, or ``soap`` (Vyas et al., 2024), which is Adam in the eigenvectors of each
-            layer's gradients. Its steps take longer, but a short training ends with a lower error.
+            layer's gradients. Its steps take longer, but may suit a short training.
     """
 
     batch: int
