@@ -151,7 +151,8 @@ def _in_four_columns(printed: pd.DataFrame) -> pd.DataFrame:
         ours = "–"
         if pd.notna(row["ours"]):
             ours = effect.format(row["ours"])
-        if verdict != "not tested":  # otherwise an interval would promise more than the evidence holds
+        # Without a verdict, an interval would promise more than the evidence holds.
+        if verdict != "not tested" and pd.notna(row["ours_ci_low"]):
             ours += f" ({row['ours_ci_low']:.0f} to {row['ours_ci_high']:.0f})"
         title = f"{number}. {TITLES.get(number, claim)}"
         rows.append([title, effect.format(row["published"]), ours, verdict + CAVEATS.get(number, "")])

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 
 import pandas as pd
 
-from supcore.evaluation.columns import CLEAN, OWN
+from supcore.evaluation.columns import CLEAN, NOISE, OWN
 from supcore.evaluation.labels import label, ordered, published_label
 from supcore.reporting.statistics.resampling import FEWEST_NETWORKS, FEWEST_TRAININGS, Comparison, Estimate
 from supcore.reproduction.claimed_errors import PAPER_SIZE
@@ -101,6 +101,25 @@ def missing_conditions(pairs: pd.DataFrame, claimed: pd.DataFrame) -> list[str]:
         measured = published & set(pairs[column])
         if measured != published:
             remarks.append(f"with {len(measured)} of the paper's {len(published)} {noun}")
+    return remarks
+
+
+def weak_own_sups(pairs: pd.DataFrame, errors: pd.DataFrame) -> list[str]:
+    """Which of two compared designs suffers clearly more from a transferred SUP, among all ``errors`` of the run.
+
+    Its white-box error then measures a failure of the attack, and not the robustness of the design.
+    """
+    cell = ["dataset", "target", "size", "epsilon", "condition", "networks", "is_distilled"]
+    cell = [column for column in cell if column in errors]
+    white_box = pairs[pairs["source"] == OWN]
+    of_design = white_box.assign(target=white_box["target_less"], high=white_box["high_less"])
+    limits = pd.concat([white_box, of_design])[[*cell, "high"]]
+
+    transferred = errors.loc[~errors["source"].isin([OWN, CLEAN, NOISE]), [*cell, "source", "mean"]]
+    stronger = transferred.merge(limits).query("mean > high")
+    remarks = []
+    for target, rows in stronger.groupby("target"):
+        remarks.append(f"SUPs of {_listed(rows['source'])} harm {_listed([str(target)])} more than its own")
     return remarks
 
 

@@ -10,7 +10,7 @@ import pandas as pd
 
 from supcore.evaluation.columns import CLEAN, OWN
 from supcore.evaluation.labels import label, size_key
-from supcore.reporting.statistics.intervals import FEWEST_IMAGES
+from supcore.reporting.statistics.intervals import FEWEST_IMAGES, ratio_interval
 from supcore.reporting.statistics.resampling import (
     FEWEST_TRAININGS,
     Comparison,
@@ -224,6 +224,7 @@ def claims_table(paper: pd.DataFrame, ours: pd.DataFrame, *, in_common: bool = T
             remarks = [row["reason"], _left_out(claim, measured[claim], compared[claim]), *_shared(claim, compared)]
             if "target" not in claim.same:  # a mean over attacks or corruptions, and not over networks
                 remarks += _scope.missing_conditions(compared[claim], compared_errors(claim, paper))
+                remarks += _scope.weak_own_sups(compared[claim], ours)
             row["reason"] = "; ".join(filter(None, remarks))
     return pd.DataFrame(list(rows.values()), columns=[*CLAIM_COLUMNS, *FURTHER_COLUMNS, *DETAIL_COLUMNS])
 
@@ -387,7 +388,9 @@ def _claim_row(claim: Claim, paper_pairs: pd.DataFrame, pairs: pd.DataFrame) -> 
         return row | {"verdict": "not tested", "reason": "there is no error to reduce"}
 
     verdict, remark = ("finding", "the paper has no such attack") if claim.is_finding else verdict_on(ours, published)
-    if verdict == "inconclusive" and comparisons:
+    if claim.measure == "reduction of the mean" and math.isnan(ours.low):
+        remark = "PSMNet's error does not clearly rise, so a share of its rise has no interval"
+    elif verdict == "inconclusive" and comparisons:
         remark = f"limited by the number of {limiting_factor(comparisons, claim.measure)}"
     remarks = [remark, *_scope.limits_of_networks(pairs, each), *_scope.limits_of_sups(pairs, comparisons)]
     if claim.of_datasets:
@@ -492,6 +495,12 @@ def _measure(claim: Claim, pairs: pd.DataFrame) -> tuple[float, float, float]:
     if claim.of_design:  # one unlucky training says nothing about a design
         more_margin = more_margin.combine(pairs["margin_of_trainings"].fillna(0), math.hypot)
         less_margin = less_margin.combine(pairs["margin_of_trainings_less"].fillna(0), math.hypot)
+
+    if claim.measure == "reduction of the mean" and len(pairs):
+        smallest, largest = ratio_interval(
+            less.item(), more.item(), lambda a, b: math.hypot(a * less_margin.item(), b * more_margin.item())
+        )
+        return 100 * (1 - less.item() / more.item()), 100 * (1 - largest), 100 * (1 - smallest)
 
     if claim.measure == "difference":
         values = more - less

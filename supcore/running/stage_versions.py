@@ -12,7 +12,7 @@ VERSIONS = {
     "attack": 1,
     "evaluation": 1,  # errors of every image
     "studies": 1,  # per-image attacks, corruptions and other conditions
-    "tables": 7,
+    "tables": 8,
     "figures": 7,  # pages, too
     "benchmark": 1,  # the steps within one version of its protocol
     "rows": 2,  # which steps and checks a result of the benchmark has. Finished steps stay valid

@@ -3,7 +3,7 @@
 ``tests/benchmarks/intervals.py`` measures how often these intervals contain the true mean.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 
 import numpy as np
 import pandas as pd
@@ -47,6 +47,44 @@ def margin_of_sum(variances: Iterable[tuple[float, float]], level: float = 0.95)
     total = sum(variance for variance, _ in parts)
     freedom_of_total = total**2 / sum(variance**2 / freedom for variance, freedom in parts)
     return float(student_margin(total**0.5, freedom_of_total, level))
+
+
+def ratio_interval(
+    numerator: float, denominator: float, margin: Callable[[float, float], float]
+) -> tuple[float, float]:
+    """Fieller's interval of a ratio: every r for which ``numerator - r * denominator`` may be 0.
+
+    A symmetric interval would be far too certain whenever the denominator is large by chance.
+
+    Args:
+        numerator: an estimate.
+        denominator: another one, in the same unit.
+        margin: for two factors a and b, half of the interval of ``a * numerator - b * denominator``.
+
+    Returns:
+        Both ends; NaN unless the denominator's own interval lies above 0, since the ratio then has no bounds.
+
+    Examples:
+        >>> [round(end, 3) for end in ratio_interval(6, 4, lambda a, b: 2 * abs(b))]
+        [1.0, 3.0]
+    """
+    from scipy.optimize import brentq  # slow to import, and few tables need it
+
+    if not (denominator > margin(0, 1) and np.isfinite(margin(1, 0))):
+        return np.nan, np.nan
+    center = numerator / denominator
+
+    def excess(ratio: float) -> float:
+        return abs(numerator - ratio * denominator) - margin(1, ratio)
+
+    def end(step: float) -> float:
+        while excess(center + step) < 0:
+            step *= 2
+        return float(brentq(excess, center, center + step))
+
+    if excess(center) >= 0:  # nothing varies
+        return center, center
+    return end(-1), end(1)
 
 
 def mean_interval(

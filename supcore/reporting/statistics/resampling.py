@@ -7,13 +7,13 @@ Student's interval by Satterthwaite's rule.
 
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from typing import Literal, NamedTuple
 
 import numpy as np
 
-from supcore.reporting.statistics.intervals import margin_of_sum
+from supcore.reporting.statistics.intervals import margin_of_sum, ratio_interval
 
 FEWEST_NETWORKS = 5  # that are resampled
 FEWEST_TRAININGS = 3  # behind a verdict on a way to train
@@ -58,6 +58,7 @@ def estimate(comparisons: Sequence[Comparison], measure: Measure) -> tuple[Estim
     """The contrast over all comparisons, and that of each network.
 
     With fewer than :data:`FEWEST_NETWORKS`, the first interval spans those of all networks, and holds for no others.
+    The reduction of a mean that is not clearly above 0 has no interval, and its ends are NaN.
     """
     each = {network: contrast.estimate() for network, contrast in _by_network(comparisons, measure).items()}
     if len(each) >= FEWEST_NETWORKS:
@@ -110,6 +111,7 @@ class _Contrast:
     def __init__(self, comparisons: Sequence[Comparison], measure: Measure, over_networks: bool = False) -> None:
         self._comparisons = comparisons
         self._measure = measure
+        self._over_networks = over_networks
         # A network that is part of every comparison, such as the only source, cannot be left out.
         involved = [{each.network, each.source} for each in comparisons]
         in_all = set.intersection(*involved)
@@ -123,9 +125,23 @@ class _Contrast:
         return self._printed(self._center)
 
     def estimate(self) -> Estimate:
+        if self._measure == "reduction of the mean":
+            return self._by_fieller()
         margin = _margin(self._variances)
         low, high = sorted((self._printed(self._center - margin), self._printed(self._center + margin)))
         return Estimate(self.value(), low, high)
+
+    def _by_fieller(self) -> Estimate:
+        """The reduction of a mean that may lie near 0, as the rise of an error does."""
+
+        def margin(of_less: float, of_more: float) -> float:
+            scaled = [replace(each, more=of_more * each.more, less=of_less * each.less) for each in self._comparisons]
+            return _margin(_Contrast(scaled, "difference", self._over_networks)._variances)
+
+        more = float(np.mean([each.more.mean() for each in self._comparisons]))
+        less = float(np.mean([each.less.mean() for each in self._comparisons]))
+        smallest, largest = ratio_interval(less, more, margin)
+        return Estimate(self.value(), 100 * (1 - largest), 100 * (1 - smallest))
 
     def limiting_factor(self) -> str:
         """The kind of factor without whose variance the interval would be narrowest."""

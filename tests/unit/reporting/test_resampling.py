@@ -45,6 +45,15 @@ def test_intervals_cover_the_true_effect(measure, networks, seeds, images):
     assert 0.9 <= np.mean(covered) < 1
 
 
+def test_the_reduction_of_a_mean_ends_where_the_paired_t_test_rejects():
+    random = np.random.default_rng(0)
+    more, less = random.normal(10, 15, (1, 25)), random.normal(4, 3, (1, 25))
+    ours, _ = estimate([Comparison(more, less, "frames", "a", "a")], "reduction of the mean")
+    assert ours.low < ours.value < ours.high
+    for end in (ours.low, ours.high):
+        assert stats.ttest_rel((1 - end / 100) * more[0], less[0]).pvalue == pytest.approx(0.05)
+
+
 @pytest.mark.parametrize("spreads", [(8, 0, 0), (0, 8, 0), (0, 0, 8)], ids=["sources", "targets", "pairs"])
 def test_intervals_of_transfer_cover_the_true_effect_wherever_the_networks_differ(spreads):
     random = np.random.default_rng(0)

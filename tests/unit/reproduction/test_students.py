@@ -14,7 +14,7 @@ DESIGN = "psmnet_deform25_patchmatch"
 NAMES = {"psmnet": "zay", DESIGN: "bcd", "deeppruner": "gfe"}
 
 
-def claims(share=0.5, clean=4.0, drifts=(4.9, -4.9), trainings=3, schedule="", rise=2.0):
+def student_errors(share=0.5, clean=4.0, drifts=(4.9, -4.9), trainings=3, schedule="", rise=2.0, changes=()):
     """A released PSMNet and three kinds of students. The design has a share of the PSMNet student's harm."""
     shares = {"psmnet": 1, DESIGN: share, "deeppruner": 0.625}
     drift_of = dict(zip(NAMES, [*drifts, 0], strict=True))
@@ -37,11 +37,17 @@ def claims(share=0.5, clean=4.0, drifts=(4.9, -4.9), trainings=3, schedule="", r
             students[first]["halfway"] = f"{first}_half"
             attacked[f"{first}_half", f"{first}_half"] = attacked[first, first] + drift_of[architecture]
     networks |= dict.fromkeys(NAMES["deeppruner"], "deeppruner")
+    for means in (attacked, unattacked):
+        means.update({cell: changes[cell] for cell in changes if cell in means})
 
     table = pd.concat([errors(attacked, seeds=[0]), errors(unattacked, size="", epsilon=0, seeds=[0])])
     sources = {name: name for name in [*networks, *table["target"]]}
     run = Run(networks, sources, ["street"], released=["psmnet"], students=students)
-    return claims_table(PAPER, errors_of_run(table.sort_values("target"), run)).set_index("number")
+    return errors_of_run(table.sort_values("target"), run)
+
+
+def claims(**options):
+    return claims_table(PAPER, student_errors(**options)).set_index("number")
 
 
 def test_the_design_is_paired_with_the_psmnet_student_and_deeppruner_is_the_control():
@@ -107,6 +113,21 @@ def test_points_show_a_gain_that_comes_from_a_larger_clean_error_alone():
 
 def test_corruptions_that_help_the_baseline_leave_nothing_to_reduce():
     assert claims(rise=-1).loc["6", ["verdict", "reason"]].tolist() == ["not tested", "there is no error to reduce"]
+
+
+def test_a_rise_that_may_be_chance_gives_no_share_an_interval():
+    """The design's error hardly rises, so a symmetric interval would be narrow, and near 100 %."""
+    ours = student_errors(share=0.01, changes={("z", "corruption jpeg"): 3.5})
+    for table in (ours, ours.drop(columns=["images", "points"])):
+        row = claims_table(PAPER, table).set_index("number").loc["6"]
+        assert row["verdict"] == "inconclusive"
+        assert row["reason"].startswith("PSMNet's error does not clearly rise")
+
+
+def test_a_verdict_names_the_design_whose_own_sups_are_weak():
+    reason = claims(changes={(name, "g"): 70 for name in NAMES[DESIGN]}).loc["5", "reason"]
+    assert reason.endswith("; SUPs of DeepPruner harm PSMNet +25 DC with PM more than its own")
+    assert reason.count("more than its own") == 1
 
 
 def test_the_sups_of_a_student_do_not_count_beside_those_of_released_weights():
