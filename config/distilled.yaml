@@ -168,7 +168,7 @@ sups:
   sources:
     psmnet: {}
     psmnet_corrected: {transfer: false}
-    # A control that shares no teacher with the students. It was optimized on the frames 1 to 29, so on 18 tested ones.
+    # A control that shares no teacher with the students. It was optimized on 13 of the tested frames.
     rtstereonet: {released: kitti2015, epsilons: [0.02]}
     psmnet_distilled_0: {seeds: [0], transfer: false}  # only a baseline; the released PSMNet is the table's source
     psmnet_distilled_1: {seeds: [1], transfer: false}

@@ -742,5 +742,5 @@ perturbations:
     file: pretrained_perturbations.zip
     member: pretrained_perturbations/{network}/{size}_{norm}/sups_{network}_{size}_{norm}.pth
     chosen_on: {kitti2015: "160:"}
-  kitti2015: {path: "resources/kitti2015_sups/{network}_{size}_{norm}.safetensors"}  # ours, optimized on the frames 1 to 29
+  kitti2015: {path: "resources/kitti2015_sups/{network}_{size}_{norm}.safetensors"}  # ours, each optimized on 20 of the frames 1 to 29
   benchmark: {path: "resources/benchmark_sups/{network}_{size}_{norm}.safetensors"}  # ours, for config/benchmark.yaml

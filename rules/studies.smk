@@ -9,6 +9,15 @@ USED_PAIRS = used_pairs(PLAN)
 REPORTED_PAIRS = reported_pairs(PLAN)
 TRANSFER_PAIRS = reported_pairs(PLAN, PLAN.transfer_datasets)
 
+# Finished SUPs that need no download. Their headers may say which pairs they were optimized on.
+LOCAL_SUPS = []
+for source_name in PLAN.sources_made_by("release"):
+    if PLAN.registry.collection(PLAN.source(source_name).released).path:
+        LOCAL_SUPS += PLAN.sups(source_name)
+LOCAL_SUP_FILES = files(
+    "<shared>/downloads/sups/{source}/{size}_eps{epsilon}.pth", LOCAL_SUPS
+)
+
 # The transfer table does not wait for data sets that serve studies only, such as one with class maps to download.
 TRANSFER_OVERLAP = "<results>/tables/overlap.csv"
 if TRANSFER_PAIRS != REPORTED_PAIRS:
@@ -20,6 +29,7 @@ rule find_overlap:
     input:
         roles=[manifest(split) for split in splits(USED_PAIRS.values())],
         reported=[manifest(split) for split in splits(REPORTED_PAIRS)],
+        sups=LOCAL_SUP_FILES,
         stamp=stamp("find_overlap"),
     output:
         table=report(
@@ -41,6 +51,7 @@ rule find_overlap:
         roles=list(USED_PAIRS),
         reported=REPORTED_PAIRS,
         stated=stated_overlaps(PLAN),
+        sources=[sup["source"] for sup in LOCAL_SUPS],
     script:
         "../workflow_scripts/find_overlap.py"
 
@@ -49,6 +60,7 @@ use rule find_overlap as find_transfer_overlap with:
     input:
         roles=[manifest(split) for split in splits(USED_PAIRS.values())],
         reported=[manifest(split) for split in splits(TRANSFER_PAIRS)],
+        sups=LOCAL_SUP_FILES,
         stamp=stamp("find_transfer_overlap"),
     output:
         table="<results>/tables/transfer_overlap.csv",
@@ -61,6 +73,7 @@ use rule find_overlap as find_transfer_overlap with:
         roles=list(USED_PAIRS),
         reported=TRANSFER_PAIRS,
         stated=stated_overlaps(PLAN, PLAN.transfer_datasets),
+        sources=[sup["source"] for sup in LOCAL_SUPS],
 
 
 # The table of each study. The first is transfer.csv: every network under every SUP.

@@ -1,9 +1,11 @@
 """Find evaluated frames that were also used to optimize or select SUPs, or to train networks."""
 
+from collections import defaultdict
+
 import pandas as pd
 
 from supcore.data.manifest import read_manifest
-from supcore.data.overlap import COLUMNS, overlap_table, stated_overlap
+from supcore.data.overlap import COLUMNS, overlap_row, overlap_table, stated_overlap
 from supcore.files import atomic_path
 from supcore.workflow.jobs.job import job
 from supcore.workflow.planning.overlap import FOR_OTHER_SPLITS
@@ -12,6 +14,30 @@ from supcore.workflow.planning.overlap import FOR_OTHER_SPLITS
 def read_manifests(names, paths):
     """The stereo pairs of several manifests by name."""
     return {name: read_manifest(path) for name, path in zip(names, paths, strict=True)}
+
+
+def recorded_overlaps(sources, files, reported):
+    """A row for each split and each source whose files of SUPs have hashes of the pairs that they were optimized on."""
+    # Both import PyTorch, which other runs of this job need not wait for.
+    from supcore.attack.sup.seen_pairs import pair_hash, recorded_hashes
+    from supcore.files.tensors import is_safetensors, read_tensors
+
+    hashes_by_source = defaultdict(set)
+    for source, file in zip(sources, files, strict=True):
+        header = read_tensors(file)[1] if is_safetensors(file) else {}
+        for seen_hash in recorded_hashes(header):
+            hashes_by_source[source].add(seen_hash)
+    if not hashes_by_source:
+        return []
+
+    rows = []
+    for name, samples in reported.items():
+        hash_of = {sample.left: pair_hash(sample) for sample in samples}
+        for source, hashes in hashes_by_source.items():
+            shared = [sample.left for sample in samples if hash_of[sample.left] in hashes]
+            role = f"optimizing released SUPs ({source})"
+            rows.append(overlap_row(role, name, samples, shared, "hashes in the file of the SUP"))
+    return rows
 
 
 with job(snakemake) as running:
@@ -26,6 +52,8 @@ with job(snakemake) as running:
     rows = [row for row in rows if row["role"] != f"{FOR_OTHER_SPLITS} ({row['reported']})"]
     for role, name, frames in params.stated:
         rows.append(stated_overlap(role, name, reported[name], frames))
+    if params.sources:
+        rows += recorded_overlaps(params.sources, snakemake.input.sups, reported)
 
     for row in rows:
         if row["shared"]:

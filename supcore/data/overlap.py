@@ -90,7 +90,7 @@ def overlap_table(
     rows = []
     for role, samples in roles.items():
         for name, frames in reported.items():
-            rows.append(_row(role, name, frames, shared_images(frames, samples, fingerprints), method))
+            rows.append(overlap_row(role, name, frames, shared_images(frames, samples, fingerprints), method))
     return rows
 
 
@@ -107,10 +107,12 @@ def stated_overlap(role: str, name: str, reported: Sequence[StereoSample], frame
     pairs = [{"left": Path(sample.left)} for sample in reported]
     used = choose(pairs, frames, root=Path(), numbered=True)  # a slice needs no root
     shared = [str(pair["left"]) for pair in used]
-    return _row(role, name, reported, shared, "stated with the release")
+    return overlap_row(role, name, reported, shared, "stated with the release")
 
 
-def _row(role: str, name: str, reported: Sequence[StereoSample], shared: Sequence[str], method: str) -> dict[str, Any]:
+def overlap_row(
+    role: str, name: str, reported: Sequence[StereoSample], shared: Sequence[str], method: str
+) -> dict[str, Any]:
     """A row of :func:`overlap_table`.
 
     Args:

@@ -12,7 +12,9 @@ import pytest
 import torch
 import yaml
 
+from supcore.attack.sup.seen_pairs import searched_pairs_header
 from supcore.cli.main import main as supcore
+from supcore.data.manifest import read_manifest
 from supcore.files import sha256
 from supcore.files.tensors import read_tensors, write_tensors
 from supcore.perturbation import StereoPerturbation
@@ -164,6 +166,18 @@ def test_they_stand_in_the_table_without_any_optimization(run):
     assert json.loads(run.read("results/tables/transfer.json"))["settings"]["overlap"] == []
     text = run.read("results/evaluations/synthetic_driving/psmnet/demo/perturbed.txt").decode()
     assert "Validation results @ step=14000:" in text
+
+
+def test_the_tested_pairs_that_a_finished_sup_has_seen_are_counted(run, tmp_path, monkeypatch):
+    workspace = run.copy(tmp_path / "copy")
+    monkeypatch.chdir(workspace.folder)
+    seen = read_manifest("results/manifests/synthetic_driving/test.csv")[1:2]
+    StereoPerturbation.load("psmnet_tile32_norm002.pth").save("seen.safetensors", searched_pairs_header(seen))
+    shutil.move("seen.safetensors", "psmnet_tile32_norm002.pth")
+    workspace.make("results/tables/overlap.csv", config=run.config)
+    (row,) = csv.DictReader(workspace.read("results/tables/overlap.csv").decode().splitlines())
+    assert (row["role"], row["shared"]) == ("optimizing released SUPs (theirs)", "1")
+    assert seen[0].left.endswith(row["examples"])
 
 
 def test_written_back_it_holds_the_same_bits(run):
