@@ -49,7 +49,7 @@ CAVEATS = {
     "3": ", on ETH3D",
     "4": ": our five networks disagree",
     "5": " well enough for a verdict: we have one short training run, at ε = 0.02",
-    "6": " well enough for a verdict: we have the same single run",
+    "6": " well enough for a verdict: we have one run, of a less accurate design",
     "7a": " on two small networks, with a smaller effect than in the paper",
     "7b": " on two small networks",
     "8": ": they helped one of two small networks, and a single run on PSMNet was mixed",
@@ -87,8 +87,8 @@ def _stored_errors(folder: str) -> pd.DataFrame:
         errors = pd.concat([clean, own.assign(source=own["target"], size=size, epsilon=epsilon, seed=seed)])
     if folder == "distilled/corruptions":
         # The conditions of a verdict need the students' own SUPs, which the run with the same weights has.
-        plan = plan_of(*RUNS["distilled"])
-        errors = pd.concat([image_errors("distilled"), errors[errors["source"].str.startswith(CORRUPTION)]])
+        plan = plan_of(*RUNS["distilled/adam"])
+        errors = pd.concat([image_errors("distilled/adam"), errors[errors["source"].str.startswith(CORRUPTION)]])
     if "reference" not in errors:
         errors = errors.assign(reference="ground_truth")
     return errors_of_run(errors, Run(**claimed_run(plan)))
@@ -151,6 +151,8 @@ def _in_four_columns(printed: pd.DataFrame) -> pd.DataFrame:
         ours = "–"
         if pd.notna(row["ours"]):
             ours = effect.format(row["ours"])
+        if verdict == "not tested" and row["unit"] == "%" and row["ours"] < 0:
+            ours = effect.replace("less", "more").format(-row["ours"])
         # Without a verdict, an interval would promise more than the evidence holds.
         if verdict != "not tested" and pd.notna(row["ours_ci_low"]):
             ours += f" ({row['ours_ci_low']:.0f} to {row['ours_ci_high']:.0f})"

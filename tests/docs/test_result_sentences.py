@@ -63,14 +63,14 @@ def test_the_claim_on_sizes_compares_the_papers_tile_with_the_whole_image():
     assert ours == pytest.approx(means["tile64"] - means["full"], abs=0.01)
 
 
-def test_the_corruptions_were_measured_on_the_weights_of_the_distilled_table():
+def test_the_corruptions_were_measured_on_the_weights_of_their_recipes_table():
     hashes, clean = {}, {}
-    for folder in ("distilled", "distilled/corruptions"):
+    for folder in ("distilled/adam", "distilled/corruptions"):
         hashes[folder] = set((STORED / folder / "weights.sha256").read_text(encoding="utf-8").splitlines())
         errors = claim_table.image_errors(folder).query("source == 'none'")
         clean[folder] = set(errors[["target", "image", "d1"]].itertuples(index=False))
     for stored in (hashes, clean):
-        assert set() < stored["distilled/corruptions"] <= stored["distilled"]
+        assert set() < stored["distilled/corruptions"] <= stored["distilled/adam"]
 
 
 @pytest.mark.parametrize("folder", [folder for folder in RUNS if (STORED / folder / "students.csv").exists()])
