@@ -5,6 +5,8 @@ sign. Images are H×W×3 uint8 RGB.
 """
 
 from dataclasses import dataclass
+from functools import lru_cache
+from typing import Any
 
 import cv2
 import numpy as np
@@ -219,12 +221,18 @@ class Matches:
         return float(np.median(np.abs(self.down))) if self.are_enough else 0.0
 
 
+@lru_cache(maxsize=64)
+def _distinct_points(gray: bytes, shape: tuple[int, ...]) -> tuple[Any, Any]:
+    """The points of an H×W uint8 image, and their descriptors. Several checks look at the same few images."""
+    sift = cv2.SIFT.create(nfeatures=600, contrastThreshold=0.02)
+    return sift.detectAndCompute(np.frombuffer(gray, np.uint8).reshape(shape), None)
+
+
 def matched_points(first: Image, second: Image) -> Matches:
     """The distinct points of two images that are clearly the same, and not far apart in height."""
-    sift = cv2.SIFT.create(nfeatures=600, contrastThreshold=0.02)
     grays = [_gray(first), _gray(second)]
     (first_points, first_descriptors), (second_points, second_descriptors) = (
-        sift.detectAndCompute(gray, None) for gray in grays
+        _distinct_points(gray.tobytes(), gray.shape) for gray in grays
     )
     candidates = min(len(first_points), len(second_points))
     offsets = []

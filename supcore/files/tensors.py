@@ -81,15 +81,15 @@ def write_tensors(path: str | Path, tensors: Mapping[str, Tensor], metadata: Map
         temporary.write_bytes(content)
 
 
-def read_tensors(path: str | Path) -> tuple[dict[str, Tensor], dict[str, Any]]:
-    """The tensors of a safetensors file, and the metadata that :func:`write_tensors` put into it."""
+def read_tensors(path: str | Path, *, only_header: bool = False) -> tuple[dict[str, Tensor], dict[str, Any]]:
+    """The tensors of a safetensors file, or none of them, and the metadata that :func:`write_tensors` put into it."""
     path = existing(path)
     try:
         with safe_open(path, framework="pt") as file:
             header = json.loads((file.metadata() or {}).get(_KEY, "{}"))
             if not isinstance(header, dict):
                 raise ValueError("its header contains no names")
-            tensors = {name: file.get_tensor(name) for name in file.keys()}  # noqa: SIM118
+            tensors = {name: file.get_tensor(name) for name in ([] if only_header else file.keys())}
     except (SafetensorError, OSError, ValueError, RecursionError) as error:
         raise SupError(
             f"{path}: damaged safetensors file ({first_line(error)}); create or download it again"

@@ -291,7 +291,14 @@ def _all_pairs(claim: Claim, errors: pd.DataFrame) -> pd.DataFrame:
     same = [*claim.same, "is_distilled"]
     if "is_distilled" not in errors:  # a table that a program has made or stored itself
         errors = errors.assign(is_distilled=False)
-    return errors.query(claim.more).merge(errors.query(claim.less), on=same, suffixes=("", "_less"))
+    return _queried(errors, claim.more).merge(_queried(errors, claim.less), on=same, suffixes=("", "_less"))
+
+
+def _queried(errors: pd.DataFrame, condition: str) -> pd.DataFrame:
+    """The same as ``errors.query``, which would parse the name of every column."""
+    named = {column: errors[column] for column in errors.columns if str(column) in condition}
+    is_chosen: Any = pd.eval(condition, resolvers=[named])
+    return errors.loc[is_chosen, :]
 
 
 def _preferring(pairs: pd.DataFrame, is_better: "pd.Series[bool]") -> pd.DataFrame:
