@@ -10,9 +10,12 @@ import json
 import logging
 import math
 import re
+import shutil
 import zipfile
 from collections.abc import Mapping, Set
+from contextlib import suppress
 from dataclasses import fields, is_dataclass
+from glob import escape
 from pathlib import Path
 from typing import Any, cast
 
@@ -33,6 +36,7 @@ logger = logging.getLogger(__name__)
 
 OWN_CODE_KEY = "source_files"
 _FIRST_RECORDED = {"zoo": 3}  # a checkpoint that names no version of its network has this one, or else 1
+_MOST_KEPT = 3  # replaced checkpoints of one path
 # The files in the zip.
 _VALUES = "values.json"
 _TENSORS = "tensors.safetensors"
@@ -158,26 +162,64 @@ def save_checkpoint(path: str | Path, state: Mapping[str, Any]) -> None:
 
 
 def load_checkpoint(path: str | Path, job: dict[str, Any]) -> dict[str, Any] | None:
-    """The state stored at ``path``; None if there is none, or if it belongs to another job.
+    """The state that a job has stored at ``path``; None if there is none.
+
+    The checkpoint of another job is kept in a hidden file beside it, and comes back when that job is started again.
 
     Args:
         path: of the checkpoint.
         job: everything that the result depends on, compared with the state's entry ``job``. Differences are logged.
     """
     path = Path(path)
-    if not path.is_file():
-        return None
+    changes = []
+    if path.is_file():
+        state = _read_checkpoint(path)
+        changes = _changes(state["job"], job)
+        if not changes:
+            return state
+        _keep_aside(path, state["job"])
+
+    # Another process of the same training may be doing the same, so the right one may be back in its place by now.
+    for file in [*_kept_aside(path), path]:
+        with suppress(SupError):
+            state = _read_checkpoint(file)
+            if not _changes(state["job"], job):
+                with suppress(OSError):
+                    file.replace(path)
+                return state
+    for file in _kept_aside(path)[_MOST_KEPT:]:
+        file.unlink(missing_ok=True)
+    if changes:
+        line = "%s: checkpoint of a job with different %s; starting over"
+        logger.warning(line, path, ", ".join(sorted(changes)))
+        logger.info("%s: is kept aside, and comes back with its own settings", path)
+    return None
+
+
+def _read_checkpoint(path: Path) -> dict[str, Any]:
     try:
-        state = read_state(path)
-        stored_job = dict(state["job"])
+        state = dict(read_state(path))
+        return state | {"job": dict(state["job"])}
     except Exception as error:  # damaged bytes surface as almost any exception
         reason = first_line(error).removeprefix(f"{path}: ")
         raise SupError(f"{path}: unreadable checkpoint ({reason}); delete it to start this job over") from error
-    changes = _changes(stored_job, job)
-    if not changes:
-        return dict(state)
-    logger.warning("%s: checkpoint of a job with different %s; starting over", path, ", ".join(sorted(changes)))
-    return None
+
+
+def _keep_aside(path: Path, job: Mapping[str, Any]) -> None:
+    digest = hashlib.sha256(json.dumps(fingerprint_of(job), sort_keys=True).encode()).hexdigest()
+    copy = path.with_name(f".{path.name}.replaced_{digest[:12]}")
+    if not copy.exists():
+        with atomic_path(copy) as temporary:
+            shutil.copyfile(path, temporary)
+
+
+def _kept_aside(path: Path) -> list[Path]:
+    """The replaced checkpoints of a path, the latest first."""
+    ages = {}
+    for file in path.parent.glob(f".{escape(path.name)}.replaced_*"):
+        with suppress(OSError):
+            ages[file] = -file.stat().st_mtime_ns
+    return sorted(ages, key=ages.__getitem__)
 
 
 @adapted_by("_checkpoints.compare_earlier_job")

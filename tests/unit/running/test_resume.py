@@ -1,6 +1,7 @@
 """An interrupted job resumes from its checkpoint, and gives the same result as if it had run through."""
 
 import shutil
+import time
 from dataclasses import fields, replace
 
 import numpy as np
@@ -254,3 +255,15 @@ def test_pairs_are_counted_in_the_log_once_a_minute_in_every_pass():
     for finished in (1, 2, 3, 4, 1, 2, 3, 4):
         report(finished)
     assert lines == ["pair 3 of 4", "pair 2 of 4"]
+
+
+def test_the_last_three_replaced_checkpoints_come_back_with_their_settings(tmp_path):
+    path = tmp_path / "state.pt"
+    for steps in range(5):
+        assert load_checkpoint(path, {"steps": steps}) is None
+        save_checkpoint(path, {"job": {"steps": steps}, "step": 10 * steps})
+        time.sleep(0.01)  # a tick of the file system's clock
+    assert [load_checkpoint(path, {"steps": steps})["step"] for steps in (1, 4, 2)] == [10, 40, 20]
+    path.unlink()  # this job has finished
+    assert [load_checkpoint(path, {"steps": steps}) for steps in (0, 2)] == [None, None]
+    assert load_checkpoint(path, {"steps": 3})["step"] == 30
