@@ -24,6 +24,8 @@ def student_crop(
 ) -> tuple[Tensor, Tensor, Tensor]:
     """Both views, 3×h×w in [0, 1], and their 1×h×w disparities in pixels, of which 0 does not count."""
     height, width = options.augmentation.crop_size or pair.left.shape[1:]
+    if height > pair.left.shape[1] or width > pair.left.shape[2]:
+        return augment(pair, options.augmentation, generator)  # which refuses it, with the true size of the images
     top = int(generator.integers(max(0, pair.left.shape[1] - height) + 1))
     rows = slice(top, top + height)
     band = replace(pair, left=pair.left[:, rows], right=pair.right[:, rows], disparity=pair.disparity[:, rows])

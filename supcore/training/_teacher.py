@@ -16,7 +16,7 @@ from supcore.errors import SupError
 from supcore.files import atomic_path
 from supcore.networks import StereoNetwork
 from supcore.running.progress import StepProgress
-from supcore.training.labels import MOST_PAIRS, _check_labeled_share, labeled
+from supcore.training.labels import MOST_PAIRS, _check_labeled_share, _check_range, labeled
 
 
 class TaughtPairs(StereoDataset):
@@ -64,6 +64,7 @@ class TaughtPairs(StereoDataset):
         self._labels_digest = digest.hexdigest()
         if taught:
             _check_labeled_share(teacher, share)
+            _check_range(teacher, self, len(taught))
 
     def _label_missing(self, teacher: StereoNetwork, log: Callable[[str], object]) -> None:
         """Write the labels that have no file yet."""

@@ -11,17 +11,22 @@ from torch import Tensor
 from tqdm import tqdm
 
 from supcore.attack.predictions import spread
+from supcore.checking.correspondence import WIDEST, matched_points
 from supcore.checking.doubts import Doubt, report
 from supcore.data.dataset import StereoDataset, StereoPair
 from supcore.errors import SupError, file_errors
 from supcore.metrics import wrong_pixels
 from supcore.networks import StereoNetwork
+from supcore.networks.base import stated
 from supcore.networks.output_checks import network_name
 from supcore.networks.repetition import repeatable_prediction
 from supcore.running.progress import StepProgress
 
 MOST_PAIRS = 400  # a training draws few more crops than this, and each pair costs two predictions
 LEAST_LABELED = 0.1  # of the pixels
+_MATCHED_PAIRS = 8
+_MOST_BEYOND = 0.03  # of their matched points; repeated textures give a few wrong matches
+_CHANCE_MATCHES = 5
 _MORE_ROOM = "set TMPDIR to a folder with more room, or take fewer or smaller pairs"
 
 
@@ -68,6 +73,8 @@ class LabeledPairs(StereoDataset):
             if progress:
                 progress(number + 1)
         _check_labeled_share(network, share)
+        if not uses_truth or not all(sample.disparity for sample in self.samples):
+            _check_range(network, self, len(self))
 
     def __getitem__(self, index: int) -> StereoPair:
         return StereoPair(**load_file(self._folder / str(range(len(self))[index])))
@@ -81,6 +88,30 @@ def _check_labeled_share(network: StereoNetwork, share: float) -> None:
             "too few to learn from; check the order of the views, or resize them to fit its range"
         )
         report(Doubt(text, is_strong=True))
+
+
+def _check_range(network: StereoNetwork, pairs: StereoDataset, count: int) -> None:
+    """Doubt labels of the first ``count`` pairs if distinct points in these lie beyond the network's range.
+
+    The network errs alike in both views there, so the left-right check passes its wrong disparities.
+    """
+    limit = getattr(network.options, "max_disparity", None)
+    if not isinstance(limit, int | float) or network.family == "iterative":
+        return
+    disparities: list[float] = []
+    for index in spread(range(count), _MATCHED_PAIRS):
+        pair = pairs[index]
+        matches = matched_points(*(view.permute(1, 2, 0).numpy() for view in (pair.left, pair.right)))
+        width = pair.left.shape[2]
+        _, width_of_range = stated(network, "fixed_image_size") or (0, width)
+        disparities += list(matches.across[abs(matches.down) < 1] * width_of_range / min(width, WIDEST))
+    beyond = sum(disparity > limit for disparity in disparities)
+    if beyond > max(_CHANCE_MATCHES, _MOST_BEYOND * len(disparities)):
+        text = (
+            f"{network_name(network)}: {beyond / len(disparities):.0%} of the matched points lie beyond its range of "
+            f"{limit:g} px, where its labels are wrong; make the images smaller, or raise its option max_disparity"
+        )
+        report(Doubt(text))
 
 
 def labeled(network: StereoNetwork, pair: StereoPair, *, uses_truth: bool = True) -> StereoPair:

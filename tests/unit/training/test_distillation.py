@@ -7,9 +7,13 @@ import numpy as np
 import pytest
 import torch
 
+from supcore import load_pretrained
+from supcore.checking.doubts import noting_doubts
 from supcore.data.augmentation import AugmentationOptions
 from supcore.data.dataset import StereoDataset, StereoPair
+from supcore.data.manifest import StereoSample
 from supcore.errors import SupError
+from supcore.files.package_files import shipped_file
 from supcore.networks.fast.alterations import has_altered_part
 from supcore.training import Piecewise, train_stereo
 from supcore.training._student_crops import student_crop
@@ -118,3 +122,17 @@ def test_a_single_crop_as_small_as_the_pooling_is_refused(pairs, passes, tmp_pat
     options = passes(batch=1, augmentation=AugmentationOptions((32, 32)))
     with pytest.raises(SupError, match=r"a single crop of 32x32 .*; raise crop_size or batch"):
         train_stereo(untrained("deeppruner"), pairs, options, checkpoint=tmp_path / "state")
+
+
+@pytest.mark.parametrize(("width", "is_beyond"), [(256, False), (768, True)])
+def test_pairs_beyond_the_range_of_a_teacher_get_a_warning(tmp_path, width, is_beyond):
+    views = [str(shipped_file(f"resources/streets/{view}/street_0.png")) for view in ("left", "right")]
+    with noting_doubts() as doubts:
+        TaughtPairs(load_pretrained("psmnet", "demo"), StereoDataset([StereoSample(*views)], (128, width)), tmp_path)
+    assert any("beyond its range of 32 px" in doubt for doubt in doubts) == is_beyond
+
+
+def test_a_crop_that_is_too_large_names_the_size_of_the_images(passes):
+    image = torch.zeros(3, 8, 120, dtype=torch.uint8)
+    with pytest.raises(SupError, match="larger than the images, 8x120"):
+        student_crop(StereoPair(image, image, torch.ones(1, 8, 120), image[:1]), passes(), np.random.default_rng(0))
