@@ -1,9 +1,9 @@
-"""Fetch one released checkpoint, check it, and leave the raw file."""
+"""Fetch one released checkpoint, check it, and leave the raw file. A shipped student is unpacked."""
 
 from pathlib import Path
 
 from supcore.download import load_registry, obtain_checkpoint
-from supcore.networks.loading.checkpoints import read_state_dict
+from supcore.networks.loading.students import obtain_weights
 from supcore.networks.registry import is_onnx_file
 from supcore.workflow.jobs.job import job
 
@@ -12,5 +12,7 @@ with job(snakemake):
     checkpoint = load_registry(places["registry"]).entry(places["architecture"], places["entry"])
     destination = Path(snakemake.output[0])
     downloads = Path(places["downloads"])
-    read = None if is_onnx_file(places["architecture"]) else read_state_dict
-    obtain_checkpoint(checkpoint, destination, downloads=downloads, read=read)
+    if is_onnx_file(places["architecture"]):
+        obtain_checkpoint(checkpoint, destination, downloads=downloads)
+    else:
+        obtain_weights(checkpoint, destination, downloads)

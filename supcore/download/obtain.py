@@ -387,7 +387,11 @@ def own_copies(entry: Checkpoint, downloads: Path) -> list[tuple[Path, str | Non
         return [(copy, None)]
 
     copies: list[tuple[Path, str | None]] = []
+    tensors = getattr(entry, "tensors", None)
     for file in files_below(downloads):
+        if tensors and find_problem(file, Expected(None, tensors.size)) is None:  # its reader checks the tensors
+            copies.insert(0, (file, None))
+            continue
         for origin in entry.origins:
             is_download = file == downloads / origin.file.name
             if file.name in (origin.file.name, origin.file.published_as) and not is_download:

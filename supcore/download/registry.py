@@ -1,6 +1,9 @@
 """The registry of released files, config/weights.yaml: what may be fetched, and from where."""
 
+import json
 import re
+import shlex
+import sys
 from collections.abc import Mapping
 from dataclasses import field
 from pathlib import Path
@@ -147,10 +150,26 @@ class Checkpoint:
 
 @dataclass(frozen=True, config=_STRICT)
 class _Difference:
-    """A file with what a fine-tuning has added to a checkpoint."""
+    """A file with what a fine-tuning has added to a checkpoint, or with a packed student."""
 
     path: Text
     sha256: Sha256
+
+
+@dataclass(frozen=True, config=_STRICT)
+class _Tensors:
+    """The hash of the tensors in a checkpoint, and an entry whose file of ``size`` bytes is known to have them."""
+
+    sha256: Sha256
+    network: Text
+    weights: Text
+    size: Count
+
+    def remedy(self, downloads: Path) -> str:
+        """Advice that ends with a command, after which the folder has these tensors."""
+        arguments = f'"{self.network}", "{self.weights}", cache={json.dumps(str(downloads))}'
+        command = shlex.join([sys.executable, "-c", f"import supcore; supcore.load_pretrained({arguments})"])
+        return f"or fetch the third party's copy that taught our students, and try again: {command}"
 
 
 @dataclass(frozen=True, kw_only=True, config=_STRICT)
@@ -163,6 +182,13 @@ class WeightsEntry(Checkpoint):
     trained_on: Frames = field(default_factory=dict)
     unlike_paper: Text | None = None  # how these weights differ from those behind the paper's numbers
     difference: _Difference | None = None
+    tensors: _Tensors | None = None
+    student: _Difference | None = None  # whose hash is that of its unpacked tensors
+
+    def plain(self) -> dict[str, Any]:
+        """The hash of the tensors if it is known, since the origins then do not matter."""
+        known = self.student or self.tensors
+        return {"tensors": known.sha256} if known else super().plain()
 
     def network_options(self, *, as_published: bool = True) -> Options:
         """The options of ``build_network``, as published or corrected."""
@@ -305,7 +331,7 @@ def _origins(
     registry: Registry, file: Any = None, member: Any = None, mirrors: Any = (), **entry: Any
 ) -> tuple[tuple[Origin, ...], dict[str, Any]]:
     """The places that an entry names, and its other keys."""
-    if not file and "path" not in entry:
+    if not file and "path" not in entry and "student" not in entry:
         raise ValueError("give file (and member, if it is an archive) or path")
     places = list(mirrors)
     if file:

@@ -107,9 +107,10 @@ def _load(network: nn.Module, path: str | Path, key: str | None, prefix: str) ->
 
     # The weights in the file, by the names that the network has for them.
     stored = read_state_dict(path, key)
-    header = read_tensors(path)[1] if is_safetensors(path) else {}
+    header = read_tensors(path, only_header=True)[1] if is_safetensors(path) else {}
     if BASE in header:
-        raise SupError(f"{path}: has only a difference from pretrained weights; give their name, such as defended")
+        content = "packed weights" if "copied" in header else "only a difference from pretrained weights"
+        raise SupError(f"{path}: has {content}; give their name, such as defended or distilled")
     if isinstance(network, StereoNetwork):
         stored = network.convert_released_weights(stored)
     stored = _renamed(path, stored, getattr(network, "renamed_weights", {}))

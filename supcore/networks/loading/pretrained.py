@@ -45,10 +45,10 @@ def load_pretrained(
     Args:
         name: see :func:`~supcore.networks.build_network`.
         weights: ``"demo"`` for the small networks that come with the library; the name of released weights in
-            ``config/weights.yaml``, such as ``"kitti15"`` or ``"defended"``; a file; or one on the Hugging Face Hub, as
-            ``"hf://owner/name/model.safetensors"``, or with a branch, tag or commit, ``"hf://owner/name@v1/…"``. Files
-            by :func:`~supcore.networks.save_weights` state the options of their network. None for a network without
-            weights.
+            ``config/weights.yaml``, such as ``"kitti15"``, ``"defended"`` or ``"distilled"``; a file; or one on the
+            Hugging Face Hub, as ``"hf://owner/name/model.safetensors"``, or with a branch, tag or commit,
+            ``"hf://owner/name@v1/…"``. Files by :func:`~supcore.networks.save_weights` state the options of their
+            network. None for a network without weights.
         cache: folder of downloads, by default ``supcore`` in the user's cache folder (``$XDG_CACHE_HOME``, else
             ``~/.cache``). Files are downloaded once and checked by their hashes; you can also put them there yourself.
         registry: list of released weights to use instead of the library's ``config/weights.yaml``.
@@ -145,15 +145,14 @@ def _released(
     name: str, entry: "WeightsEntry", weights: str, downloads: Path, as_published: bool, options: dict[str, Any]
 ) -> "StereoNetwork":
     """Build a network with released weights and the options that they need, after downloading them if necessary."""
-    from supcore.download import obtain_checkpoint
     from supcore.networks.loading.checkpoints import load_weights
     from supcore.networks.loading.differences import add_difference
-    from supcore.networks.loading.state_dicts import read_state_dict
+    from supcore.networks.loading.students import obtain_weights
 
     needed = entry.network_options(as_published=as_published)
     network: StereoNetwork = _awaiting_weights(name, {**needed, **options})
-    checkpoint = downloads / "checkpoints" / f"{name}_{weights}.checkpoint"
-    checkpoint = obtain_checkpoint(entry, checkpoint, downloads=downloads, read=read_state_dict)
+    content = "pretrained" if entry.difference else weights  # users take such files for what their names say
+    checkpoint = obtain_weights(entry, downloads / "checkpoints" / f"{name}_{content}.checkpoint", downloads)
     load_weights(network, checkpoint)
     if entry.difference:
         add_difference(network, checkpoint, entry.difference.path, entry.difference.sha256)
@@ -228,7 +227,7 @@ def _read_network(name: str, path: Path) -> tuple[str, Any]:
 
     header: dict[str, Any] = {}
     if is_safetensors(path):
-        _, header = read_tensors(path)
+        _, header = read_tensors(path, only_header=True)
     # Without options in the file, the provenance beside it may have them.
     options = header["options"] if "options" in header else network_options(path)
     return header.get("architecture", name), options

@@ -4,6 +4,7 @@ import os
 import tempfile
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from importlib.util import find_spec
 from pathlib import Path
 
@@ -141,6 +142,8 @@ def _problem(checkpoint: Checkpoint, downloads: Path, failures: dict[str, Downlo
     except OldPyTorchError:
         return None  # the file is there; its job says what else is needed
     problems = [error.summary if isinstance(error, DownloadError) else str(error) for error in errors]
+    if problems and isinstance(checkpoint, WeightsEntry) and checkpoint.tensors:
+        problems[-1] += f"; {checkpoint.tensors.remedy(downloads)}"
     return ", and ".join(problems) or None
 
 
@@ -149,9 +152,9 @@ def _reader(checkpoint: Checkpoint) -> Callable[[Path], object] | None:
     has_hash = checkpoint.sha256 or all(origin.file.sha256 for origin in checkpoint.origins)
     if has_hash or not isinstance(checkpoint, WeightsEntry) or find_spec("torch") is None:  # as with --sdm conda
         return None
-    from supcore.networks.loading.state_dicts import read_state_dict
+    from supcore.networks.loading.students import checked_tensors
 
-    return read_state_dict
+    return partial(checked_tensors, checkpoint)
 
 
 def _some(results: Sequence[str]) -> str:

@@ -14,7 +14,15 @@ _Weights = tuple[str, str]  # a network, and the name of its weights
 
 def distilled_networks(plan: Plan) -> dict[str, str]:
     """The evaluated or attacked networks that have learned from a teacher, each with the name of these weights."""
-    return {network: weights for network, weights in sorted(plan.used_weights) if _stages(plan, (network, weights))}
+    return dict(place for place in sorted(plan.used_weights) if _stages(plan, place) or is_shipped(plan, place))
+
+
+def is_shipped(plan: Plan, place: _Weights) -> bool:
+    """Whether weights are those of a student in the registry."""
+    network, weights = place
+    return "registry" in plan.config["networks"][network]["weights"][weights] and bool(
+        plan.released_weights(*place).student
+    )
 
 
 def finished_students(plan: Plan) -> dict[str, dict[str, Any]]:
@@ -42,7 +50,7 @@ def finished_students(plan: Plan) -> dict[str, dict[str, Any]]:
         for recipe in recipes:
             schedule.append({key: recipe.get(key) for key in _SCHEDULE})
         students[network] = {
-            "seed": recipes[-1].get("shared_seed", 0),
+            "seed": recipes[-1].get("shared_seed", 0) if recipes else 0,
             "halfway": halfway,
             "schedule": json.dumps(schedule, sort_keys=True),
         }

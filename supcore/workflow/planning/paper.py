@@ -142,7 +142,9 @@ def claimed_run(plan: Plan) -> dict[str, Any]:
             names["sources"].pop(source, None)
     return names | {
         "miniatures": miniatures(plan),
-        "released": sorted(network for network, entry in kinds.items() if "registry" in entry),
+        "released": sorted(
+            network for network, entry in kinds.items() if "registry" in entry and network not in students
+        ),
         "tuned": _tuned_on_sups(plan),
         "arms": _arms(plan),
         "sequences": sequence_datasets(plan),

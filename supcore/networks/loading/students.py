@@ -1,0 +1,118 @@
+"""Distilled weights that are stored in 8 bits, and without the tensors that they have from their teacher.
+
+Teacher and student are identified by the hashes of their tensors, so the file that the teacher came in does not matter.
+Unpacking multiplies each value once in float32, which gives the same bits on every processor.
+"""
+
+import hashlib
+from collections.abc import Mapping
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import torch
+from torch import Tensor
+
+from supcore.download import obtain_checkpoint
+from supcore.download.registry import WeightsEntry
+from supcore.errors import SupError
+from supcore.files import atomic_path
+from supcore.files.package_files import resolve_path
+from supcore.files.tensors import read_tensors, write_tensors
+from supcore.networks.loading.differences import BASE
+from supcore.networks.loading.state_dicts import read_state_dict
+
+_FORMAT = 8
+_SCALE = "{}/scale"
+_MOST_EXACT = 4096  # values of a tensor that stays in float32; small layers suffer most from rounding, and save least
+
+_State = Mapping[str, Tensor]
+
+
+def obtain_weights(entry: WeightsEntry, destination: Path, downloads: Path) -> Path:
+    """Write the checkpoint of an entry of the registry, as :func:`~supcore.download.obtain_checkpoint` does.
+
+    A student is unpacked. It gets the same bytes whatever file its teacher came from, and so does the teacher.
+
+    Raises:
+        SupError: there is no source with the right tensors, or the student's file is damaged.
+    """
+    read = partial(checked_tensors, entry)
+    if not entry.tensors and not entry.student:
+        return obtain_checkpoint(entry, destination, downloads=downloads, read=read)
+
+    state: _State = {}
+    header: dict[str, Any] = {}
+    with atomic_path(destination) as unfinished:
+        if entry.tensors:
+            try:
+                state = _floating(read(obtain_checkpoint(entry, unfinished, downloads=downloads, read=read)))
+            except SupError as error:
+                raise SupError(f"{error}; {entry.tensors.remedy(downloads)}") from None
+        if entry.student:
+            state, header = _unpacked(entry.student.path, state)
+            if not _tensors_hash(state).startswith(entry.student.sha256):
+                raise SupError(
+                    f"{entry.student.path}: lacks the tensors of {entry.label}; restore it, or reinstall supcore"
+                )
+        write_tensors(unfinished, dict(state), header)
+    return destination
+
+
+def checked_tensors(entry: WeightsEntry, path: Path) -> dict[str, Tensor]:
+    """The state dict in a checkpoint.
+
+    Raises:
+        SupError: it cannot be read, or has other tensors than the entry states.
+    """
+    state = read_state_dict(path)
+    if entry.tensors and not _tensors_hash(state).startswith(entry.tensors.sha256):
+        raise SupError(f"{path}: has other tensors than the teacher of the distilled weights")
+    return state
+
+
+def _floating(state: _State) -> dict[str, Tensor]:
+    """A state dict without the counters of batch norms, which only some files have."""
+    return {name: tensor.float() for name, tensor in sorted(state.items()) if tensor.is_floating_point()}
+
+
+def _tensors_hash(state: _State) -> str:
+    digest = hashlib.sha256()
+    for name, tensor in _floating(state).items():
+        digest.update(f"{name} {list(tensor.shape)}".encode())
+        digest.update(tensor.numpy().tobytes())
+    return digest.hexdigest()
+
+
+def _pack(student: _State, teacher: _State, path: Path, metadata: Mapping[str, Any]) -> str:
+    """Write a student, and return the hash of its rounded tensors. Each output channel has its own scale."""
+    in_teacher = {(tensor.shape, tensor.numpy().tobytes()): name for name, tensor in _floating(teacher).items()}
+    copied = {}
+    tensors = {}
+    for name, tensor in _floating(student).items():
+        original = in_teacher.get((tensor.shape, tensor.numpy().tobytes()))
+        if original is not None:
+            copied[name] = original
+        elif tensor.dim() < 2 or tensor.numel() <= _MOST_EXACT:
+            tensors[name] = tensor
+        else:
+            # The lower limit keeps all products away from subnormal numbers, which a processor may flush to zero.
+            scale = tensor.abs().amax(tuple(range(1, tensor.dim())), keepdim=True).clamp(min=1e-20) / 127
+            tensors[name] = (tensor / scale).round().to(torch.int8)
+            tensors[_SCALE.format(name)] = scale
+    base = _tensors_hash(teacher) if copied else None
+    write_tensors(path, tensors, {**metadata, "format": _FORMAT, BASE: base, "copied": copied})
+    return _tensors_hash(_unpacked(path, teacher)[0])
+
+
+def _unpacked(path: str | Path, teacher: _State) -> tuple[dict[str, Tensor], dict[str, Any]]:
+    """The state dict of a packed student in float32, and the header for a file of it."""
+    state, header = read_tensors(resolve_path(Path(path)))
+    try:
+        for name in [name for name, tensor in state.items() if tensor.dtype == torch.int8]:
+            state[name] = state[name].float() * state.pop(_SCALE.format(name))
+        for name, original in header["copied"].items():
+            state[name] = teacher[original].clone()
+    except (KeyError, AttributeError, RuntimeError):
+        raise SupError(f"{path}: is no student of this teacher; restore it, or reinstall supcore") from None
+    return state, {key: value for key, value in header.items() if key not in ("format", BASE, "copied")}
