@@ -182,7 +182,7 @@ def _prefer_size(sups: dict[str, Any], prefix: str, settings: dict[str, Any], pl
         return []
     size = prefix + own_sizes[0]
     if size == "alpha" and "alpha_of_epsilon" in places.bundled and "alpha_of_epsilon" not in places.own:
-        del sups["alpha_of_epsilon"]  # it would win over the user's own size
+        sups.pop("alpha_of_epsilon", None)  # it would win over the user's own size
 
     # The steps of the rule `spectral` have no size. If a bundled file has set the rule, another one replaces it. If the
     # user has, and adds a size later, the two contradict each other.
@@ -207,7 +207,12 @@ def _is_for_single_sources(places: Places) -> bool:
 
 def _replace_steps(size: str, prefix: str, settings: dict[str, Any], places: Places) -> str:
     """Give the common settings, or those of a source, a step rule that has a step size. Keys of the user stay."""
-    bundled = places.bundled["step_rule"]
+    bundled = places.bundled.get("step_rule") or places.bundled[f"{prefix}step_rule"]
+    if bundled not in STEPS_WITH_A_SIZE:
+        raise SupError(
+            f"config key sups.{size} in {places.own[size]}: has no effect with the step rule spectral in {bundled}, "
+            f"whose steps have no size; add sups.{prefix}step_rule, such as clip or sign, or remove the size"
+        )
     replaced = []
     for key, value in {**STEPS_WITH_A_SIZE[bundled], "further_steps": None}.items():
         if key not in places.own and prefix + key not in places.own:
@@ -251,7 +256,7 @@ def _prefer_seeds(sups: dict[str, Any], places: Places) -> list[str]:
     """Let the seeds count for every epsilon."""
     if "seeds" not in places.own or "epsilon_seeds" in places.own or "epsilon_seeds" not in places.bundled:
         return []
-    del sups["epsilon_seeds"]
+    sups.pop("epsilon_seeds", None)
     return [
         f"sups.seeds in {places.own['seeds']} counts for every epsilon, without epsilon_seeds in "
         f"{places.bundled['epsilon_seeds']}"

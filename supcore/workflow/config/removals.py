@@ -4,6 +4,7 @@ A later file removes an entry by ``name: null``. Then ``networks: {anynet: null}
 SUPs go, too, and so does its name in every list.
 """
 
+import logging
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
@@ -11,6 +12,8 @@ from typing import Any
 from supcore.errors import SupError
 from supcore.workflow.planning.recipes import SECTIONS, origins
 from supcore.workflow.planning.sources import EACH_NETWORK, named_sources, source_networks
+
+_LOG = logging.getLogger(__name__)
 
 # These keys of studies have words of the library, such as `stripes`, which may also be the name of a source.
 _OTHER_WORDS = ("attacks", "corruptions", "norm", "target")
@@ -147,12 +150,13 @@ def _remove_sources(config: dict[str, Any], removed: Removed) -> None:
 
     unattacked = removed.networks | _without_weights(config, removed, config["sups"]["weights"])
     for name, own_keys in list(entries.items()):
-        datasets = set()
-        if "released" not in own_keys:
-            datasets.add(own_keys.get("training", config["sups"]["training"])["dataset"])
-        if "released" not in own_keys and "stripes" not in own_keys:
-            datasets.add(own_keys.get("validation", config["sups"]["validation"])["dataset"])
-        if datasets & removed.datasets or unattacked.intersection(source_networks(name, own_keys)):
+        settings = config["sups"] | own_keys
+        is_kept = unattacked.isdisjoint(source_networks(name, own_keys))
+        if is_kept and "released" not in own_keys:
+            is_kept = settings["training"]["dataset"] not in removed.datasets
+        if is_kept and "released" not in own_keys and "stripes" not in own_keys:
+            is_kept = _outlasts_validation(f"sups.sources.{name}", settings, removed)
+        if not is_kept:
             del entries[name]
 
     # An entry `each_network` may still give a source the name of a removed entry.
@@ -168,7 +172,7 @@ def _remove_recipes(config: dict[str, Any], removed: Removed) -> None:
     """Remove the trainings and fine-tunings that need something removed, and the networks that they make."""
     for kind, section in SECTIONS.items():
         for name, recipe in list(config.get(section, {}).items()):
-            if not _needs_removed(recipe, removed):
+            if not _needs_removed(recipe, removed) and _outlasts_validation(f"{section}.{name}", recipe, removed):
                 continue
             del config[section][name]
             for network, entry in list(config["networks"].items()):
@@ -177,11 +181,27 @@ def _remove_recipes(config: dict[str, Any], removed: Removed) -> None:
                     removed.networks.add(network)
 
 
+def _outlasts_validation(key: str, entry: dict[str, Any], removed: Removed) -> bool:
+    """Whether a recipe or source can do without the removed data sets that it is validated on. The log names these.
+
+    A training only reports the errors on its list of splits. Fine-tunings and SUPs may select their result by theirs.
+    """
+    validation = entry["validation"]
+    if not isinstance(validation, list):
+        if validation["dataset"] in removed.datasets:
+            remedy = "to keep them, give it another validation"
+            _LOG.warning(f"Without {validation['dataset']}, {key} and its results are left out; {remedy}")
+        return validation["dataset"] not in removed.datasets
+    lost = sorted(removed.datasets.intersection(split["dataset"] for split in validation))
+    if lost:
+        _LOG.warning(f"{key} is trained without its validation on {', '.join(lost)}")
+        entry["validation"] = [split for split in validation if split["dataset"] not in lost]
+    return True
+
+
 def _needs_removed(recipe: Mapping[str, Any], removed: Removed) -> bool:
-    """Whether a recipe needs a removed network, or takes removed pairs or SUPs."""
-    validation = recipe["validation"]
-    splits = [*recipe["datasets"], *(validation if isinstance(validation, list) else [validation])]
-    if any(split["dataset"] in removed.datasets for split in splits):
+    """Whether a recipe needs a removed network, or learns from removed pairs or SUPs."""
+    if any(split["dataset"] in removed.datasets for split in recipe["datasets"]):
         return True
     if any(recipe.get(key, {}).get("network") in removed.networks for key in ("start", "teacher", "features")):
         return True
