@@ -1,5 +1,6 @@
 """List the stereo pairs of one split of a data set on disk."""
 
+from supcore.data.damage import doubt_damaged_files
 from supcore.data.dataset import stored_pair
 from supcore.data.manifest import StereoSample, write_manifest
 from supcore.data.plausibility import warn_of_doubts
@@ -12,7 +13,9 @@ with job(snakemake) as running:
     pairs = listed_pairs(params.entry, snakemake.wildcards.split, params.layout_options)
 
     # Evaluations repeat these warnings, and tables show them.
-    warn_of_doubts([StereoSample(**row) for row in pairs.rows], stored_pair)
+    samples = [StereoSample(**row) for row in pairs.rows]
+    doubt_damaged_files(samples)
+    warn_of_doubts(samples, stored_pair)
 
     write_manifest(snakemake.output.manifest, pairs.rows)
 

@@ -128,6 +128,7 @@ def choose(rows: list[Paths], frames: str | Sequence[str], root: Path, *, number
         frames: a slice such as ``":160"`` or ``"160:"``, or a list of frames. A frame is named by the beginning or end
             of the left image's path below the root, e.g. ``"000150_10"``. A slice has the pairs in the order of the
             numbers in these paths, so that ``frame_2`` comes before ``frame_10``. Pairs from a table keep its order.
+            A name that ends in a slash stands for all pairs in that folder, in the order of a slice.
         root: folder of the data set.
         numbered: whether slices go by frame number, as for KITTI 2012 and 2015: ``"160:"`` is 000160 and up, even if
             frames are missing or excluded. Otherwise they go by the position.
@@ -167,19 +168,21 @@ def _pairs_of_frames(rows: list[Paths], frames: Sequence[str], root: Path) -> li
 
     chosen: dict[Path, Paths] = {}  # by their left images
     for name in frames:
-        if len(matches[name]) != 1:
+        if name.endswith("/") and not matches[name]:
+            raise SupError(f"{root}: has no pairs in a folder {name!r}; add that folder, or correct the split")
+        if not name.endswith("/") and len(matches[name]) != 1:
             raise SupError(f"{root}: frame {name!r} matches {len(matches[name])} pairs; name exactly one in the split")
-        (pair,) = matches[name]
-        if pair["left"] in chosen:
-            raise SupError(f"{root}: frame {name!r} is listed twice in the split; name every frame once")
-        chosen[pair["left"]] = pair
+        for pair in _pairs_of_slice(matches[name], "0:", numbered=False):
+            if pair["left"] in chosen:
+                raise SupError(f"{root}: frame {name!r} is listed twice in the split; name every frame once")
+            chosen[pair["left"]] = pair
     return list(chosen.values())
 
 
 def _frame_names(path: str) -> set[str]:
     """Every text that names a path: from the beginning of a folder or file to the end of one, or to a dot.
 
-    For ``a/10.png`` these are ``a``, ``a/10``, ``a/10.png``, ``10`` and ``10.png``.
+    For ``a/10.png`` these are ``a``, ``a/``, ``a/10``, ``a/10.png``, ``10`` and ``10.png``.
     """
     starts = [0]
     ends = [len(path)]
@@ -187,6 +190,7 @@ def _frame_names(path: str) -> set[str]:
         ends.append(sign.start())
         if sign[0] == "/":
             starts.append(sign.end())
+            ends.append(sign.end())
     names: set[str] = set()
     for start in starts:
         names.update(path[start:end] for end in ends if end > start)

@@ -211,17 +211,17 @@ class CostEstimate:
     def pairs(self, dataset: str, split: str) -> int:
         """The number of pairs that a split has if its data set is complete.
 
-        If the number for a complete data set is unknown, the pairs on the disk are counted.
+        If the number for a complete data set is unknown, or the split names folders, the pairs on the disk are counted.
         """
         entry = self.plan.dataset_entry(dataset)
         layout = entry["layout"]
         frames = entry["splits"][split]
-        if isinstance(frames, list):
+        if isinstance(frames, list) and not any(str(name).endswith("/") for name in frames):
             return len(frames)
         if layout == "synthetic":
             return int(frames["count"] if isinstance(frames, Mapping) else frames)
         total = FETCHED.get(layout) or find_layout(layout).expected(entry.get("layout_options", {}))
-        if total is None:
+        if total is None or isinstance(frames, list):
             options = self.plan.layout_options(dataset)
             indexed = index_pairs(layout, entry["root"], frames, exclude=entry.get("exclude"), **options)
             return len(indexed.rows)
