@@ -50,8 +50,8 @@ pathvars:
     shared="<results>",
 
 
-# A configuration given with --configfile replaces the demo's; the two are not merged.
-if not CALL.has_configfile_option:
+# A configuration given with --configfile, or by the name of an experiment, replaces the demo's.
+if not CALL.has_configfile_option and not config.get("experiment"):
 
     configfile: resolve_path("config/config.yaml")
 
@@ -88,7 +88,7 @@ include: f"{TOP}/rules/report.smk"
 rule all:
     default_target: True
     input:
-        EVERYTHING,
+        DEFAULT_RESULTS,
     message:
         "All results"
 

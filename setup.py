@@ -40,7 +40,8 @@ def shipped_files() -> Iterator[str]:
     for place in map(Path, SHIPPED):
         for file in sorted(place.rglob("*")) if place.is_dir() else [place]:
             is_left_over = any(name.startswith((".", "__pycache__")) for name in file.parts)
-            if file.is_file() and not is_left_over and not file.is_relative_to(IN_CLONES):
+            is_record = file.match("run/tables/.*.json")  # of a stored result
+            if file.is_file() and (is_record or not is_left_over) and not file.is_relative_to(IN_CLONES):
                 yield str(file)
 
 

@@ -40,6 +40,9 @@ properties:
     type: integer
     minimum: 0
     default: 0
+  scenes:
+    description: whether to draw example scenes for `all` sources and data sets, or only the `featured` one of the overview page. All, if it is not set
+    enum: [all, featured]
   despite_doubts:
     description: >-
       only warn, if a check infers that pairs, ground truth or the output of a matcher are wrong. Tables repeat the warning
@@ -87,6 +90,11 @@ properties:
       `null` removes a name
     type: object
     additionalProperties: {type: string, minLength: 1}
+  experiment:
+    description: >-
+      a name in `config/experiments.yaml`. Its files lie below your settings, and its results go to
+      `results/experiments/NAME`
+    type: string
   pathvars:
     description: output folders; set them so that two configurations do not share files
     type: object
@@ -680,7 +688,8 @@ $defs:
       splits:
         description: >-
           under names of your choice. Synthetic: the number of pairs, or `{count, image_size, max_disparity}`. On disk:
-          a slice such as `":160"`, or a list of frames such as `["000150_10"]` (in quotes), each once. Slices of KITTI
+          a slice such as `":160"`, or a list of frames such as `["000150_10"]` (in quotes), each once. A name
+          that ends in a slash is a whole folder. Slices of KITTI
           2012 and 2015 refer to frame numbers (`"160:"`: 000160 and up, whatever is missing or excluded), others to
           positions in the list, in which `frame_2` comes before `frame_10`
         type: object

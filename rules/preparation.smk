@@ -10,6 +10,7 @@ from snakemake.logging import logger
 from supcore.earlier.replaced_sups import keep_replaced_benchmark, keep_replaced_sups
 from supcore.earlier.results import unfinished_work
 from supcore.errors import SupError
+from supcore.sharing.stored_run import StoredRun
 from supcore.workflow.planning.configured_files import listed_pairs
 from supcore.workflow.config.checks import missing_files
 from supcore.workflow.planning.duration import Duration
@@ -29,6 +30,10 @@ MISSING_FILES = missing_files(PLAN)
 
 def before_planning():
     """What every call does before its first result is judged."""
+    if EXPERIMENT and not CALL.options.deletes_outputs:
+        stored = StoredRun(config, RESULTS, SHARED)
+        if stored.start():
+            logger.info(f"{RESULTS} starts from a copy of {stored.folder}")
     if MISSING_FILES:
         logger.warning(f"Warning: {missing_files_message(MISSING_FILES)}")
     for unfinished in unfinished_work(SHARED):
@@ -45,7 +50,7 @@ def before_planning():
 
 
 def after_planning():
-    """Say what has changed, and keep the results of the planned jobs aside. A dry run only says so."""
+    """Say what has changed, and which finished work is made again."""
     jobs = CALL.jobs()
     tell_of_changes(PLANNER.reasons(jobs))
     try:
@@ -55,21 +60,32 @@ def after_planning():
         raise refusal(error) from None
     if CALL.only_touches:
         return
+    if EXPERIMENT and only_shows_errors(jobs):
+        logger.warning(
+            "This run measures nothing: its tables and figures come from stored errors. "
+            "To measure these again, add --forcerun evaluate_clean"
+        )
     if CALL.makes_results:
         forget_kept_errors(forced_evaluations(jobs))
     else:
-        tell_of_duration(PLANNER.working(jobs))
+        tell_of_duration(jobs)
 
 
 def before_jobs():
     """Stop a run that cannot finish before its first job, and fetch what its jobs need."""
-    jobs = PLANNER.working(CALL.jobs())
+    jobs = CALL.jobs()
     refuse_missing_files(jobs)
     tell_of_idle_gpus()
     if not CALL.only_touches:
         fetch_released_files(jobs)
         refuse_missing_frames(jobs)
         tell_of_duration(jobs)
+
+
+def only_shows_errors(jobs):
+    """Whether some jobs make tables, and none measures the errors in them."""
+    names = " ".join(job.rule_name for job in jobs)
+    return "study_table" in names and not re.search("evaluate_|benchmark_", names)
 
 
 def tell_of_changes(reasons):
@@ -186,6 +202,8 @@ def reads_dataset(job, dataset):
     """Whether a job unpacks a data set, or takes one of its lists of pairs."""
     if job.rule_name in ("download_dataset", "index_dataset"):
         return job.wildcards["dataset"] == dataset
+    if job.rule_name == "paper_comparison":  # which reads only the names in the lists
+        return False
     return any(f"/manifests/{dataset}/" in path for path in job.inputs)
 
 
@@ -253,8 +271,8 @@ def forget_kept_errors(evaluations):
 def forced_evaluations(jobs):
     """The evaluations that --forcerun, --force or --forceall asks for, each with its wildcards."""
     forced = []
-    for job in jobs:
-        if job.rule_name.endswith("evaluate_perturbed") and job.is_asked_for:
+    for job, (words, _) in PLANNER.reasons(jobs).items():
+        if job.rule_name.endswith("evaluate_perturbed") and words == "asked for":
             forced.append(job.wildcards)
     return forced
 

@@ -184,6 +184,24 @@ rule bundle:
         "../workflow_scripts/bundle.py"
 
 
+localrules:
+    store_results,
+
+
+# On demand: put the tables of an experiment into reference_results/, with the small files that a run can start from.
+rule store_results:
+    input:
+        DEFAULT_RESULTS if EXPERIMENT else [],
+    log:
+        "<logs>/store_results.log",
+    conda:
+        "../envs/jobs.yaml"
+    params:
+        places=lambda wc, output: {"results": RESULTS, "shared": SHARED},
+    script:
+        "../workflow_scripts/store_results.py"
+
+
 # On demand: the GPU hours that the configuration takes. The estimate needs no results.
 rule estimate_cost:
     input:

@@ -29,6 +29,7 @@ rule find_overlap:
     input:
         roles=[manifest(split) for split in splits(USED_PAIRS.values())],
         reported=[manifest(split) for split in splits(REPORTED_PAIRS)],
+        images=images_of(splits([*USED_PAIRS.values(), *REPORTED_PAIRS])),
         sups=LOCAL_SUP_FILES,
         stamp=stamp("find_overlap"),
     output:
@@ -47,7 +48,7 @@ rule find_overlap:
     resources:
         runtime=lambda wc, attempt: 60 * attempt,
     params:
-        versions=versions("tables"),
+        versions=versions("overlap"),
         roles=list(USED_PAIRS),
         reported=REPORTED_PAIRS,
         stated=stated_overlaps(PLAN),
@@ -60,6 +61,7 @@ use rule find_overlap as find_transfer_overlap with:
     input:
         roles=[manifest(split) for split in splits(USED_PAIRS.values())],
         reported=[manifest(split) for split in splits(TRANSFER_PAIRS)],
+        images=images_of(splits([*USED_PAIRS.values(), *TRANSFER_PAIRS])),
         sups=LOCAL_SUP_FILES,
         stamp=stamp("find_transfer_overlap"),
     output:
@@ -69,7 +71,7 @@ use rule find_overlap as find_transfer_overlap with:
     benchmark:
         "<benchmarks>/tables/transfer_overlap.tsv"
     params:
-        versions=versions("tables"),
+        versions=versions("overlap"),
         roles=list(USED_PAIRS),
         reported=TRANSFER_PAIRS,
         stated=stated_overlaps(PLAN, PLAN.transfer_datasets),

@@ -50,7 +50,7 @@ rule download_weights:
     params:
         # If the entry in the registry changes, or a user's file that it names, Snakemake downloads again.
         content=lambda wc: released_weights_entry(wc).plain(),
-        own_content=lambda wc: file_content(released_weights_entry(wc).path),
+        own_content=own_checkpoint,
         places=lambda wc, output: {
             "sha256": released_weights_entry(wc).sha256,
             "registry": config["weights_registry"],

@@ -38,6 +38,9 @@ with job(snakemake) as running:
         remedy = f"add them to networks.{snakemake.wildcards.network}.options"
         report(Doubt(f"{checkpoint}: was saved with the options {{{', '.join(overlooked)}}}; {remedy}", is_strong=True))
 
+    saved = vars(network).get("_weights_header", {})
+    running.settings["saved_with"] = {key: saved.get(key) for key in ("architecture", "options")}
+
     # For released weights, the registry states the number of parameters.
     count = sum(parameter.numel() for parameter in network.parameters())
     stated_count = params.get("parameters")

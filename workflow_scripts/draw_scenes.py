@@ -1,7 +1,6 @@
 """Draw what the strongest SUP of every source does to two scenes: those with the median and the largest error."""
 
 from supcore.evaluation.labels import label
-from supcore.evaluation.predictions import open_predictions
 from supcore.perturbation import StereoPerturbation
 from supcore.reporting.plots.pictures import chosen_scenes, qualitative_panel, scene_name
 from supcore.reporting.plots.style import save_figure
@@ -12,7 +11,7 @@ from supcore.workflow.jobs.networks import load_network
 from supcore.workflow.jobs.pairs import read_pairs
 
 
-def draw_scene(network, pairs, clean_predictions, sup, image, title):
+def draw_scene(network, pairs, sup, image, title):
     """The figure of one image of the reported split."""
     pair = pairs[image]
     left, right = pair.views(network.device)
@@ -22,7 +21,7 @@ def draw_scene(network, pairs, clean_predictions, sup, image, title):
         left[0].cpu().numpy(),
         perturbed_left[0].cpu().numpy(),
         sup.tiled(sup.left, height, width).numpy(),
-        clean_predictions[image, 0],
+        network.predict(left, right)[0, 0].cpu().numpy(),
         network.predict(perturbed_left, perturbed_right)[0, 0].cpu().numpy(),
         pair.disparity[0].numpy(),
         title,
@@ -39,7 +38,6 @@ with job(snakemake) as running:
     for number, attack in enumerate(params.scenes):
         network = load_network(params.networks[number], files.weights[number], device)
         pairs = read_pairs(files.manifests[number], tuple(params.image_sizes[number]), snakemake.config)
-        clean_predictions = open_predictions(files.predictions[number], pairs)
         sup = StereoPerturbation.load(files.sups[number])
 
         # The scenes with the median and with the largest error. The outputs list both figures one after the other.
@@ -50,7 +48,7 @@ with job(snakemake) as running:
         for place, (rank, scene) in enumerate(scenes.items(), start=first_figure):
             name = scene_name([sample.left for sample in pairs.samples], scene.image).replace("$", r"\$")
             title = f"{label(attack['network'])} on {label(attack['dataset'])}, {rank} scene: {scene.describe(name)}"
-            figure = draw_scene(network, pairs, clean_predictions, sup, scene.image, title)
+            figure = draw_scene(network, pairs, sup, scene.image, title)
             pdf = snakemake.output.pdf[place]
             png = snakemake.output.png[place]
             save_figure(figure, [pdf, png])

@@ -27,6 +27,7 @@ with job(snakemake) as running:
     with noting_doubts(warn=warn):
         target = load_target(snakemake, device)
         check_range(target.network, target.pairs)
+        Path(snakemake.output.predictions).with_suffix(".json").unlink(missing_ok=True)  # about earlier ones
         predict_clean(target)
         doubt_guess(target.network, target.pairs)  # all jobs of a network keep one range
 

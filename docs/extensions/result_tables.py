@@ -26,6 +26,7 @@ from docs.extensions import (
     speed_table,
     study_tables,
 )
+from docs.extensions.stored_runs import EXPERIMENTS
 from supcore.evaluation.labels import SORT_KEYS, label, published_label
 from supcore.reporting.statistics.intervals import FEWEST_IMAGES
 
@@ -122,7 +123,16 @@ def students(folder: str) -> str:
     return str(rows.rename(columns=label).to_markdown(index=False, disable_numparse=True))
 
 
+def experiments(_: str) -> str:
+    """The table for a mark ``experiments``: a row for each entry of ``config/experiments.yaml``."""
+    lines = ["| experiment | result | your data | one core, about |", "|---|---|---|---|"]
+    for name, entry in EXPERIMENTS.items():
+        lines.append(f"| `{name}` | {entry['about']} | {entry['data']} | {entry['time']} |")
+    return "\n".join(lines)
+
+
 MAKERS = {
+    "experiments": experiments,
     "results": table,
     "crops": crops,
     "students": students,

@@ -18,7 +18,7 @@ keep-going: true
 scheduler: greedy  # Snakemake's default, ilp, takes most of a second per job when hundreds are ready
 scheduler-greedy-omit-prioritize-by-temp-and-input: true  # the rules have their own priorities
 rerun-incomplete: true
-max-checksum-file-size: 1GB  # compare the content of weights, too, and not their age
+max-checksum-file-size: 0B  # fingerprints compare contents. Snakemake would hash each input once for every output
 rerun-triggers: [mtime]  # the fingerprint beside each result has its settings and inputs
 latency-wait: 60  # seconds to wait until a file written on one node is visible on another
 show-failed-logs: true

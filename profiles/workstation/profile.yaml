@@ -10,7 +10,7 @@ default-resources:  # for the many small jobs, on schedulers that limit resource
 scheduler: greedy  # Snakemake's default, ilp, takes most of a second per job when hundreds are ready
 scheduler-greedy-omit-prioritize-by-temp-and-input: true  # the rules have their own priorities
 rerun-incomplete: true
-max-checksum-file-size: 1GB  # compare the content of weights, too, and not their age
+max-checksum-file-size: 0B  # fingerprints compare contents. Snakemake would hash each input once for every output
 rerun-triggers: [mtime]  # the fingerprint beside each result has its settings and inputs
 show-failed-logs: true
 quiet: [reason]  # reasons list every new input, up to 12,000 characters per job; `--quiet host` shows them

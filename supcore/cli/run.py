@@ -3,11 +3,11 @@
 import logging
 import os
 import re
-import sys
-import time
 from collections.abc import Sequence
-from contextlib import suppress
+from contextlib import AbstractContextManager, nullcontext, suppress
+from functools import reduce
 from importlib.util import find_spec
+from operator import getitem
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
@@ -35,6 +35,7 @@ _RUNS_NOTHING = ("dryrun", "touch", "unlock")
     epilog=examples(
         "supcore run",
         "supcore run -n --configfile paper.yaml",
+        "supcore run --config experiment=released_eth3d",
         "supcore run --configfile config.yaml overlays/demo/studies.yaml",
         "supcore run results/tables/transfer.csv --configfile mine.yaml --config seed=1 --keep-going",
     ),
@@ -52,8 +53,10 @@ def run(arguments: tuple[str, ...]) -> None:
     --unlock after a run was killed, and others. Bundled configurations such as paper.yaml need no folder.
     """
     require_workflow("supcore run", "snakemake", "matplotlib", "seaborn", "skimage", "tabulate")
+    from supcore.cli._job_lines import JobLines
     from supcore.cli._planned_jobs import JobTable
     from supcore.files.package_files import shipped_file
+    from supcore.workflow.config.experiments import Experiment
     from supcore.workflow.config.schema import check_config_files
     from supcore.workflow.launch.command_line import only_looks
     from supcore.workflow.snakemake_internals import LOGGER, argument_parser
@@ -70,29 +73,37 @@ def run(arguments: tuple[str, ...]) -> None:
     runs_jobs = not only_looks(options) and not any(getattr(snakemake_options, name) for name in _RUNS_NOTHING)
 
     # The configuration, and where it puts results.
-    files = _files_with_content(snakemake_options.configfile or [default_config()])
+    values = snakemake_options.config or []
+    files = []
+    if snakemake_options.configfile or not _setting([], values, "experiment"):
+        files = _files_with_content(snakemake_options.configfile or [default_config()])
     check_config_files(files)
-    results = _results_folder(files, snakemake_options.config or [])
+    experiment = _setting(files, values, "experiment")
+    default_folder = Experiment.named(experiment).pathvars["results"] if experiment else "results"
+    results = Path(_setting(files, values, "pathvars", "results") or default_folder)
     transfer_table = str(results / "tables/transfer.csv")
 
-    # Options that the user leaves to us. A batch is a part of `all`, and may lack the table and the report.
-    if not targets and snakemake_options.batch:
+    # Options that the user leaves to us. A batch or an experiment may lack the table and the report.
+    if not targets and (snakemake_options.batch or experiment):
         targets = ["all"]
     if not targets and runs_jobs:
         options += ["--report", str(results / "report.html"), "--report-after-run"]
+        if _has_current_report(results):
+            LOGGER.addFilter(_end_without_jobs)
     if not any(_CHOOSES_CORES.fullmatch(option) for option in options):
         options += ["--cores", "all"]
-    is_demo = not snakemake_options.configfile and files[0] != str(OWN_CONFIG)
+    is_demo = not snakemake_options.configfile and files != [str(OWN_CONFIG)]
     if is_demo and OWN_CONFIG.is_file() and snakemake_options.workflow_profile is None:
         # The folder is that of another project, whose profile Snakemake would take.
         options += ["--workflow-profile", str(shipped_file("profiles/default"))]
+    progress: AbstractContextManager[object] = nullcontext()
     if runs_jobs:
         # An updated checkout may lack the package of this logger. Then Snakemake's own logger prints.
         if "--logger" not in options and find_spec("snakemake_logger_plugin_rich") is not None:
             options += ["--logger", RUN_LOGGER]
             keep_lines_whole()
-            if not sys.stderr.isatty() and _QUIET.keys().isdisjoint(options):
-                LOGGER.addFilter(_count_finished_jobs)
+            if _QUIET.keys().isdisjoint(options):
+                progress = JobLines()
         click.echo(f"Results go to {results}", err=True)
 
     # A dry run prints a table of the jobs in place of Snakemake's long list. With --quiet or --verbose, Snakemake
@@ -102,7 +113,8 @@ def run(arguments: tuple[str, ...]) -> None:
         planned = JobTable()
         LOGGER.addFilter(planned)
     options = ["--snakefile", str(shipped_file("Snakefile")), *options]
-    status, missing = _run_without_missing_files(options, files, targets or [transfer_table, "all"])
+    with progress:
+        status, missing = _run_without_missing_files(options, files, targets or [transfer_table, "all"])
     if planned and planned.text():
         click.echo(f"{planned.text()}. Add --quiet host to see the files and resources of each.")
     if runs_jobs and not status:
@@ -123,7 +135,7 @@ def _run_without_missing_files(options: list[str], files: list[str], targets: li
     # The last --configfile replaces an earlier one among the options.
     try:
         with able_to_go_on():
-            return _run_snakemake([*options, "--configfile", *files, "--", *targets]), ""
+            return _run_snakemake([*options, *(["--configfile", *files] if files else []), "--", *targets]), ""
     except GoOnWithout as request:
         without = request
 
@@ -200,16 +212,23 @@ def _create_missing_logs(record: logging.LogRecord) -> bool:
     return True
 
 
-def _count_finished_jobs(record: logging.LogRecord) -> bool:
-    """Print a line for each finished job, since the logger ``rich`` draws its progress on terminals only.
+def _has_current_report(results: Path) -> bool:
+    """Whether the report is younger than all tables, figures and pages."""
+    shown = [*results.glob("*.html"), *results.glob("*.json"), *results.glob("tables/*"), *results.glob("figures/**/*")]
+    try:
+        return (results / "report.html").stat().st_mtime >= max(path.stat().st_mtime for path in shown)
+    except OSError:
+        return False
 
-    Always true, as this is a filter of records.
-    """
-    from snakemake_interface_logger_plugins.common import LogEvent
 
-    details = vars(record)
-    if details.get("event") == LogEvent.PROGRESS:
-        click.echo(f"{time.strftime('%H:%M:%S')} {details['done']} of {details['total']} jobs done", err=True)
+def _end_without_jobs(record: logging.LogRecord) -> bool:
+    """End Snakemake before its report if it has nothing to do. Always true, as this is a filter of records."""
+    from supcore.workflow.snakemake_internals import LOGGER, says_nothing_to_do
+
+    if says_nothing_to_do(record):
+        LOGGER.removeFilter(_end_without_jobs)
+        LOGGER.handle(record)
+        raise SystemExit(0)
     return True
 
 
@@ -256,28 +275,29 @@ def default_config() -> str:
     return str(shipped_file(str(OWN_CONFIG)))
 
 
-def _results_folder(files: Sequence[str], values: Sequence[str]) -> Path:
-    """Where the configuration puts results. If a file cannot be read, Snakemake reports that later.
+def _setting(files: Sequence[str], values: Sequence[str], *keys: str) -> str | None:
+    """One value of the configuration as text. If a file cannot be read, Snakemake reports that later.
 
     Args:
         files: the files of the configuration; later ones override earlier ones.
         values: the values of ``--config``, which override the files.
+        keys: the key, after those above it.
     """
     import yaml
 
     from supcore.files.yaml_files import read_yaml
 
-    folder = "results"
+    setting = None
     unreadable = (OSError, ValueError, KeyError, TypeError, yaml.YAMLError)
     for file in files:
         with suppress(*unreadable):
-            folder = str(read_yaml(file)["pathvars"]["results"])
+            setting = reduce(getitem, keys, read_yaml(file))
     for value in values:
         key, _, text = value.partition("=")
-        if key == "pathvars":
+        if key == keys[0]:
             with suppress(*unreadable):
-                folder = str(yaml.safe_load(text)["results"])
-    return Path(folder)
+                setting = reduce(getitem, keys[1:], yaml.safe_load(text))
+    return None if setting is None else str(setting)
 
 
 def _where_to_look(results: Path, targets: Sequence[str]) -> list[str]:

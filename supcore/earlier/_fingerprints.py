@@ -1,4 +1,4 @@
-"""Read the fingerprint of a result from the provenance that releases up to 0.6.0 have stored."""
+"""Read the fingerprint of a result from a record of 0.7.0, or from the provenance of an earlier release."""
 
 import re
 from collections.abc import Callable, Mapping
@@ -30,7 +30,7 @@ def read_earlier_record(
     """Adapts ``Result.recorded``. What an earlier release has not recorded is taken to be as it is today."""
     record = todays(result, contents, file)
     if record is not None:
-        return record
+        return _of_format_5(result, record) if record.format == 5 else record
     if not result.has_provenance:
         return _of_download(result, contents) if file is None and "download_" in result.rule else None
     try:
@@ -38,6 +38,20 @@ def read_earlier_record(
         return None if "fingerprint" in provenance else _of_provenance(result, provenance, contents, file)
     except (OSError, ValueError, KeyError, TypeError, AttributeError):
         return None
+
+
+def _of_format_5(result: Result, record: Record) -> Record:
+    """Clean predictions were an input then, and the overlap of frames belonged to the stage of tables."""
+    if "predictions" in record.inputs and "predictions" not in result.inputs:
+        for errors, digest in zip(result.clean_errors, record.inputs.pop("predictions"), strict=False):
+            with suppress(OSError, ValueError, LookupError):
+                clean = read_json(Path(errors).with_suffix(".json"))["fingerprint"]
+                if clean["outputs"]["predictions"] != [digest]:
+                    record.settings["clean predictions"] = digest
+        record.opened = result.opened_hashes() | record.opened
+    if result.rule.endswith("overlap") and record.settings.get("versions", {}).get("tables") == 8:
+        record.settings["versions"] = {}
+    return record
 
 
 def _of_download(result: Result, contents: Contents) -> Record | None:
@@ -143,7 +157,7 @@ def _inputs(result: Result, provenance: Mapping[str, Any], present: Hashes, cont
 def _todays_hash(stored: str | None, path: str, original: str, contents: Contents) -> str | None:
     """Today's hash of weights that have a stored SHA-256. It leaves out the path of a user's network."""
     now = contents.of(path, stands_for=original)
-    return now if now not in (None, stored) and sha256(path) == stored else stored
+    return now if now not in (None, stored) and Path(path).is_file() and sha256(path) == stored else stored
 
 
 def _pairs(file: Mapping[str, str], path: str, changed_pairs: list[str] | None, contents: Contents) -> str | None:
@@ -157,7 +171,9 @@ def _pairs(file: Mapping[str, str], path: str, changed_pairs: list[str] | None, 
         if changed_pairs is not None:
             return str(first["digest"] + first.get("ways", now[64:]))
     # Nothing tells of the images but their names.
-    return now if now and sha256(path) == file["sha256"] else file["sha256"]
+    if not now or not Path(path).is_file():
+        return None if not now else file["sha256"]
+    return now if sha256(path) == file["sha256"] else file["sha256"]
 
 
 def _mark_corrections(result: Result, record: Record, release: str) -> None:

@@ -10,9 +10,12 @@ from itertools import zip_longest
 from pathlib import Path
 from typing import Any
 
+from supcore.data.file_hashes import known_contents
+from supcore.data.manifest import read_manifest
 from supcore.earlier.first_pairs import changed_contents
 from supcore.errors import SupError
 from supcore.files import read_json, sha256, write_text
+from supcore.running.provenance import versions
 
 # The names of errors that 0.4.0 has kept also depend on this hash of its source.
 _SOURCE_OF_0_4_0 = "cebe7dbdc8e54bf87bb338bd2be289f007edda50dc09b678c7e75162d393e6dc"
@@ -72,15 +75,18 @@ def keep_earlier_errors(todays: Callable[..., None], kept: Any, snakemake: Any, 
     Errors that an earlier release has measured are kept like those of today.
     """
     todays(kept, snakemake, running)
-    _keep_errors_of_0_4_0(kept, snakemake)
     folder = Path(snakemake.output.records).parent
+    predictions = folder / "clean_predictions.npy"
+    if not predictions.exists():
+        return
+    _keep_errors_up_to_0_7_0(kept, snakemake, running, predictions)
     # The workflow writes the file `forgotten` if --forcerun asks to measure everything again.
     if not any(folder.glob("from-*.json")) or Path(snakemake.params.kept, "forgotten").exists():
         return
 
     # The list of the pairs and the param `images` change with the ground truth, which no prediction depends on.
     files = snakemake.input
-    common_files = (files.weights, files.predictions, files.manifest)
+    common_files = (files.weights, str(predictions), files.manifest)
     params = kept.params | {"images": list(filter(None, [changed_contents(files.manifest)]))}
 
     # Noise comes last, and has no file.
@@ -92,16 +98,28 @@ def keep_earlier_errors(todays: Callable[..., None], kept: Any, snakemake: Any, 
             kept.keep(perturbation, sup, errors)
 
 
-def _keep_errors_of_0_4_0(kept: Any, snakemake: Any) -> None:
-    """Keep the errors of that release under today's names, which are those of 0.3.0."""
+def _keep_errors_up_to_0_7_0(kept: Any, snakemake: Any, running: Any, predictions: Path) -> None:
+    """Keep cached errors under today's names. Theirs had the processor, packages and clean predictions in them."""
+    from supcore.data.dataset import pairs_digest  # with PyTorch, which planning does without
+
+    files = snakemake.input
+    device = {key: value for key, value in running.device.items() if key not in ("convolution_backend", "processor")}
+    identity = {
+        "params": kept.params,
+        "files": [sha256(files.weights), sha256(predictions)],
+        "pairs": pairs_digest(read_manifest(files.manifest), known_contents(files.manifest)),
+        "device": [device, running.device["processor"].partition(" ")[2]],
+        "versions": versions(("torch", "torchvision", "numpy", "opencv-python-headless", "pillow")),
+    }
+    if kept.identity["opened_files"]:
+        identity["opened_files"] = kept.identity["opened_files"]
     earlier = copy(kept)
-    earlier.identity = kept.identity | {"code": _SOURCE_OF_0_4_0}
-    for perturbation, sup in zip_longest(snakemake.params.perturbations, snakemake.input.sups):
-        if kept.read(perturbation, sup) is not None:
-            continue
-        errors = earlier.read(perturbation, sup)
-        if errors is not None:
-            kept.keep(perturbation, sup, errors)
+    for code in ({}, {"code": _SOURCE_OF_0_4_0}):
+        earlier.identity = identity | code
+        for perturbation, sup in zip_longest(snakemake.params.perturbations, files.sups):
+            errors = None if kept.read(perturbation, sup) else earlier.read(perturbation, sup)
+            if errors is not None:
+                kept.keep(perturbation, sup, errors)
 
 
 def earlier_errors(

@@ -12,6 +12,7 @@ VERSIONS = {
     "attack": 1,
     "evaluation": 1,  # errors of every image
     "studies": 1,  # per-image attacks, corruptions and other conditions
+    "overlap": 1,  # the one table that needs the images
     "tables": 8,
     "figures": 7,  # pages, too
     "benchmark": 1,  # the steps within one version of its protocol

@@ -1,4 +1,4 @@
-"""Share results: ``cards`` describes a SUP or weights, and ``bundles`` packs the results of a run."""
+"""Share results: ``cards`` describes a SUP or weights, ``bundles`` packs a run, and ``stored_run`` stores one."""
 
 from typing import TYPE_CHECKING
 

@@ -1,10 +1,11 @@
 """Everything that this project assumes about Snakemake beyond its documentation.
 
 No other file touches the attributes of Snakemake's ``workflow``, its log, or ``sys.argv``.
-``tests/workflow/test_snakemake_internals.py`` has a test for each assumption. Run it before you admit another version,
-here and in ``pyproject.toml``.
+``tests/workflow/test_snakemake_internals.py`` and ``test_travel.py`` test each assumption. Run them before you admit
+another version, here and in ``pyproject.toml``.
 """
 
+import asyncio
 import json
 import logging
 import os
@@ -17,6 +18,8 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property
 from importlib.metadata import version
 from io import StringIO
+from itertools import chain
+from multiprocessing.pool import ThreadPool
 from pathlib import Path
 from typing import Any
 
@@ -64,6 +67,7 @@ class Options:
         chosen_jobs: the rules and files of each option that chooses jobs, such as ``forcerun``.
         ignores_settings: whether the command line itself has ``--rerun-triggers`` without ``params``.
         site_resources: the ``default-resources`` of ``--profile``, if those of our default profile have replaced them.
+        reports: whether it asks for a report.
     """
 
     only_looks: bool = False
@@ -71,6 +75,7 @@ class Options:
     chosen_jobs: Mapping[str, set[str]] = field(default_factory=dict)
     ignores_settings: bool = False
     site_resources: Mapping[str, Any] = field(default_factory=dict)
+    reports: bool = False
 
 
 def argument_parser() -> ArgumentParser:
@@ -112,6 +117,7 @@ def options_of(parsed: Namespace) -> Options:
         only_looks=any(getattr(parsed, name) for name in _LOOKING) and not parsed.report_after_run,
         deletes_outputs=parsed.delete_all_output and not parsed.dryrun,
         chosen_jobs={option: getattr(parsed, option.replace("-", "_")) for option in _CHOOSING},
+        reports=bool(parsed.report or parsed.reporter),
     )
 
 
@@ -210,7 +216,7 @@ class Invocation:
     def command_for(self, target: str) -> str:
         """A command that makes one file with the same configuration, in the working directory."""
         files = [Path(file) for file in dict.fromkeys(map(os.path.abspath, self.config_files))]
-        words = ["snakemake", "--cores", "all", str(target), "--configfile"]
+        words = ["snakemake", "--cores", "all", str(target), *(["--configfile"] if files else [])]
         words += [str(file.relative_to(Path.cwd()) if file.is_relative_to(Path.cwd()) else file) for file in files]
         if self.config_option:
             words += ["--config", *(f"{key}={json.dumps(value)}" for key, value in self.config_option.items())]
@@ -230,6 +236,11 @@ class Invocation:
     def only_touches(self) -> bool:
         """Whether jobs are marked as done instead of run. Known once Snakemake plans."""
         return bool(self._workflow.touch)
+
+    @property
+    def only_submits(self) -> bool:
+        """Whether a job counts as finished once a cluster has accepted it. Known once Snakemake plans."""
+        return bool(self._workflow.remote_execution_settings.immediate_submit)
 
     @property
     def keeps_going(self) -> bool:
@@ -288,6 +299,25 @@ class Invocation:
         if self.makes_results and self._workflow.local_exec and self.local_limit(resource) is None:
             self._workflow.register_resource(resource, limit)
 
+    def steer(self, decide: "_Decide") -> None:
+        """Let a function decide which jobs run, once the graph is built. Call this from an input function.
+
+        Args:
+            decide: takes the jobs with an input ``stamp``, each after those that it needs, and the other jobs that will
+                run. It returns True for a job that must run, and False for one that must not, and may omit others.
+        """
+        dag = self._workflow.dag
+        if any(isinstance(processor, _Steering) for processor in dag.dag_processors):
+            return
+        steering = _Steering(dag, decide)
+        dag.dag_processors.append(steering)
+        # Snakemake calls processors only before it runs jobs. Otherwise the task that builds the graph is the last one.
+        building: Any = asyncio.current_task()
+        if self.options.reports and (self.options.only_looks or self._workflow.scheduler is not None):
+            building.add_done_callback(lambda _: steering.drop_absent())
+        elif self.options.only_looks or self.options.deletes_outputs:
+            building.add_done_callback(lambda task: None if task.exception() else steering.process())
+
     # Moments of a run, by the events that Snakemake sends to its plugins for logging.
     def after_planning(self, prepare: Callable[[], None]) -> None:
         """Have a function called once, when :meth:`jobs` are known and none has started; not if there are none.
@@ -309,12 +339,26 @@ class Invocation:
 
         self._at_event("JOB_FINISHED", find_job)
 
-    def _at_event(self, name: str, react: Callable[[logging.LogRecord], None]) -> None:
-        """Call a function with each record of an event; not in the process of a single job."""
+    def around_each_job(self, start: Callable[["PlannedJob"], None], fail: Callable[["PlannedJob"], None]) -> None:
+        """Have functions called before Snakemake deletes the outputs of a job, and after it has given the job up."""
+        told: set[tuple[str, Any]] = set()
+
+        def tell(state: str, react: Callable[[PlannedJob], None]) -> None:
+            for each in list(getattr(self._workflow.scheduler, state, ())):
+                if (state, each) not in told:
+                    told.add((state, each))
+                    for job in each if each.is_group() else [each]:
+                        react(PlannedJob(job, self._workflow.dag))
+
+        self._at_event("JOB_STARTED", lambda _: tell("running", start))
+        self._at_event(None, lambda _: tell("failed", fail))  # the event of an error comes before the cleaning up
+
+    def _at_event(self, name: str | None, react: Callable[[logging.LogRecord], None]) -> None:
+        """Call a function with each record of an event, or with those of none; not in the process of a single job."""
         from snakemake_interface_logger_plugins.common import LogEvent
 
         def watch(record: logging.LogRecord) -> bool:
-            if self.is_main and getattr(record, "event", None) == LogEvent[name]:
+            if self.is_main and getattr(record, "event", None) == (name and LogEvent[name]):
                 react(record)
             return True
 
@@ -325,8 +369,63 @@ class Invocation:
 
     # The plan, from `after_planning` on.
     def jobs(self) -> list["PlannedJob"]:
-        """The jobs that will run."""
-        return [PlannedJob(job, self._workflow.dag) for job in self._workflow.dag.needrun_jobs()]
+        """The jobs that will run, each after those that it needs."""
+        dag = self._workflow.dag
+        return [PlannedJob(job, dag) for job in chain(*dag.toposorted(set(dag.needrun_jobs())))]
+
+
+_Decide = Callable[[Sequence["PlannedJob"], Sequence["PlannedJob"]], Mapping["PlannedJob", bool]]
+
+
+class _Steering:
+    """A processor of Snakemake's graph. Snakemake plans again, with some jobs as forced and others as finished."""
+
+    def __init__(self, dag: Any, decide: _Decide) -> None:
+        self._dag = dag
+        self._decide = decide
+        self._is_at_work = False
+
+    def process(self) -> None:
+        if not self._is_at_work:
+            self._is_at_work = True
+            with ThreadPool(1) as pool:  # the event loop of this thread is busy
+                pool.apply(self._plan_again)
+            self._is_at_work = False
+
+    def _plan_again(self) -> None:
+        dag = self._dag
+        if dag.untilrules or dag.untilfiles or dag.omitrules or dag.omitfiles:  # the jobs that ask for these are gone
+            for job in dag.targetjobs:
+                dag.targetfiles.update(dag.reason(job).missing_output)
+        finished = set(dag._finished)
+        jobs = {job: PlannedJob(job, dag) for job in chain(*dag.toposorted()) if job not in finished}
+        stamped = {job: jobs[job] for job in jobs if job.output and "stamp" in job.input.keys()}  # noqa: SIM118
+
+        # Jobs without a stamp may need absent results, and change the inputs of others.
+        others: set[Any] = set()
+        applied = None
+        while (decisions := self._decide(list(stamped.values()), [jobs[job] for job in others])) != applied:
+            applied = decisions
+            for job, must_run in decisions.items():
+                if must_run:
+                    dag.forcefiles.update(job._job.output)
+                else:
+                    dag._finished.add(job._job)
+            for job in jobs:
+                dag._reason.pop(job, None)
+            dag.workflow.iocache.deactivate()  # results may have been put in place
+            dag.workflow.async_run(dag.update_needrun())
+            dag._finished.intersection_update(finished)
+            others |= set(dag.needrun_jobs()) - stamped.keys()
+        dag._len = len(finished | dag._needrun)
+        if dag.workflow.executor_plugin is not None:
+            dag.workflow.async_run(dag.postprocess(update_needrun=False))
+
+    def drop_absent(self) -> None:
+        """Leave out of a report the jobs whose tables and figures are not there."""
+        for job in list(self._dag.jobs):
+            if any("report" in file.flags and not Path(file).exists() for file in (*job.input, *job.output)):
+                self._dag.delete_job(job, recursive=False, add_dependencies=True)
 
 
 class PlannedJob:
@@ -354,13 +453,21 @@ class PlannedJob:
 
     @property
     def is_asked_for(self) -> bool:
-        """Whether the user has forced it. Snakemake also calls a job forced if it was interrupted."""
-        if not self.is_forced:
-            return False
+        """Whether the user has forced it. Snakemake also calls a job forced if it is stale or was interrupted."""
         settings = self._dag.workflow.dag_settings
         files = {*settings.forcerun, *(settings.targets if settings.forcetargets else ())}
         is_named = not set(map(os.path.abspath, files)).isdisjoint(map(os.path.abspath, self.outputs))
         return is_named or self._job.rule in self._dag.forcerules
+
+    @cached_property
+    def targets(self) -> list[str]:
+        """The outputs that the command line asks for."""
+        is_named = self._job.rule in self._dag.targetrules
+        return [path for path in self.outputs if is_named or path in self._dag.targetfiles]
+
+    def mark_finished(self) -> None:
+        """Tell Snakemake that its outputs were put in place, though an earlier run may have been interrupted."""
+        self._dag.workflow.persistence.cleanup(self._job)
 
     @property
     def log(self) -> str | None:

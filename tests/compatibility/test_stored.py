@@ -37,13 +37,17 @@ def unfinished_configs():
     return ["stored.yaml", "unfinished.yaml", "rarely.yaml"]
 
 
+def in_ci(*releases):
+    return [pytest.param(release, marks=pytest.mark.promise) for release in releases]
+
+
 def finished_jobs(said):
     """The number of finished jobs by rule, from the output of a run."""
     return Counter(re.findall(r"^Finished jobid: \d+ \(Rule: (\w+)\)", said, re.MULTILINE))
 
 
 @pytest.fixture(
-    params=[*WITH_A_FILE_PER_SOURCE, "45200deb", "124fd536", "6019e7b7", "088b2c62", "b26a94f2", "9171a4e5"]
+    params=[*WITH_A_FILE_PER_SOURCE, "45200deb", "124fd536", "6019e7b7", "088b2c62", "b26a94f2", "9171a4e5", "151dff67"]
 )
 def release(request, tmp_path, monkeypatch):
     """The name of a release; the working directory is one that it has left."""
@@ -86,7 +90,9 @@ def test_networks_that_were_saved_whole_predict_the_same(release):
         )
 
 
-@pytest.mark.parametrize("release", ["b26a94f2", pytest.param("9171a4e5", marks=pytest.mark.promise)], indirect=True)
+@pytest.mark.parametrize(
+    "release", [pytest.param("b26a94f2", marks=pytest.mark.slow), *in_ci("9171a4e5")], indirect=True
+)
 def test_an_interrupted_benchmark_and_defense_resume(release):
     """Their checkpoints name the class of a user's module."""
     given = ["--network", "plain.py:Plain", "--weights", "plain.pth", "--left", "left", "--right", "right"]
@@ -101,7 +107,7 @@ def test_an_interrupted_benchmark_and_defense_resume(release):
 
 
 @pytest.mark.workflow
-@pytest.mark.parametrize("release", WITH_A_FILE_PER_SOURCE, indirect=True)
+@pytest.mark.parametrize("release", ["2a12016", *in_ci("f9c89cd", "f40571a")], indirect=True)
 def test_runs_go_on(release, tmp_path):
     finished = [f"{SUP}.safetensors", f"{EVALUATION}/from-own.csv", f"{EVALUATION}/from-noise.csv"]
     begun = [f"{SUPS.format('unfinished')}/sup.safetensors", WEIGHTS.format("unfinished")]
@@ -120,7 +126,9 @@ def test_runs_go_on(release, tmp_path):
 
 @pytest.mark.workflow
 @pytest.mark.parametrize(
-    "release", ["45200deb", "124fd536", "6019e7b7", "088b2c62", "b26a94f2", "9171a4e5"], indirect=True
+    "release",
+    [*in_ci("45200deb", "124fd536", "6019e7b7", "088b2c62", "b26a94f2", "9171a4e5"), "151dff67"],
+    indirect=True,
 )
 def test_a_run_with_one_file_for_all_sources_only_finishes_what_it_has_begun(release, tmp_path):
     finished = [f"{SUP}.safetensors", f"{EVALUATION}/clean.csv"]
@@ -187,3 +195,18 @@ def test_no_finished_sup_is_replaced_without_a_copy(release, tmp_path):
     for _ in range(2):
         keep_finished_sups([str(sup)], "results", dry_run=False)
     assert len(list(copy.parent.iterdir())) == 2
+
+
+@pytest.mark.workflow
+@pytest.mark.parametrize("release", ["151dff67", *in_ci("9171a4e5")], indirect=True)
+def test_errors_of_a_release_outlast_their_predictions_and_weights(release, tmp_path):
+    for file in (f"{EVALUATION}/clean_predictions.npy", TRANSFER):
+        Path(file).unlink()
+    weights = Path(WEIGHTS.format("trained")).rename("elsewhere")
+    workspace = Workspace(tmp_path)
+    assert set(finished_jobs(workspace.make(TRANSFER, config="stored.yaml"))) <= {"find_overlap", "study_table"}
+    weights.rename(WEIGHTS.format("trained"))
+    Path("more.yaml").write_text("sups: {seeds: [0, 1]}")
+    said = workspace.make(f"{EVALUATION}/perturbed.csv", config=["stored.yaml", "more.yaml"])
+    assert finished_jobs(said) == {"train_sup": 1, "evaluate_perturbed": 1}
+    assert "own: 2 perturbations, 1 of them measured before" in said

@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
+from docs.extensions.stored_runs import RUNS
 from supcore.cli.main import main
 from supcore.evaluation import labels
 from tests.configurations import REPOSITORY, merged, planned
@@ -21,7 +22,7 @@ CONFIGS = sorted(
     path.relative_to(REPOSITORY)
     for folder in ("config", "examples", "tests/workflow/config")
     for path in (REPOSITORY / folder).rglob("*.yaml")
-    if path.name not in ("config.schema.yaml", "weights.yaml") and not path.is_symlink()
+    if path.name not in ("config.schema.yaml", "weights.yaml", "experiments.yaml") and not path.is_symlink()
 )
 
 
@@ -31,6 +32,9 @@ def layers(path):
     command = re.search(r"--configfile ((?:\S+\.yaml ?)+)", header)
     if command:
         return command[1].split()
+    for files in sorted(RUNS.values(), key=len):
+        if str(path).removeprefix("config/") in files[1:]:
+            return [f"config/{file}" for file in files]
     below = re.search(r"(?:Adds to|Changes|On top of|after) (\S+\.yaml)", header)
     return [*(layers(below[1]) if below else ()), str(path)]
 
@@ -41,7 +45,7 @@ def snakemake_commands():
     for page in PAGES:
         lines += re.findall(r"`(snakemake [^`]+)`", page.read_text(encoding="utf-8"))
     found = {tuple(shlex.split(line, comments=True)[1:]) for line in lines if line.startswith("snakemake ")}
-    return sorted(c for c in found if not re.search(r"…|<|\bFILE\b|--report|--sdm", " ".join(c)))
+    return sorted(c for c in found if not re.search(r"…|<|\bFILE\b|\bNAME\b|--report|--sdm", " ".join(c)))
 
 
 @pytest.fixture(scope="module")
@@ -76,6 +80,13 @@ def test_every_configuration_can_be_planned(path, dry_run):
     dry_run("--quiet", "all", "--configfile", *layers(path))
 
 
+@pytest.mark.workflow
+@pytest.mark.slow
+@pytest.mark.parametrize("name", [name for name in RUNS if name != "released/transfer"])  # which needs ONNX files
+def test_every_experiment_can_be_planned(name, dry_run):
+    dry_run("--config", f"experiment={name}")
+
+
 # Tests of the workflow plan or run the same configurations.
 PLANNED_ELSEWHERE = (
     "--cores all",
@@ -86,14 +97,11 @@ PLANNED_ELSEWHERE = (
 )
 
 
-COMMANDS = [
-    pytest.param(command, marks=[pytest.mark.promise] if "config/claims.yaml" in command else [])
-    for command in snakemake_commands()
-    if " ".join(command) not in PLANNED_ELSEWHERE
-]
+COMMANDS = [command for command in snakemake_commands() if " ".join(command) not in PLANNED_ELSEWHERE]
 
 
 @pytest.mark.workflow
+@pytest.mark.promise
 @pytest.mark.parametrize("command", COMMANDS, ids=" ".join)
 def test_every_command_can_be_planned(command, dry_run):
     dry_run(*command)

@@ -1,14 +1,12 @@
 """What the pages conclude holds in the stored tables, however it is worded."""
 
-import re
-
 import numpy as np
 import pandas as pd
 import pytest
 from scipy import stats
 
 from docs.extensions import claim_table, paper_tables
-from docs.extensions.stored_runs import REPOSITORY, RUNS, STORED, plan_of
+from docs.extensions.stored_runs import EXPERIMENTS, REPOSITORY, RUNS, STORED, plan_of
 from supcore.reproduction.published import KEY
 from supcore.workflow.planning.paper import claimed_names, miniatures
 from tests.configurations import merged, planned
@@ -110,22 +108,17 @@ def test_the_stored_cost_of_a_defense_is_of_the_networks_and_data_sets_of_its_co
     assert set(stored["dataset"]) == set(config["evaluation"]["datasets"])
 
 
-COMMANDS = re.findall(
-    r"^# .* hours? \((\S+)\)\nsnakemake --cores all (\S+) --configfile (.+)$",
-    (REPOSITORY / "docs/how-to/reproduce.md").read_text(encoding="utf-8"),
-    re.MULTILINE,
-)
+def test_every_experiment_makes_files_that_are_stored():
+    made = [STORED / name / file.rpartition("/")[2] for name in RUNS for file in EXPERIMENTS[name]["makes"]]
+    elsewhere = {str(file.parent.relative_to(STORED)) for file in made if not file.is_file()}
+    assert elsewhere == {"released/transfer", "sensor/waves"}
 
 
-def test_every_run_that_decides_a_claim_has_a_command():
-    assert {folder for folder, _, _ in COMMANDS} >= set().union(*claim_table.EVIDENCE.values())
+OTHER_RESULTS = {"paper_psmnet", "paper_psmnet_longer", "released_eth3d", "claims/step_rule", "claims/defense"}
 
 
-@pytest.mark.parametrize(("folder", "target", "files"), COMMANDS, ids=[folder for folder, _, _ in COMMANDS])
-def test_the_command_for_a_result_has_the_networks_and_sups_of_its_stored_table(folder, target, files):
-    """test_commands.py lets Snakemake plan the same commands."""
-    assert files.split() == [f"config/{file}" for file in RUNS[folder]]
-    assert (STORED / folder / target.rpartition("/")[2]).is_file()
+@pytest.mark.parametrize("folder", sorted(OTHER_RESULTS.union(*claim_table.EVIDENCE.values(), ["distilled/adam"])))
+def test_an_experiment_has_the_networks_and_sups_of_its_stored_table(folder):
     plan = plan_of(*RUNS[folder])
     tables = [STORED / folder / f"{name}.csv" for name in ("transfer", "sampling_efficiency", "image_errors")]
     stored = pd.read_csv(next(table for table in tables if table.exists())).query("target != 'hitnet_int8'")

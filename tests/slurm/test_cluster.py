@@ -147,13 +147,13 @@ def test_errors_under_a_sup_are_those_of_a_local_run(workspace, smoke):
             assert re.search(rf" -p cpu -t {minutes} --mem {memory} .*--cpus-per-task=1 ", call), call
             assert "--gpus" not in call
 
-    # Without Snakemake's records: a job that is planned in vain keeps its SUP, and other settings replace that.
+    # Without Snakemake's records: a newer input sends no job to the queue, and other settings replace the SUP.
     record = SUP.replace(".safetensors", ".json")
     finished = workspace.read(record)
     shutil.rmtree(workspace.folder / ".snakemake")
     (workspace.folder / "results/weights/psmnet/demo.safetensors").touch()
     code, output = workspace.finish(workspace.start(SUP))
-    assert (code, len(submissions(output, "train_sup")), workspace.read(record)) == (0, 1, finished), output[-4000:]
+    assert (code, len(submissions(output, "train_sup")), workspace.read(record)) == (0, 0, finished), output[-4000:]
     code, output = workspace.finish(workspace.start(SUP, config=workspace.changed_config(sups__steps=2)))
     assert code == 0, output[-4000:]
     assert workspace.read(SUP) != smoke.read(SUP)

@@ -37,7 +37,8 @@ class Matcher(StereoNetwork):
         left, right = self.filters(left), F.pad(self.filters(right), (5, 0))
         costs = torch.cat([(left - right[..., 5 - d :][..., : left.shape[3]]).abs().mean(1, True) for d in range(6)], 1)
         likeness = F.softmax(-self.sharpness * F.avg_pool2d(costs, 3, 1, 1), 1)
-        return [(likeness * torch.arange(6.0).view(1, -1, 1, 1)).sum(1, True)]
+        rounding = float(os.environ.get("ROUNDING", 0))
+        return [(likeness * torch.arange(6.0).view(1, -1, 1, 1)).sum(1, True) * (1 + rounding)]
 """
 MODULE = f"""
 configfile: "mine.yaml"
@@ -79,6 +80,7 @@ class Project:
         self.state = {name: values[0] for name, values in CHOICES.items()}
         self.places = {"pairs": "pairs", "code": "code", "weights": "weights", "results": "results"}
         self.more = {}  # keys of the configuration
+        self.rounding = 0  # of the network's predictions, as on another kind of processor
         self.change(**state)
 
     def path(self, place):
@@ -123,6 +125,27 @@ class Project:
             "evaluation": {"datasets": {state["dataset"]: {"split": "test", "weights": ["mine"]}}},
         } | self.more
 
+    def train_in_two_stages(self, first_rate=0.001):
+        """From now on, the weights `mine` continue the weights `halfway`."""
+        self.more = {}
+        networks = self.config()["networks"]
+        networks["own"]["weights"] = {"halfway": {"train": "first"}, "mine": {"train": "second"}}
+        splits = [{"dataset": self.state["dataset"], "split": "train"}]
+        recipe = {"datasets": splits, "validation": splits, "crop_size": [16, 32], "steps": 2, "batch": 1}
+        second = recipe | {"learning_rate": 0.001, "start": {"weights": "halfway"}}
+        self.more = {
+            "networks": networks,
+            "training": {"first": recipe | {"learning_rate": first_rate}, "second": second},
+        }
+
+    def delete(self, *patterns):
+        """Files and folders among the results."""
+        for pattern in patterns:
+            paths = list(self.path("results").glob(pattern))
+            assert paths, pattern
+            for path in paths:
+                shutil.rmtree(path) if path.is_dir() else path.unlink()
+
     def placed(self, result):
         return re.sub("^results", self.places["results"], result)
 
@@ -133,7 +156,7 @@ class Project:
         """Run our Snakefile, or one with this text. The power may fail in the first `attack` or `prediction`."""
 
         def main(words):
-            os.environ.update(POWER_FAILS=power_fails, SNAKEMAKE_PROCESS=str(os.getpid()))
+            os.environ.update(ROUNDING=str(self.rounding), POWER_FAILS=power_fails, SNAKEMAKE_PROCESS=str(os.getpid()))
             cli.main(words)
 
         (self.folder / "mine.yaml").write_text(yaml.safe_dump(self.config()))
@@ -156,3 +179,8 @@ class Project:
 def optimized(said):
     """The epsilons of the SUPs that a run has taken steps for."""
     return set(map(float, re.findall(r"log: \S+_eps(0\.\d+)_seed0.log\n(?:(?!.*log: ).*\n)*?.* clipped ", said)))
+
+
+def jobs(said):
+    """The rules of the jobs that a run has finished."""
+    return sorted(re.findall(r"^Finished jobid: \d+ \(Rule: (\w+)\)", said, re.MULTILINE))

@@ -1,5 +1,6 @@
 """What a user of Snakemake does to a finished run, and what the fingerprints make of it."""
 
+import hashlib
 import json
 import os
 import re
@@ -8,12 +9,14 @@ import time
 
 import pytest
 import torch
+from safetensors.torch import load, save_file
 
 from supcore import load_pretrained
 from supcore.attack.sup.seen_pairs import tuning_hashes
+from supcore.workflow.fingerprints._contents import Contents
 from tests.unit.networks.test_differences import by_name, write_difference
 from tests.workflow.conftest import REPOSITORY
-from tests.workflow.project import MODULE, SUP, TABLE, Project, optimized
+from tests.workflow.project import MODULE, SUP, TABLE, Project, jobs, optimized, replace_quietly
 
 pytestmark = pytest.mark.workflow
 
@@ -49,11 +52,17 @@ def test_a_dry_run_names_each_change_and_writes_no_result(project):
 
 
 def test_a_job_that_is_planned_in_vain_keeps_its_result_log_and_time(project):
-    before = list(map(project.read, WORK))
-    shutil.rmtree(project.path("results") / "weights")
+    def work():
+        record = json.loads(project.read(RECORD))
+        del record["fingerprint"]["origins"]  # which follow the user's file
+        return [record, *(project.read(path) for path in WORK if path != RECORD)]
+
+    before = work()
+    weights = project.path("weights") / "mine.safetensors"
+    save_file(load(weights.read_bytes()), weights, {"the same tensors": "in other bytes"})
     project.move("code")  # whose path is in the header of the new copy
     assert f"{SUP}: is kept" in project.make(SUP, "--forcerun", "index_dataset", snakefile=MODULE)
-    assert list(map(project.read, WORK)) == before
+    assert work() == before
     assert not [*project.folder.rglob(".kept*"), *project.folder.rglob("replaced*")]
 
 
@@ -75,6 +84,35 @@ def test_records_without_a_fingerprint_are_read_from_their_provenance(project):
         (project.folder / record).write_text(json.dumps(provenance))
     planned = project.plan(SUP)
     assert (planned.rules, "no record" in planned.text) == ({}, False)
+
+
+def test_what_a_killed_job_has_written_without_its_record_is_not_kept(project):
+    project.change(steps=2)
+    project.run(SUP, power_fails="attack")
+    (project.folder / SUP).write_bytes(b"the job had come so far")
+    project.delete("../.snakemake", "replaced_sups", "evaluations")
+    assert "Changed for train_sup: its job was interrupted" in project.plan(SUP).text
+
+
+def test_a_large_file_is_read_again_if_only_its_content_has_changed(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(time, "time_ns", lambda: 2**62)  # the hash of a young file is not remembered
+    for byte in (b"a", b"b"):
+        replace_quietly(tmp_path / "large", byte * 2**18)
+        assert Contents().of("large") == hashlib.sha256(byte * 2**18).hexdigest()
+        assert list(tmp_path.glob(".snakemake/supcore/hashes/*"))
+        time.sleep(0.02)  # a tick of the file system's clock
+
+
+def test_time_stamps_plan_no_job_and_snakemake_hashes_nothing(project):
+    os.utime(project.folder / "results/weights/own/mine.safetensors")
+    assert project.plan(TABLE).rules == {}
+    records = [json.loads(file.read_text()) for file in project.folder.glob(".snakemake/metadata/*")]
+    assert {len(record["input_checksums"]) for record in records} == {0}
+    project.change(truth=3)
+    summary = project.make(TABLE, "--summary")
+    assert re.search(f"{TABLE}.*update pending", summary)
+    assert re.search(f"{SUP}.*no update", summary)
 
 
 def test_moved_files_need_no_job(project):
@@ -185,7 +223,7 @@ def test_a_renamed_data_set_keeps_its_sups_trainings_and_errors(project):
     run("mine")
     said = run("yours")
     assert not optimized(said)
-    assert "trained.safetensors: is kept" in said
+    assert "train_stereo" not in jobs(said)
     assert "own: 1 perturbations, 1 of them measured before" in said
     assert b"\nyours," in project.read(TABLE)
 

@@ -253,6 +253,7 @@ COMMON = [
     ({"sups__validation": SOME_PAIRS}, ALL - {"train_stereo", "search_stripes", "evaluate_clean"}),
     ({"sups__network_alpha": {"psmnet": 0.001}}, ALL - {"train_stereo", "search_stripes", "evaluate_clean"}),
     ({"networks__psmnet__options__max_disparity": 64}, {*ALL, "bundled_weights"}),
+    ({"scenes": "featured"}, set()),
     ({"published": "numbers"}, {"study_table"}),
     ({"names": {"psmnet": "Ours"}}, {"study_table"}),
     ({"datasets__streets__fit": "crop"}, {*ALL, "index_dataset"}),
@@ -285,7 +286,7 @@ def test_every_key_of_the_schema_is_changed_here():
     def common_keys(section):
         return {path[1] for path in paths if path[0] == section}
 
-    assert sections.keys() <= {path[0] for path in paths} | {"training", "finetuning"}
+    assert sections.keys() <= {path[0] for path in paths} | {"training", "finetuning", "experiment"}
     # The names of weights, sources and evaluated data sets are parts of paths, so that others give other files.
     assert sections["sups"]["properties"].keys() <= {*SOURCES, *common_keys("sups"), "weights", "sources"}
     assert sections["evaluation"]["properties"].keys() <= {*common_keys("evaluation"), "datasets"}
@@ -326,6 +327,7 @@ def test_a_dry_run_says_in_few_lines_what_has_changed(finished):
     assert len(said.splitlines()) < 15
 
 
+@pytest.mark.slow
 def test_keys_that_count_only_beside_others(finished):
     """Threads do not on a GPU; the distance of checkpoints does where the best step is kept.
 

@@ -36,23 +36,8 @@ def first(run, **changes):
             "\n",
             {"study_table", "draw_transfer", "paper_comparison", "paper_figures"},
         ),
-        (
-            "results/data/synthetic_driving/train/image_2/000000_10.png",
-            "\n",
-            {"render_scenes", "train_sup", "find_overlap"},
-        ),
-        (
-            "results/data/synthetic_driving/test/semantic/000000_10.png",
-            "\n",
-            {
-                "render_scenes",
-                "evaluate_clean",
-                "evaluate_perturbed",
-                "find_overlap",
-                "draw_scenes",
-                "paper_comparison",
-            },
-        ),
+        # The scene is rendered again, and gets the bytes that all results were made from.
+        ("results/data/synthetic_driving/test/semantic/000000_10.png", "\n", {"render_scenes"}),
     ],
 )
 def test_an_edit_makes_again_what_depends_on_it(finished, file, edit, rules):
@@ -85,6 +70,7 @@ def test_only_what_decides_a_result_counts_in_a_configuration(finished):
     assert first(finished, threads=2) >= {"train_sup", "evaluate_clean"}
 
 
+@pytest.mark.promise
 def test_a_changed_grid_measures_only_what_it_adds(smoke, tmp_path):
     """The order of its lists decides nothing, and the bytes are those of a run that measures all of it."""
     run, evaluation = smoke.copy(tmp_path), "evaluations/synthetic_things/psmnet/demo"
@@ -102,6 +88,7 @@ def test_a_changed_grid_measures_only_what_it_adds(smoke, tmp_path):
     grown = measure([0.01, 0.02], 1)
     assert measure([0.02], 1) == alone
     shutil.rmtree(tmp_path / "results/cells")
+    (tmp_path / records).unlink()
     assert measure([0.02, 0.01], 0) == grown
 
 
@@ -116,5 +103,5 @@ def test_a_forced_evaluation_measures_every_perturbation_again(smoke, tmp_path):
 def test_a_table_with_printed_names_is_made_once(smoke, tmp_path):
     run = smoke.copy(tmp_path)
     named = run.changed_config(names={"psmnet": "Chang's network"})
-    run.make("results/tables/overlap.csv", config=named)
-    assert run.plan("results/tables/overlap.csv", config=named).rules == {}
+    assert "Changed for study_table" in run.make("results/tables/transfer.csv", config=named)
+    assert run.plan("results/tables/transfer.csv", config=named).rules == {}

@@ -10,7 +10,7 @@ import pytest
 from supcore.attack.sup.seen_pairs import warn_of_seen_pairs
 from supcore.data.manifest import read_manifest
 from supcore.ops.convolution_kernels import convolution_backend
-from tests.workflow.conftest import is_record
+from tests.workflow.conftest import SMOKE, forked_snakemake, is_record, supcore
 
 pytestmark = pytest.mark.workflow
 
@@ -54,9 +54,18 @@ def test_a_run_says_nothing_twice_and_ends_with_the_lines_that_matter(smoke):
 
 
 def test_a_run_whose_output_goes_to_a_file_counts_its_jobs(smoke):
-    counts = re.findall(r"(\d+) of (\d+) jobs done", smoke.output.read_text())
+    counts = re.findall(r"(\d+) of (\d+) jobs done: \w", smoke.output.read_text())
     total = int(counts[-1][1])
     assert [int(done) for done, _ in counts] == list(range(1, total + 1))
+    assert "jobs done: train_sup aanet demo tile32 0.02 0" in smoke.output.read_text()
+
+
+def test_a_run_with_nothing_to_do_leaves_its_report(smoke, tmp_path):
+    report = smoke.copy(tmp_path).folder / "results/report.html"
+    written = report.stat().st_mtime_ns
+    done = forked_snakemake(tmp_path, ["run", "--configfile", str(SMOKE)], main=supcore)
+    assert (done.returncode, done.stdout.splitlines()[-1]) == (0, "Open results/report.html")
+    assert report.stat().st_mtime_ns == written
 
 
 def test_provenance_names_inputs_code_and_device(smoke):

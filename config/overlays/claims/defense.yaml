@@ -1,5 +1,5 @@
 # Changes config/claims.yaml to a review of `supcore defend` on AnyNet and RTStereoNet, which were trained on KITTI.
-#   snakemake --cores all results/claims/defense/leaderboard.json results/claims/defense/tables/{transfer,corruptions}.csv --configfile config/claims.yaml config/overlays/claims/defense.yaml
+#   snakemake --cores all --config experiment=claims/defense
 #
 # Three trainings with the command's defaults stand beside two other fine-tunings, which have ground truth and take as much
 # CPU time. Each result faces the benchmark, longer attacks up to twice its epsilon, the SUPs of all others, and sensor faults.

@@ -1,6 +1,6 @@
 # Changes defense.yaml to three trainings of AnyNet and of RTStereoNet as by `supcore defend --thorough`, and measures
 # their cost on another data set, too.
-#   snakemake --cores all results/claims/defense_thorough/tables/transfer.csv --configfile config/claims.yaml config/overlays/claims/defense.yaml config/overlays/claims/defense_thorough.yaml
+#   snakemake --cores all --config experiment=claims/defense_thorough
 
 pathvars:
   results: results/claims/defense_thorough

@@ -1,5 +1,5 @@
 # Changes config/claims.yaml to a paired test of deformable convolutions. Add the file of one network on top:
-#   snakemake --cores all results/claims/design_rtstereonet/tables/contrasts.csv --configfile config/claims.yaml config/overlays/claims/design.yaml config/overlays/claims/design_rtstereonet.yaml
+#   snakemake --cores all --config experiment=claims/design_rtstereonet
 #
 # Three arms start from the released weights, and those of one seed see the same batches: plain convolutions, learned
 # offsets, and offsets fixed at half a cell, which only blur. Explicit matching is not tested.

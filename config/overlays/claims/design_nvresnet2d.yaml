@@ -1,5 +1,5 @@
 # Completes design.yaml for ResNet-18 2D, with the second convolution of its eight blocks.
-#   snakemake --cores all results/claims/design_nvresnet2d/tables/contrasts.csv --configfile config/claims.yaml config/overlays/claims/design.yaml config/overlays/claims/design_nvresnet2d.yaml
+#   snakemake --cores all --config experiment=claims/design_nvresnet2d
 
 pathvars:
   results: results/claims/design_nvresnet2d

@@ -1,5 +1,5 @@
 # Completes design.yaml for PSMNet, with the paper's 25 layers and one seed. Only these layers and their norms learn.
-#   snakemake --cores all results/claims/design_psmnet/tables/contrasts.csv --configfile config/claims.yaml config/overlays/claims/design.yaml config/overlays/claims/design_psmnet.yaml
+#   snakemake --cores all --config experiment=claims/design_psmnet
 
 pathvars:
   results: results/claims/design_psmnet

@@ -1,6 +1,6 @@
 # Completes design.yaml for RTStereoNet, with the second convolution of its three residual blocks. Its other
 # layers have no shortcut beside them, and a blur there costs more than a point on clean images.
-#   snakemake --cores all results/claims/design_rtstereonet/tables/contrasts.csv --configfile config/claims.yaml config/overlays/claims/design.yaml config/overlays/claims/design_rtstereonet.yaml
+#   snakemake --cores all --config experiment=claims/design_rtstereonet
 
 pathvars:
   results: results/claims/design_rtstereonet

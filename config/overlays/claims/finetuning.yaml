@@ -1,5 +1,5 @@
 # Changes config/claims.yaml to claim 7: fine-tuning on SUPs protects from these, and from new ones.
-#   snakemake --cores all results/claims/finetuning/tables/claims.csv --configfile config/claims.yaml config/overlays/claims/finetuning.yaml
+#   snakemake --cores all --config experiment=claims/finetuning
 #
 # Each network is fine-tuned three times. A contrast is the percentage by which D1 falls at epsilon 0.02, with an interval
 # over trainings, the three SUPs of each side, and images. The paper's kind of attack decides: SUPs with tiles of 64 px, old

@@ -1,5 +1,5 @@
 # Changes config/claims.yaml to the paper's method at its length, beside ours: 9,000 steps of `clip` on two whole frames each.
-#   snakemake --cores all results/claims/step_rule/tables/sampling_efficiency.csv --configfile config/claims.yaml config/overlays/claims/step_rule.yaml
+#   snakemake --cores all --config experiment=claims/step_rule
 #
 # The result is D1 against the number of gradients, on the attacked network and on two others.
 

@@ -1,5 +1,5 @@
 # Changes config/claims.yaml to claim 4: tiles of 64 px transfer better than a SUP for the whole image.
-#   snakemake --cores all results/claims/tiles/tables/claims.csv --configfile config/claims.yaml config/overlays/claims/tiles.yaml
+#   snakemake --cores all --config experiment=claims/tiles
 #
 # The contrast is D1 under the tile minus D1 under the whole image, for the same network, seed and image. The claim takes
 # it after 100 steps, over all measurements on ETH3D and MiddEval3. It is also reported after 20 steps, and separately

@@ -1,6 +1,6 @@
 # Changes tiles.yaml to epsilon 0.02, at which the paper's tiles lead most. The contrasts are those of that file, but
 # only after 100 steps: the shorter SUPs decide no claim.
-#   snakemake --cores all results/claims/tiles_eps0.02/tables/claims.csv --configfile config/claims.yaml config/overlays/claims/tiles.yaml config/overlays/claims/tiles_eps0.02.yaml
+#   snakemake --cores all --config experiment=claims/tiles_eps0.02
 
 pathvars:
   results: results/claims/tiles_eps0.02

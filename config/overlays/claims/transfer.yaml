@@ -1,6 +1,6 @@
 # Changes config/claims.yaml to the paper's transfer table, and its claims 1 to 3: eight released matchers under each other's
 # SUPs, which are optimized on KITTI raw and measured on three other data sets. Takes about four hours of one core.
-#   snakemake --cores all results/tables/{transfer,claims}.csv --configfile config/claims.yaml config/overlays/claims/transfer.yaml
+#   snakemake --cores all --config experiment=claims/transfer
 #
 # Each contrast is D1 under SUPs minus D1 under noise, at epsilon 0.02, with an interval over networks, seeds and images:
 #   claim 1: each network's own SUPs on KITTI 2015;

@@ -1,6 +1,6 @@
 # Changes config/defense.yaml to what its trainings cost on clean images: on ETH3D, and on KITTI, for which all networks
 # but RAFT small were released. Make the files that `networks` names first, with config/defense.yaml alone.
-#   snakemake --cores all results/defended/cost/tables/transfer.csv --configfile config/defense.yaml config/overlays/defense/cost.yaml
+#   snakemake --cores all --config experiment=defended_cost
 
 pathvars:
   results: results/defended/cost

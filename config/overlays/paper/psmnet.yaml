@@ -1,5 +1,5 @@
 # Changes config/paper.yaml to its numbers for PSMNet, without a GPU: four epsilons, three seeds and the corruptions.
-#   snakemake --cores all results/psmnet/tables/paper_comparison.csv --configfile config/paper.yaml config/overlays/paper/psmnet.yaml
+#   snakemake --cores all --config experiment=paper_psmnet
 #
 # As in the paper, SUPs are optimized on KITTI raw, and each epsilon starts from zero. But they take 48 steps in place of
 # 14,000, and the last one counts. Every number is judged by the test and the tolerances in docs/explanation/metrics.md.

@@ -1,5 +1,5 @@
 # Changes the overlay psmnet.yaml to ten times the steps at epsilon 0.005, where its SUPs are weaker than the paper's.
-#   snakemake --cores all results/psmnet_longer/tables/transfer.csv --configfile config/paper.yaml config/overlays/paper/psmnet.yaml config/overlays/paper/psmnet_longer.yaml
+#   snakemake --cores all --config experiment=paper_psmnet_longer
 
 pathvars:
   results: results/psmnet_longer

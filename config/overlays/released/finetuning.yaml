@@ -1,6 +1,6 @@
 # Changes config/released.yaml with kitti2015.yaml on top to two defenses of AnyNet and RTStereoNet: fine-tuning on their
 # SUPs, as in the paper, and on stripes, as `supcore defend` does. Each result faces the SUPs of the released weights and new ones.
-#   snakemake --cores all --configfile config/released.yaml config/overlays/released/kitti2015.yaml config/overlays/released/finetuning.yaml
+#   snakemake --cores all --config experiment=released_finetuning
 
 pathvars:
   results: results/released_finetuning

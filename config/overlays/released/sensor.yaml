@@ -1,6 +1,6 @@
 # Changes finetuning.yaml to faults of a sensor of two gray levels, before and after `supcore defend`. The waves are those
 # with the median and the largest error of each network in sensor_waves.yaml.
-#   snakemake --cores all results/sensor/tables/corruptions.csv --configfile config/released.yaml config/overlays/released/kitti2015.yaml config/overlays/released/finetuning.yaml config/overlays/released/sensor.yaml
+#   snakemake --cores all --config experiment=sensor
 
 pathvars:
   results: results/sensor

@@ -1,6 +1,6 @@
 # Changes finetuning.yaml to a search for the interference that harms a matcher most: 29 waves of two gray levels, on five
 # frames that no result is reported on. sensor.yaml measures the choice.
-#   snakemake --cores all results/sensor_waves/tables/corruptions.csv --configfile config/released.yaml config/overlays/released/kitti2015.yaml config/overlays/released/finetuning.yaml config/overlays/released/sensor_waves.yaml
+#   snakemake --cores all --config experiment=sensor/waves
 
 pathvars:
   results: results/sensor_waves

@@ -1,6 +1,6 @@
 # Changes config/released.yaml with open_data.yaml and kitti2015.yaml on top to SUPs of five sizes, for three small networks
 # with three seeds. All SUPs take the same steps on whole frames of KITTI 2015.
-#   snakemake --cores all --configfile config/released.yaml config/overlays/released/open_data.yaml config/overlays/released/kitti2015.yaml config/overlays/released/tiles.yaml
+#   snakemake --cores all --config experiment=released_tiles
 #
 # Each is measured on the frames that it was optimized on, on other frames of KITTI 2015, and on ETH3D. A size that leads on
 # all three is easier to optimize. It generalizes better only if its lead grows from the first to the last.

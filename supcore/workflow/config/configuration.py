@@ -9,6 +9,7 @@ from supcore.errors import SupError
 from supcore.files.package_files import shipped_file
 from supcore.imports import make_own_code_importable
 from supcore.workflow.config.checks import check_plan
+from supcore.workflow.config.experiments import Experiment
 from supcore.workflow.config.own_settings import prefer_own_settings
 from supcore.workflow.config.schema import check_config_files, complete_config
 from supcore.workflow.planning.configured_files import find_places
@@ -28,6 +29,8 @@ def read_plan(config: dict[str, Any], files: Sequence[str | Path] = (), typed: I
     Raises:
         SupError: something is wrong; the message names the key.
     """
+    if config.get("experiment") is not None:
+        files = [*Experiment.named(config["experiment"])._put_below(config), *files]
     blank = check_config_files(files)
     make_own_code_importable()
     for change in prefer_own_settings(config, files):

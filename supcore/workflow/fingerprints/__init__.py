@@ -1,5 +1,5 @@
 """Make every result on disk the result of its configuration.
 
-The record beside a result has its fingerprint. ``planner`` has Snakemake plan each job whose fingerprint differs.
-``making`` lets a job keep a result whose fingerprint is equal, whatever Snakemake's reason for that job was.
+The record beside a result has its fingerprint (``_record``). ``_judge`` compares all records with today's jobs, and
+``planner`` has Snakemake run just the jobs that follow from this. ``making`` is the side of a running job.
 """

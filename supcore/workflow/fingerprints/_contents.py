@@ -18,7 +18,7 @@ from supcore.files.package_files import resolve_path
 from supcore.networks.registry import is_onnx_file
 from supcore.workflow.planning.configured_files import listed_pairs
 
-# What is there only saves time, and may be deleted between runs.
+# What is there saves time or passes between a run and its jobs. It may be deleted between runs.
 SCRATCH = Path(".snakemake/supcore")
 _LARGE_BYTES = 2**18  # a smaller file is read as quickly as its stored hash
 _SETTLED_NS = 2 * 10**9  # a younger file may change again within one tick of the file system's clock
@@ -44,7 +44,7 @@ class Contents:
         self._samples: dict[str, list[StereoSample]] = {}
 
     def of(self, path: str, stands_for: str | None = None) -> str | None:
-        """The hash of a file or folder; None if it is missing. That of a manifest is the hash of its pairs.
+        """The hash of a file or folder; None if it is absent. That of a manifest is the hash of its pairs.
 
         Args:
             path: the file or folder.
@@ -53,6 +53,10 @@ class Contents:
         if path not in self._hashes:
             self._hashes[path] = self._read(path, stands_for or path)
         return self._hashes[path]
+
+    def assume(self, path: str, digest: str | None) -> None:
+        """Let a file count with a hash that it had or will have."""
+        self._hashes[path] = digest
 
     def forget(self, path: str) -> None:
         """Look again at a file that has been written."""
@@ -105,7 +109,10 @@ class Contents:
             return None
         if is_manifest(original):
             with suppress(SupError):  # a damaged list counts by its bytes
-                return self.of_pairs(self.samples(path), original) or sha256(file)
+                return self.of_pairs(self.samples(path), original)
+        if file.name == "clean_predictions.npy":  # made again with other rounding, they stand for the first ones
+            with suppress(OSError, ValueError, KeyError, TypeError):
+                return str(read_json(Path(original).with_suffix(".json"))["replaces"][_file_hash(file)])
         return _file_hash(file, _weights_hash if Path(original).match("weights/*/*.safetensors") else sha256)
 
 
@@ -158,7 +165,7 @@ def _note_file(subject: str) -> Path:
     return SCRATCH / "hashes" / _digest(subject)[:32]
 
 
-def _note(subject: str, hashes: Mapping[str, Any]) -> None:
+def _note(subject: str, hashes: Mapping[str, Any] | None) -> None:
     with suppress(OSError):
         _note_file(subject).parent.mkdir(parents=True, exist_ok=True)
         _note_file(subject).write_text(json.dumps(hashes), encoding="utf-8")

@@ -3,7 +3,7 @@
 import os
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from itertools import zip_longest
 from pathlib import Path
 from typing import Any
@@ -20,7 +20,8 @@ from supcore.workflow.fingerprints._contents import Contents, names_in
 
 # Params that say where a job finds and keeps things. All others decide its result.
 PLACES = ("places", "checkpoint", "checkpoint_every", "clean", "kept", "command")
-FORMAT = 5
+FORMAT = 7
+UNLISTED = "cannot be listed"  # in place of the hash of pairs
 
 Files = dict[str, list[str]]  # the inputs or outputs of a job, by their names in its rule
 Hashes = dict[str, list[str | None]]  # of such files; None if a file was missing, or if nothing tells
@@ -36,6 +37,8 @@ class Record:
         outputs: its own contents.
         opened: the hashes of the files that a user's code has read, by their paths.
         selection: for a list of pairs, how they were chosen. This is compared only while their data set is absent.
+        origins: how its inputs were made, in case their own records are lost: for the hash of each job's settings, the
+            hashes of the user's files that the job has read.
         touched: whether the user has declared all this by ``--touch``, and no job has made the result so.
         doubt: why the result may not be what the record says. Every run repeats this.
         format: the number of this format.
@@ -46,6 +49,7 @@ class Record:
     outputs: Hashes = field(default_factory=dict)
     opened: dict[str, str] = field(default_factory=dict)
     selection: dict[str, Any] = field(default_factory=dict)
+    origins: dict[str, dict[str, str]] = field(default_factory=dict)
     touched: bool = False
     doubt: str = ""
     format: int = FORMAT
@@ -55,9 +59,17 @@ def files_by_name(files: Any) -> Files:
     """The paths in one of Snakemake's lists. Files without a name come first there, and are called ``files``."""
     named = {}
     for name, value in files.items():
-        named[name] = [value] if isinstance(value, str) or callable(value) else list(value)
+        named[name] = [value] if isinstance(value, str) else list(value)
     unnamed = list(files)[: len(files) - sum(map(len, named.values()))]
     return {"files": unnamed} | named if unnamed else named
+
+
+def hashes_by_path(files: Files, hashes: Hashes) -> dict[str, str | None]:
+    """The hash of each of a job's inputs or outputs."""
+    by_path: dict[str, str | None] = {}
+    for name, paths in files.items():
+        by_path.update(zip(paths, hashes.get(name, []), strict=False))
+    return by_path
 
 
 class Result:
@@ -73,6 +85,7 @@ class Result:
     Attributes:
         name: the path of its first output.
         places: the param of that name.
+        clean_errors: the input of that name. It does not count, since it follows from the other inputs and settings.
         record_file: the output ``provenance`` or, if the rule has none, a hidden file beside the first output.
     """
 
@@ -85,8 +98,11 @@ class Result:
         if isinstance(self.params.get("settings"), dict):
             self.params = self.params.pop("settings") | self.params
         self.inputs = {name: paths for name, paths in inputs.items() if paths and _counts(name, paths)}
+        if self.lists_pairs:  # its inputs only bring the pairs that it is judged by
+            self.inputs = {}
         self.outputs = {name: paths for name, paths in outputs.items() if paths and name != "provenance"}
         self.places = params.get("places", {})
+        self.clean_errors = inputs.get("clean_errors", [])
         self.has_provenance = "provenance" in outputs
         self.name = next(paths[0] for paths in outputs.values() if paths)
         hidden = Path(self.name).with_name(f".{Path(self.name).name}.json")
@@ -111,6 +127,13 @@ class Result:
         return self.params.keys() >= {"entry", "layout_options"}
 
     @property
+    def hashed_setting(self) -> str:
+        """The name of the setting that has the hash of a user's pairs or file, and is None while these are absent."""
+        if self.lists_pairs:
+            return "pairs"
+        return "content" if "file" in self.places else "own_content"
+
+    @property
     def networks(self) -> list[dict[str, Any]]:
         """The descriptions of the networks that its job builds."""
         return list(_networks_in(self.params))
@@ -124,16 +147,14 @@ class Result:
         if self.lists_pairs:
             selection = selection_of(settings.pop("entry"), settings.pop("layout_options"), self.wildcards["split"])
             settings["pairs"] = self._listed_pairs(contents)
-        # The inputs of a list only bring the pairs that it has just been judged by.
-        inputs = {} if self.lists_pairs else self.inputs
-        hashes = {name: list(map(contents.of, paths)) for name, paths in inputs.items()}
+        hashes = {name: list(map(contents.of, paths)) for name, paths in self.inputs.items()}
         return Record(fingerprint_of(settings), hashes, selection=selection)
 
     def _listed_pairs(self, contents: Contents) -> str | None:
         try:
             rows = contents.listing(self.name, self.params)
         except SupError:  # the job says why
-            return "cannot be listed"
+            return UNLISTED
         return None if rows is None else contents.of_pairs([StereoSample(**row) for row in rows], self.name)
 
     def output_hashes(self, contents: Contents, copies: Mapping[str, str] | None = None) -> Hashes:
@@ -147,11 +168,17 @@ class Result:
                     hashes[name].append(f"{len(names_in(place))} files" if Path(place).is_dir() else None)
                 else:
                     hashes[name].append(contents.of(place, stands_for=path))
+        if hashes.get("manifest") == [None] and any(hashes.get("images", ())) and Path(self.name).exists():
+            hashes["manifest"] = ["lists other images"]
         return hashes
 
     def opened_hashes(self) -> dict[str, str]:
         """What the code of its networks has read in this process, by paths that stay right when folders move."""
         hashes = {}
+        # An evaluation whose errors were all measured before builds no network.
+        if len(self.clean_errors) == len(self.networks) == 1:
+            with suppress(OSError, ValueError, KeyError, TypeError):
+                hashes = dict(read_json(Path(self.clean_errors[0]).with_suffix(".json"))["fingerprint"]["opened"])
         for network in self.networks:
             for file, digest in opened_files(network["architecture"]).items():
                 hashes[self._portable(file)] = digest
@@ -198,12 +225,13 @@ class Result:
 
     # ---- the comparison ----
 
-    def changes(self, recorded: Record, present: Record, contents: Contents) -> list[str]:
-        """Each setting or file that is not as in the record. A current result has none."""
-        if self.lists_pairs and present.settings["pairs"] is None:  # an absent data set keeps its recorded hash
-            changes = differences(recorded.settings | {"pairs": None}, present.settings)
+    def changes(self, recorded: Record, present: Record, contents: Contents, *, settings: bool = True) -> list[str]:
+        """Each file and, if ``settings`` count, each setting that is not as in the record. Absent is not changed."""
+        if not settings:
+            recorded = replace(recorded, settings=present.settings, opened={})
+        if present.settings.get(self.hashed_setting, "") is None:
+            changes = differences(recorded.settings | {self.hashed_setting: None}, present.settings)
             changes += differences(recorded.selection, present.selection)
-            changes += [f"{path} is missing" for path in self.inputs.get("unpacked", ()) if not Path(path).exists()]
         else:
             changes = differences(recorded.settings, present.settings)
         changes = [self._in_words(change) for change in changes]
@@ -215,9 +243,7 @@ class Result:
                 changes.append(f"number of {name} {len(before)} → {len(now)}")
                 continue
             for path, old, new in zip(self.inputs[name], before, now, strict=True):
-                if new is None:  # only the job can tell, once the file has been made again
-                    changes.append(f"{path} is missing")
-                elif old not in (None, new):
+                if None not in (old, new) and old != new:
                     changes.append(path)
 
         for name, digest in recorded.opened.items():
@@ -227,7 +253,6 @@ class Result:
 
         for name, hashes in present.outputs.items():
             for path, old, new in zip_longest(self.outputs[name], recorded.outputs.get(name, []), hashes):
-                # Snakemake makes a missing output if anything needs it.
                 if None not in (old, new) and old != new and not (self.lists_pairs and changes):
                     changes.append(f"{path} was altered")
         return list(dict.fromkeys(changes))
@@ -258,7 +283,7 @@ def selection_of(entry: Mapping[str, Any], layout_options: Mapping[str, Any], sp
 def _counts(name: str, paths: list[str]) -> bool:
     """Whether an input counts by its content. Folders of rendered images count through their manifests."""
     is_rendered = name.endswith("images") and all(path.split("/")[-3:-2] == ["data"] for path in paths)
-    return name != "stamp" and not is_rendered
+    return name != "clean_errors" and not is_rendered
 
 
 def _networks_in(value: Any) -> Iterator[dict[str, Any]]:

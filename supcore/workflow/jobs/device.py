@@ -1,6 +1,7 @@
 """The device that a job computes on."""
 
 import os
+import platform
 from typing import Any
 
 import torch
@@ -43,12 +44,18 @@ def prepare_device(snakemake: Any, running: Job) -> torch.device:
     running.device = {
         "type": str(device),
         "gpu": torch.cuda.get_device_name() if device.type == "cuda" else None,
+        "processor": _processor(),
         "threads": torch.get_num_threads(),
         "precision": precision,
         "deform_conv_backend": backend(str(device)) if may_deform or has_operator else None,
         "convolution_backend": convolution_backend(device) if may_use_kernels else "torch",
     }
     return device
+
+
+def _processor() -> str:
+    """The kind of processor, such as ``x86_64 AVX2``, which decides how sums are rounded."""
+    return f"{platform.machine()} {torch.backends.cpu.get_cpu_capability()}"
 
 
 def claim_device(name: str, gpus: int = 1) -> torch.device:

@@ -2,17 +2,25 @@
 
 import logging
 from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
 from typing import Any
 
 import torch
 
+from supcore.data.dataset import StereoDataset
 from supcore.evaluation.columns import NOISE
 from supcore.evaluation.conditions import noise
-from supcore.evaluation.predictions import Target
+from supcore.evaluation.predictions import Target, predict_clean
 from supcore.evaluation.study_job import StudyJob, Sup
+from supcore.files import read_json, sha256, write_json
 from supcore.networks import StereoNetwork
 from supcore.perturbation import StereoPerturbation
+from supcore.running.device import forked_random_state
 from supcore.running.progress import pair_progress
+from supcore.workflow.jobs.device import _processor
+from supcore.workflow.jobs.job_lock import lock_job
 from supcore.workflow.jobs.networks import load_network
 from supcore.workflow.jobs.pairs import load_pairs
 
@@ -22,16 +30,34 @@ _LOG = logging.getLogger("supcore")
 def load_target(snakemake: Any, device: torch.device) -> Target:
     """The attacked network, the pairs of the reported split, and where its clean predictions are."""
     files = snakemake.input
-    pairs = load_pairs(snakemake)
-    return Target(
-        network=load_network(snakemake.params.network, files.weights, device),
-        pairs=pairs,
-        clean_predictions=files.get("predictions") or snakemake.output.predictions,
-        dataset=snakemake.wildcards.dataset,
-        name=snakemake.wildcards.network,
-        progress=pair_progress(len(pairs), _LOG.info),
-        **target_options(snakemake),
-    )
+    network = load_network(snakemake.params.network, files.weights, device)
+    target = _target(snakemake, snakemake.wildcards.network, network, load_pairs(snakemake))
+    if files.get("clean_errors"):
+        return _with_predictions(target, files.clean_errors)
+    return replace(target, clean_predictions=files.get("predictions") or snakemake.output.predictions)
+
+
+def _target(snakemake: Any, name: str, network: StereoNetwork, pairs: StereoDataset) -> Target:
+    progress = pair_progress(len(pairs), _LOG.info)
+    dataset = snakemake.wildcards.dataset
+    return Target(network, pairs, dataset=dataset, name=name, progress=progress, **target_options(snakemake))
+
+
+def _with_predictions(target: Target, clean_errors: str) -> Target:
+    """The target with the predictions beside its clean errors. If they are absent, only they are made again."""
+    file = Path(clean_errors).with_name("clean_predictions.npy")
+    target = replace(target, clean_predictions=str(file))
+    with lock_job(file, work="predicting the same clean pairs"):
+        if not file.exists():
+            _LOG.info("%s: is absent; predicting the clean pairs again", file)
+            with forked_random_state(target.network.device):
+                predict_clean(target)
+            # Another processor rounds differently, which must not count as damage.
+            with suppress(OSError, ValueError, LookupError):
+                (first,) = read_json(file.with_name("clean.json"))["fingerprint"]["outputs"]["predictions"]
+                note = {"replaces": {sha256(file): first or sha256(file)}, "processor": _processor()}
+                write_json(file.with_suffix(".json"), note)
+    return target
 
 
 def target_options(snakemake: Any) -> dict[str, Any]:
@@ -58,18 +84,10 @@ def study_job(snakemake: Any, device: torch.device) -> StudyJob:
 
     def load_targets() -> Iterator[Target]:
         """Load one network after the other, because all together may need too much memory."""
-        for name, description, weights, predictions in zip(
-            params.targets, params.target_specs, files.targets, files.predictions, strict=True
-        ):
-            yield Target(
-                network=load_network(description, weights, device),
-                pairs=pairs,
-                clean_predictions=predictions,
-                dataset=snakemake.wildcards.dataset,
-                name=name,
-                progress=pair_progress(len(pairs), _LOG.info),
-                **target_options(snakemake),
-            )
+        for number, name in enumerate(params.targets):
+            network = load_network(params.target_specs[number], files.targets[number], device)
+            clean = files.get("clean_errors") or files.predictions
+            yield _with_predictions(_target(snakemake, name, network, pairs), clean[number])
 
     sups = []
     for (source, size, epsilon, seed, batch), file in zip(params.sups, files.sups, strict=True):

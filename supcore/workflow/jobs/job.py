@@ -38,6 +38,7 @@ class Job:
     log: logging.Logger
     device: dict[str, Any] | None = None
     settings: dict[str, Any] = field(default_factory=dict)
+    _making: Making | None = field(default=None, init=False, repr=False)
 
     def warn(self, warning: str) -> None:
         """Log a warning, and note it in the provenance for the tables that show this result."""
@@ -65,6 +66,7 @@ def job(snakemake: Any) -> Iterator[Job]:
     checkpoint waits while another process runs the same job. If that process has finished the job, this one ends.
     """
     gc.freeze()  # the imported libraries stay; otherwise Python searches them for garbage, above all when it ends
+    gc.set_threshold(min(gc.get_threshold()[0], 10_000))  # see supcore/__init__.py
     log_file = Path(snakemake.log[0])
     resources = getattr(snakemake, "resources", {})
     error_before = lasting_error(log_file, resources.get("attempt", 1))
@@ -93,7 +95,7 @@ def job(snakemake: Any) -> Iterator[Job]:
         lock = lock_job(checkpoint, minutes=minutes)
     try:
         with lock:
-            making = Making(snakemake) if snakemake.output else None
+            making = running._making = Making(snakemake) if snakemake.output else None
             # Snakemake deletes the outputs of a job before it starts, so another process has made those that exist.
             if checkpoint and making and making.is_in_place():
                 log.info("another run has finished this job in the meantime")

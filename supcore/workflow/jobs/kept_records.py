@@ -2,26 +2,21 @@
 
 import hashlib
 import json
-from collections.abc import Sequence
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from glob import escape
+from itertools import zip_longest
 from pathlib import Path
 from typing import Any
 
 import pandas as pd
-import torch
 
-from supcore.data.dataset import pairs_digest
-from supcore.data.file_hashes import known_contents
-from supcore.data.manifest import read_manifest
 from supcore.earlier.adapters import adapted_by
 from supcore.files import read_json, sha256, write_text
-from supcore.running.provenance import versions
 from supcore.workflow.jobs.job import Job
 from supcore.workflow.jobs.job_provenance import named_params
 
-# Other packages whose versions decide the errors.
-_PACKAGES = ("torch", "torchvision", "numpy", "opencv-python-headless", "pillow")
 # Params of the rule that do not decide the errors under one perturbation.
 _INDECISIVE_PARAMS = ("perturbations", "kept", "images")
 
@@ -29,8 +24,9 @@ _INDECISIVE_PARAMS = ("perturbations", "kept", "images")
 class KeptRecords:
     """The errors of one network on one data set, with a CSV file for each perturbation.
 
-    The name of a file is a hash of everything that decides its errors. The first line of a file is a hash of all
-    further lines, which finds damage. If somebody deletes the files, the errors are measured again.
+    The name of a file is a hash of everything that decides its errors. The processor is not among that, so the files of
+    several machines add up. The first line has a hash of the rest, which finds damage, and the device that has
+    measured them. The provenance of the job lists these devices as ``measured_on``.
 
     Args:
         snakemake: the object ``snakemake`` of the rule ``evaluate_perturbed``.
@@ -43,30 +39,33 @@ class KeptRecords:
 
     @adapted_by("results.keep_earlier_errors")
     def __init__(self, snakemake: Any, running: Job) -> None:
-        files = snakemake.input
         self._folder = Path(snakemake.params.kept)
         self._dataset = snakemake.wildcards.dataset
         self.params = named_params(snakemake)
         for name in _INDECISIVE_PARAMS:
             self.params.pop(name, None)
 
-        # What convolves changes only the rounding, and errors that were kept before there was a choice must stay valid.
-        device = dict(running.device or {})
-        device.pop("convolution_backend", None)
+        assert running._making is not None
+        self.identity = _identity(running._making.fingerprint())
+        self._device = running.device
+        self._measured_on = running.settings.setdefault("measured_on", {})
+        for folder, fingerprint in running._making.replaced():
+            with suppress(OSError, ValueError, LookupError):
+                self._take_apart(folder / Path(snakemake.output.records).name, fingerprint)
 
-        # The code counts by the param `versions`. Any change here, also of a key,
-        # makes every kept file unknown, and all errors are measured again.
-        self.identity = {
-            "params": self.params,
-            "files": [sha256(files.weights), sha256(files.predictions)],
-            "pairs": pairs_digest(read_manifest(files.manifest), known_contents(files.manifest)),
-            "device": [device, torch.backends.cpu.get_cpu_capability()],
-            "versions": versions(_PACKAGES),
-        }
-        # A file that a user's network reads, such as the threshold of a defense, need not change clean predictions.
-        with suppress(OSError, ValueError, KeyError, TypeError):
-            clean = read_json(Path(files.predictions).with_name("clean.json"))
-            self.identity["opened_files"] = sorted(clean["fingerprint"]["opened"].values())
+    def _take_apart(self, table: Path, fingerprint: Mapping[str, Any]) -> None:
+        """Keep the errors in the table that this job replaces, which may have come without these files."""
+        provenance = read_json(table.with_suffix(".json"))
+        header, *rows = table.read_text(encoding="utf-8").splitlines(keepends=True)
+        rows_by_name = defaultdict(list)
+        for row in rows:
+            rows_by_name[_name(row.split(",")[2:6])].append(row)
+        names = fingerprint["settings"]["perturbations"]
+        for name, sup_hash in zip_longest(names, fingerprint["inputs"].get("sups", [])):  # noise has no file
+            device = provenance["settings"].get("measured_on", {}).get(_name(name), provenance.get("device"))
+            path = self._folder / _file_name(name, sup_hash, _identity(fingerprint))
+            if rows_by_name[_name(name)]:
+                _write(path, "".join([header, *rows_by_name[_name(name)]]), device)
 
     def read(self, perturbation: Sequence[Any], sup: str | None) -> str | None:
         """The errors as CSV; None if there are none or the file is damaged.
@@ -83,9 +82,11 @@ class KeptRecords:
             content = path.read_text(encoding="utf-8")
         except (OSError, UnicodeDecodeError):
             return None
-        stored_hash, _, records = content.partition("\n")
-        if stored_hash != _hash(records):
+        first_line, _, records = content.partition("\n")
+        stored_hash, _, device = first_line.partition(" ")
+        if stored_hash != _hash(device + records):
             return None
+        self._measured_on[_name(perturbation)] = json.loads(device or "null")
         return _with_dataset(records, self._dataset)
 
     def write(self, perturbation: Sequence[Any], sup: str | None, records: pd.DataFrame) -> str:
@@ -96,14 +97,34 @@ class KeptRecords:
 
     def keep(self, perturbation: Sequence[Any], sup: str | None, records: str) -> None:
         """Keep errors that are CSV already."""
-        write_text(self._path(perturbation, sup), f"{_hash(records)}\n{records}")
+        _write(self._path(perturbation, sup), records, self._device)
+        self._measured_on[_name(perturbation)] = self._device
 
     def _path(self, perturbation: Sequence[Any], sup: str | None) -> Path:
         """The file of a perturbation."""
-        sup_hash = None if sup is None else sha256(sup)
-        identity = [list(perturbation), sup_hash, self.identity]
-        text = json.dumps(identity, sort_keys=True, default=str)
-        return self._folder / f"{_hash(text)}.cell"
+        return self._folder / _file_name(perturbation, None if sup is None else sha256(sup), self.identity)
+
+
+def _identity(fingerprint: Mapping[str, Any]) -> dict[str, Any]:
+    """What decides the errors under any perturbation. A change here, also of a key, makes every kept file unknown."""
+    return {
+        "settings": fingerprint["settings"] | {"perturbations": None, "wildcards": None},
+        "files": [fingerprint["inputs"]["weights"], fingerprint["inputs"]["manifest"]],
+        "opened_files": sorted(fingerprint.get("opened", {}).values()),
+    }
+
+
+def _file_name(perturbation: Sequence[Any], sup_hash: str | None, identity: Mapping[str, Any]) -> str:
+    return f"{_hash(json.dumps([list(perturbation), sup_hash, identity], sort_keys=True, default=str))}.cell"
+
+
+def _name(perturbation: Sequence[Any]) -> str:
+    return "{}/{}_eps{}/seed{}".format(*perturbation)
+
+
+def _write(path: Path, records: str, device: Mapping[str, Any] | None) -> None:
+    where = json.dumps(device, sort_keys=True)
+    write_text(path, f"{_hash(where + records)} {where}\n{records}")
 
 
 def _with_dataset(records: str, name: str) -> str:

@@ -12,7 +12,7 @@ from supcore.data.layouts.datasets import class_map
 from supcore.data.manifest import CROP
 from supcore.download.registry import load_registry
 from supcore.errors import SupError
-from supcore.files import require_regular, sha256
+from supcore.files import read_json, require_regular, sha256
 from supcore.files.package_files import SHIPPED, resolve_path
 from supcore.networks.registry import (
     NETWORKS,
@@ -72,17 +72,24 @@ def _declared_contents(key: str, paths: tuple[str, ...]) -> dict[str, list[str |
 
 
 @cache
-def _saved_options(architecture: str, path: str) -> dict[str, Any]:
-    """The options in the header of weights for a network of the library, as far as they differ from its defaults."""
+def _saved_options(architecture: str, path: str, record: str) -> dict[str, Any]:
+    """The options in the header of weights for a network of the library, as far as they differ from its defaults.
+
+    If the file is absent, the ``record`` of its converted copy tells them.
+    """
     if architecture not in NETWORKS:
         return {}
     try:
-        require_regular(resolve_path(path))
-        # By hand, since a run is planned without PyTorch and safetensors: the length of the header, and then its JSON.
-        with Path(resolve_path(path)).open("rb") as file:
-            length = int.from_bytes(file.read(8), "little")
-            entries = json.loads(file.read(length if length < _LONGEST_HEADER else 0))
-        header = json.loads(entries["__metadata__"]["supcore"])
+        if Path(resolve_path(path)).exists():
+            require_regular(resolve_path(path))
+            # By hand, since a run is planned without safetensors: the length of the header, and then its JSON.
+            with Path(resolve_path(path)).open("rb") as file:
+                length = int.from_bytes(file.read(8), "little")
+                entries = json.loads(file.read(length if length < _LONGEST_HEADER else 0))
+            header = json.loads(entries["__metadata__"]["supcore"])
+        else:
+            settings = read_json(record)["settings"]
+            header = settings.get("saved_with", settings["params"]["network"])
         saved = dict(header["options"]) if header["architecture"] == architecture else {}
     except (OSError, ValueError, KeyError, TypeError, RecursionError):  # another format; or its job says what is wrong
         return {}

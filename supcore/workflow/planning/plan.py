@@ -138,7 +138,8 @@ class Plan:
             options |= self.network_options(*start)
         options |= weights_entry.get("options", {})
         if "bundled" in weights_entry:
-            return _saved_options(self.architecture(network), weights_entry["bundled"]) | options
+            record = f"{self._shared}/weights/{network}/{weights}.json"
+            return _saved_options(self.architecture(network), weights_entry["bundled"], record) | options
         return options
 
     def built(

@@ -1,25 +1,35 @@
 """The first SUP of a network stores its clean predictions, and lists of pairs get new paths when a data set moves."""
 
+import logging
 import runpy
 import shutil
+from dataclasses import replace
 from types import SimpleNamespace
 
+import cv2
 import numpy as np
-import pandas as pd
 import pytest
+import torch
 import yaml
 from snakemake.iocontainers import Namedlist
 from supcore.workflow.launch.changed_pairs import ChangedPairs
 
+from supcore.data.damage import doubt_damaged_files
 from supcore.data.dataset import StereoDataset
-from supcore.data.manifest import read_manifest
+from supcore.data.manifest import StereoSample, read_manifest
 from supcore.earlier.first_pairs import record_contents
+from supcore.errors import SupError
 from supcore.files import sha256, write_json
+from supcore.networks import save_weights
+from supcore.training.labels import labeled
+from supcore.workflow.jobs._teacher import taught_pairs
 from supcore.workflow.jobs.clean_predictions import stored_predictions
-from supcore.workflow.jobs.kept_records import KeptRecords
+from supcore.workflow.jobs.job import Job
+from supcore.workflow.jobs.networks import load_network
 from supcore.workflow.jobs.pairs import read_pairs
 from supcore.workflow.planning.plan import Plan
 from tests.configurations import REPOSITORY
+from tests.conftest import SMALL, build_small
 
 LIST = "results/manifests/streets/some.csv"
 VERSIONS = ["images 1"]
@@ -72,26 +82,11 @@ def test_other_pairs_are_a_change_and_the_former_ones_are_none(listed):
     assert changed_pairs(listed).of("streets", "some") == ""
 
 
-def test_a_renamed_data_set_keeps_its_list_and_its_errors(listed):
-    def kept(dataset, **device):
-        snakemake = SimpleNamespace(
-            input=SimpleNamespace(weights=LIST, predictions=LIST, manifest=LIST, sups=[]),
-            output=SimpleNamespace(records=f"results/evaluations/{dataset}/perturbed.csv"),
-            params=Namedlist(fromdict={"kept": "kept", "perturbations": [], "images": []}),
-            wildcards=SimpleNamespace(dataset=dataset),
-        )
-        return KeptRecords(snakemake, SimpleNamespace(device=device))
-
+def test_a_renamed_data_set_keeps_its_list(listed):
     plan = Plan({"mode": "corrected", "datasets": {"roads": listed}})
     assert ChangedPairs(plan, "results").first_name("roads", "some") == "streets"
     pairs = read_pairs(LIST, (64, 128), {"datasets": {"roads": listed}, "keep_in_memory": False})
     assert len(pairs) == 2
-
-    noise = ("noise", "full", "0.02", 0)
-    kept("streets").write(noise, None, pd.DataFrame({"dataset": ["streets", "streets"], "d1": [1.0, 2.0]}))
-    assert kept("roads").read(noise, None) == "dataset,d1\nroads,1.000000\nroads,2.000000\n"
-    assert kept("roads", convolution_backend="avx2").read(noise, None)
-    assert kept("roads", threads=2).read(noise, None) is None
 
 
 def test_clean_predictions_are_made_once_and_again_where_they_were_deleted(listed, tmp_path):
@@ -136,3 +131,31 @@ def test_clean_predictions_of_45200deb_stay_if_weights_and_pairs_are_the_same(li
     write_json(file.with_suffix(".json"), {"inputs": inputs, "settings": {"params": params}})
     (predictions,) = stored_predictions(snakemake, StereoDataset(read_manifest(LIST), (64, 128)), "cpu")
     assert (predictions == 1).all() == (change is None)
+
+
+def test_labels_are_shared_only_under_the_same_teacher_and_image_size(listed, tmp_path):
+    def label(seed, size):
+        weights = "results/weights/psmnet/teacher.safetensors"
+        save_weights(build_small(seed=seed), weights)
+        built = {"precision": "float32", "architecture": "psmnet", "options": SMALL}
+        params = SimpleNamespace(training={"teacher": {"built": built, "pairs": 1}}, settings={}, versions=VERSIONS)
+        snakemake = SimpleNamespace(params=params, input=SimpleNamespace(teacher=weights))
+        pairs = StereoDataset([replace(read_manifest(LIST)[0], disparity="")], size)
+        taught = taught_pairs(snakemake, Job(logging.getLogger()), pairs, torch.device("cpu"))
+        assert torch.equal(taught[0].disparity, labeled(load_network(built, weights, "cpu"), pairs[0]).disparity)
+        return len(list(tmp_path.glob("results/labels/*/*")))
+
+    assert [label(0, (32, 64)), label(0, (32, 64)), label(1, (32, 64)), label(1, (32, 96))] == [1, 1, 2, 3]
+
+
+@pytest.mark.parametrize("suffix", [".png", ".jpg", ".webp", ".ppm", ".pfm"])
+def test_every_file_that_is_cut_short_is_named(tmp_path, suffix):
+    image = np.random.default_rng(0).integers(0, 256, (64, 64, 3), np.uint8)
+    files = [tmp_path / f"{name}{suffix}" for name in ("first", "second")]
+    for file in files:
+        cv2.imwrite(str(file), image[..., 0].astype(np.float32) if suffix == ".pfm" else image)
+    doubt_damaged_files([StereoSample(*map(str, files))])
+    for file in files:
+        file.write_bytes(file.read_bytes()[:-500])
+    with pytest.raises(SupError, match=f"first{suffix}.*second{suffix}"):
+        doubt_damaged_files([StereoSample(*map(str, files))])

@@ -1,0 +1,208 @@
+# The experiments behind reference_results/, by the names of their folders:
+#   snakemake --cores all --config experiment=NAME
+#
+# about:   what it measures.
+# data:    what you have to provide; other data sets and all weights are downloaded.
+# time:    a rough estimate for one core.
+# files:   its configuration, by paths from this folder. Later files override earlier ones, and yours override all.
+# makes:   its results. Tables get their figures, too.
+# shares:  another experiment, whose weights and SUPs it uses.
+
+paper_psmnet:
+  about: The paper's numbers for PSMNet, with a third party's copy of its weights
+  data: KITTI raw and 2015
+  time: 2 hours
+  files: [paper.yaml, overlays/paper/psmnet.yaml, overlays/frames/kitti_raw.yaml, ../reference_results/paper_psmnet/measured.yaml]
+  makes: [tables/paper_comparison.csv, tables/transfer.csv, tables/corruptions.csv]
+
+paper_psmnet_longer:
+  about: The same PSMNet at epsilon 0.005 with ten times the steps
+  data: KITTI raw and 2015
+  time: 1 hour
+  files: [paper.yaml, overlays/paper/psmnet.yaml, overlays/paper/psmnet_longer.yaml, overlays/frames/kitti_raw.yaml, ../reference_results/paper_psmnet/measured.yaml]
+  makes: [tables/transfer.csv]
+
+distilled:
+  about: The paper's table at epsilon 0.02, for one training of each student
+  data: KITTI raw and 2015, DrivingStereo
+  time: 4 hours
+  files: [distilled.yaml, overlays/distilled/one_seed.yaml, overlays/distilled/first_table.yaml, overlays/frames/kitti_raw.yaml]
+  makes: [tables/transfer.csv, tables/image_errors.csv, tables/offsets.csv, tables/overlap.csv]
+
+distilled/adam:
+  about: The same table with the second recipe
+  data: KITTI raw and 2015, DrivingStereo
+  time: 6 hours
+  files: [distilled.yaml, overlays/distilled/one_seed.yaml, overlays/distilled/first_table.yaml, overlays/distilled/adam.yaml, overlays/frames/kitti_raw.yaml]
+  makes: [tables/transfer.csv, tables/image_errors.csv]
+
+distilled/corruptions:
+  about: Claim 6 for the second recipe
+  data: KITTI raw and 2015, DrivingStereo
+  time: half an hour after distilled/adam
+  files: [distilled.yaml, overlays/distilled/one_seed.yaml, overlays/distilled/corruptions.yaml, overlays/distilled/adam.yaml, overlays/frames/kitti_raw.yaml]
+  makes: [tables/corruptions.csv, tables/transfer.csv, tables/image_errors.csv, tables/offsets.csv]
+  shares: distilled/adam
+
+claims/transfer:
+  about: Claims 1 to 3
+  data: KITTI raw and 2015, DrivingStereo
+  time: 4 hours
+  files: [claims.yaml, overlays/claims/transfer.yaml, overlays/frames/kitti_raw.yaml, overlays/frames/driving_stereo.yaml]
+  makes: [tables/claims.csv, tables/transfer.csv, tables/image_errors.csv, tables/overlap.csv]
+
+claims/tiles:
+  about: Claim 4 at a smaller epsilon
+  data: KITTI 2015
+  time: 4 hours
+  files: [claims.yaml, overlays/claims/tiles.yaml]
+  makes: [tables/contrasts.csv, tables/transfer.csv, tables/image_errors.csv]
+
+claims/tiles_eps0.02:
+  about: Claim 4
+  data: KITTI 2015
+  time: 3 hours
+  files: [claims.yaml, overlays/claims/tiles.yaml, overlays/claims/tiles_eps0.02.yaml]
+  makes: [tables/claims.csv, tables/contrasts.csv, tables/transfer.csv, tables/image_errors.csv]
+
+claims/finetuning:
+  about: Claim 7
+  data: KITTI 2015
+  time: 1 hour
+  files: [claims.yaml, overlays/claims/finetuning.yaml]
+  makes: [tables/claims.csv, tables/finetuning.csv, tables/transfer.csv, tables/image_errors.csv, leaderboard.json]
+
+claims/design_rtstereonet:
+  about: Claim 8 on RTStereoNet
+  data: KITTI 2015
+  time: 1 hour
+  files: [claims.yaml, overlays/claims/design.yaml, overlays/claims/design_rtstereonet.yaml]
+  makes: [tables/contrasts.csv, tables/image_errors.csv, tables/offsets.csv]
+
+claims/design_nvresnet2d:
+  about: Claim 8 on ResNet-18 2D
+  data: KITTI 2015
+  time: 5 hours
+  files: [claims.yaml, overlays/claims/design.yaml, overlays/claims/design_nvresnet2d.yaml]
+  makes: [tables/contrasts.csv, tables/image_errors.csv, tables/offsets.csv]
+
+claims/design_psmnet:
+  about: Claim 8 on PSMNet
+  data: KITTI 2015
+  time: 5 hours
+  files: [claims.yaml, overlays/claims/design.yaml, overlays/claims/design_psmnet.yaml]
+  makes: [tables/contrasts.csv, tables/image_errors.csv, tables/offsets.csv]
+
+claims/step_rule:
+  about: The step rules
+  data: KITTI 2015
+  time: 2 hours
+  files: [claims.yaml, overlays/claims/step_rule.yaml]
+  makes: [tables/sampling_efficiency.csv]
+
+claims/defense:
+  about: The defense on KITTI
+  data: KITTI 2015
+  time: 2 hours
+  files: [claims.yaml, overlays/claims/defense.yaml]
+  makes: [leaderboard.json, tables/transfer.csv, tables/corruptions.csv]
+
+claims/defense_thorough:
+  about: The thorough defense on KITTI
+  data: KITTI 2015
+  time: 2 hours
+  files: [claims.yaml, overlays/claims/defense.yaml, overlays/claims/defense_thorough.yaml]
+  makes: [tables/transfer.csv]
+
+defended_cost:
+  about: What the defended weights cost on clean images
+  data: KITTI 2015, and the weights that config/defense.yaml has trained
+  time: 15 minutes
+  files: [defense.yaml, overlays/defense/cost.yaml]
+  makes: [tables/transfer.csv]
+
+released_eth3d:
+  about: The heat map of pretrained networks on ETH3D
+  data: only downloads
+  time: 1 hour
+  files: [released.yaml, overlays/released/open_data.yaml]
+  makes: [tables/transfer.csv, tables/overlap.csv]
+
+released:
+  about: Pretrained networks under corruptions
+  data: KITTI 2015
+  time: 15 minutes
+  files: [released.yaml, overlays/released/kitti2015.yaml]
+  makes: [tables/corruptions.csv]
+
+released/transfer:
+  about: Transfer between pretrained networks, on the copies that we had
+  data: KITTI 2015 and 2012, FlyingThings3D, two files of HITNet
+  time: 2 hours
+  files: [released.yaml, overlays/released/kitti2015.yaml, overlays/released/kitti2012.yaml, overlays/released/flyingthings3d.yaml, ../reference_results/released/measured.yaml, ../reference_results/released/hitnet.yaml]
+  makes: [tables/transfer.csv, tables/overlap.csv]
+
+released_across:
+  about: SUPs of each data set on the others
+  data: KITTI 2015
+  time: 1 hour
+  files: [released.yaml, overlays/released/open_data.yaml, overlays/released/kitti2015.yaml, overlays/released/across_datasets.yaml]
+  makes: [tables/across_datasets.csv, tables/transfer.csv]
+
+released_tiles:
+  about: Sizes of tiles on pretrained networks
+  data: KITTI 2015
+  time: half an hour
+  files: [released.yaml, overlays/released/open_data.yaml, overlays/released/kitti2015.yaml, overlays/released/tiles.yaml]
+  makes: [tables/transfer.csv]
+
+released_finetuning:
+  about: Fine-tuning of pretrained networks
+  data: KITTI 2015
+  time: half an hour
+  files: [released.yaml, overlays/released/kitti2015.yaml, overlays/released/finetuning.yaml]
+  makes: [tables/finetuning.csv, tables/transfer.csv]
+
+sensor:
+  about: Faults of sensors
+  data: KITTI 2015
+  time: 15 minutes after released_finetuning
+  files: [released.yaml, overlays/released/kitti2015.yaml, overlays/released/finetuning.yaml, overlays/released/sensor.yaml]
+  makes: [tables/corruptions.csv]
+  shares: released_finetuning
+
+sensor/waves:
+  about: The search for the worst interference of a sensor
+  data: KITTI 2015
+  time: 15 minutes after released_finetuning
+  files: [released.yaml, overlays/released/kitti2015.yaml, overlays/released/finetuning.yaml, overlays/released/sensor_waves.yaml]
+  makes: [tables/corruptions.csv]
+  shares: released_finetuning
+
+demo:
+  about: The demo with its studies
+  data: none
+  time: 1 hour
+  files: [config.yaml, overlays/demo/studies.yaml]
+  makes: [tables/transfer.csv, tables/classes.csv, tables/corruptions.csv, tables/finetuning.csv, tables/per_image.csv, tables/sampling_efficiency.csv]
+
+stripes:
+  about: Stripes on the demo's networks
+  data: none
+  time: half an hour
+  files: [config.yaml, overlays/demo/stripes.yaml]
+  makes: [tables/stripes.csv]
+
+defense:
+  about: The defense on the demo's networks
+  data: none
+  time: half an hour
+  files: [config.yaml, overlays/demo/defense.yaml]
+  makes: [tables/transfer.csv]
+
+full_depth:
+  about: The robust design on rendered scenes
+  data: none
+  time: 3 hours
+  files: [robust_design.yaml, overlays/robust_design/full_depth.yaml]
+  makes: [tables/robust_design.csv, tables/transfer.csv, tables/corruptions.csv, tables/offsets.csv]

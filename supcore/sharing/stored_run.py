@@ -1,0 +1,114 @@
+"""The small files of an experiment's results in ``reference_results/``, from which another run can start.
+
+They are a results folder without images, weights and predictions. Their records decide what is current, as anywhere.
+"""
+
+import hashlib
+import json
+import re
+import shutil
+from collections.abc import Iterable, Mapping
+from pathlib import Path
+from typing import Any
+
+from supcore.files import atomic_files, atomic_folder, write_text
+from supcore.files.package_files import SHIPPED, expanded, resolve_path
+
+# The files to store, by their folders in <shared> and in <results>.
+_SHARED = {
+    "manifests": ("*/*.csv", "*/*.json"),
+    "weights": ("*/*.csv", "*/*.json"),
+    "sups": ("*/*/*/*/*.safetensors", "*/*/*/*/*.csv", "*/*/*/*/*.json"),
+}
+_RESULTS = {
+    "evaluations": ("*/*/*/*.csv", "*/*/*/*.txt", "*/*/*/*.json"),
+    "leaderboard": ("*/*/*/*.json",),
+    "tables": ("*overlap.csv", ".*overlap.csv.json"),  # the only tables that need images
+}
+
+
+class StoredRun:
+    """The stored run of an experiment.
+
+    Args:
+        config: a complete configuration with the key ``experiment``.
+        results: its folder of results.
+        shared: its folder of weights and SUPs.
+
+    Attributes:
+        folder: where the run is stored, or would be.
+    """
+
+    def __init__(self, config: Mapping[str, Any], results: str, shared: str) -> None:
+        self._config = config
+        self._places = dict.fromkeys(_SHARED, Path(shared)) | dict.fromkeys(_RESULTS, Path(results))
+        self.folder = Path("reference_results", config["experiment"], "run")
+
+    def start(self) -> bool:
+        """Copy the stored files among the results; False if none are stored, or if a run has begun there."""
+        stored = resolve_path(self.folder)
+        has_begun = any((self._places[name] / name).exists() for name in ("evaluations", "sups"))
+        if has_begun or not stored.is_dir():
+            return False
+        for name, place in self._places.items():
+            if (stored / name).is_dir() and not (place / name).exists():
+                with atomic_folder(place / name) as unfinished:
+                    for file in filter(Path.is_file, (stored / name).rglob("*")):
+                        _copy(file, unfinished / file.relative_to(stored / name))
+        return True
+
+    def write(self, tables: Iterable[str]) -> int:
+        """Store the finished work, with some tables beside it, and return the number of its files."""
+        files = {}
+        for name, patterns in (_SHARED | _RESULTS).items():
+            for pattern in patterns:
+                for file in self._places[name].glob(f"{name}/{pattern}"):
+                    if file.name.startswith(".") == pattern.startswith("."):
+                        files[file.relative_to(self._places[name])] = file
+
+        # A table that loses paths gets another hash, which the records must have. So these come last.
+        replacements = self._relative_paths()
+        with atomic_files(self.folder) as unfinished:
+            for path, file in sorted(files.items(), key=lambda item: _is_record(item[0])):
+                if file.suffix == ".safetensors":
+                    _copy(file, unfinished / path)
+                    continue
+                text = _portable(file, replacements)
+                write_text(unfinished / path, text)
+                before, after = (hashlib.sha256(each).hexdigest() for each in (file.read_bytes(), text.encode()))
+                if before != after and not _is_record(path):
+                    replacements[before] = after
+        for table in map(Path, tables):
+            write_text(self.folder.parent / table.name, _portable(table, replacements))
+        return len(files)
+
+    def _relative_paths(self) -> dict[str, str]:
+        """What replaces the absolute folders of this run, the longest first."""
+        folders = {Path.cwd(): "", SHIPPED: ""}
+        folders |= dict.fromkeys(self._places.values(), f"results/experiments/{self._config['experiment']}/")
+        folders[Path(self._config["downloads"])] = "downloads/"
+        for name, entry in self._config["datasets"].items():
+            folders[Path(expanded(entry.get("root", "")))] = f"data/{name}/"
+        replacements = {}
+        for folder in sorted(folders, key=lambda folder: -len(folder.parts)):
+            if folder.is_absolute() and folder.name:
+                replacements[f"{folder}/"] = replacements[json.dumps(f"{folder}/")[1:-1]] = folders[folder]
+        return replacements
+
+
+def _is_record(path: Path) -> bool:
+    return path.suffix == ".json" and path.name != "row.json"
+
+
+def _portable(file: Path, replacements: Mapping[str, str]) -> str:
+    """The text of a file without absolute paths. Of one outside the known folders, only the name is left."""
+    text = file.read_bytes().decode()
+    for old, new in replacements.items():
+        text = re.sub(rf"(?<![\w./-]){re.escape(old)}", new, text)
+    return re.sub(r'(?<=[",\n])/[^",\n]*/', "", text)
+
+
+def _copy(source: Path, target: Path) -> None:
+    """Copy a file without its permissions, since an installation may be read-only."""
+    target.parent.mkdir(parents=True, exist_ok=True)
+    shutil.copyfile(source, target)

@@ -1,0 +1,68 @@
+"""The key ``experiment`` names a chain of configurations in ``config/experiments.yaml``."""
+
+import os
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from supcore.errors import SupError
+from supcore.files.package_files import resolve_path
+from supcore.files.yaml_files import read_yaml
+
+_INDEX = "config/experiments.yaml"
+
+
+@dataclass(frozen=True)
+class Experiment:
+    """An entry of the index, which explains the attributes."""
+
+    name: str
+    files: list[str]
+    makes: list[str]
+    about: str = ""
+    data: str = "unknown"
+    time: str = "unknown"
+    shares: str | None = None
+
+    @classmethod
+    def named(cls, name: object) -> "Experiment":
+        """The experiment of a name.
+
+        Raises:
+            SupError: there is none; the message lists all.
+        """
+        index = resolve_path(_INDEX)
+        try:
+            known = {str(key): cls(str(key), **entry) for key, entry in read_yaml(index).items()}
+        except (OSError, ValueError, TypeError, AttributeError) as error:
+            raise SupError(f"{index}: {error}; give each experiment its files, and what it makes") from None
+        if str(name) not in known:
+            lines = [
+                f"  {each.name}: {each.about}. Data: {each.data}. One core: {each.time}" for each in known.values()
+            ]
+            raise SupError("\n".join([f"config key experiment: {name!r} is not in {_INDEX}; choose one of", *lines]))
+        return known[str(name)]
+
+    @property
+    def pathvars(self) -> dict[str, str]:
+        """Its folders, as the key of that name has them."""
+        folders = {kind: f"{kind}/experiments/{self.name}" for kind in ("results", "logs", "benchmarks")}
+        if self.shares:
+            folders["shared"] = f"results/experiments/{self.shares}"
+        return folders
+
+    def _put_below(self, config: dict[str, Any]) -> list[Path]:
+        """Merge its files below a user's settings, in place, and return their paths."""
+        from snakemake.utils import update_config
+
+        files = [resolve_path(Path(os.path.normpath(Path("config", file)))) for file in self.files]
+        merged: dict[str, Any] = {}
+        for file in files:
+            try:
+                update_config(merged, read_yaml(file))
+            except (OSError, ValueError, AttributeError) as error:
+                raise SupError(f"{file}: {error}; correct this file, or {self.name} in {_INDEX}") from None
+        merged["pathvars"] = self.pathvars
+        update_config(merged, config)
+        config.update(merged)
+        return files

@@ -1,0 +1,164 @@
+"""Finished work outlasts absent files, other machines, mistakes and other runs."""
+
+import json
+import re
+import shutil
+
+import pytest
+import yaml
+
+from tests.workflow.conftest import REPOSITORY, forked_snakemake
+from tests.workflow.project import MODULE, SUP, TABLE, Project, jobs, optimized
+
+pytestmark = [pytest.mark.workflow, pytest.mark.promise]
+
+WEIGHTS = "results/weights/own/mine.safetensors"
+EVALUATION = "results/evaluations/mine/own/mine"
+ERRORS = f"{EVALUATION}/perturbed.csv"
+
+
+@pytest.fixture(scope="module")
+def finished(tmp_path_factory):
+    project = Project(tmp_path_factory.mktemp("finished"))
+    project.train_in_two_stages()
+    project.make(TABLE)
+    return project.folder
+
+
+@pytest.fixture
+def project(finished, tmp_path):
+    project = Project(shutil.copytree(finished, tmp_path / "project", ignore=shutil.ignore_patterns(".snakemake")))
+    project.train_in_two_stages()
+    return project
+
+
+@pytest.mark.parametrize("absent", [["weights/*/*.safetensors", "**/*.npy"], ["weights", "sups", "manifests"]])
+def test_absent_files_are_not_made_again_unless_what_made_them_has_changed(project, absent):
+    table = project.read(TABLE)
+    project.delete(*absent, "tables/transfer.csv")
+    project.train_in_two_stages(first_rate=0.01)
+    assert project.plan(TABLE).rules["train_stereo"] == 2
+    project.train_in_two_stages()
+    project.change(training_image=1)
+    assert project.plan(TABLE).rules["train_stereo"] == 2
+    project.change(training_image=0)
+    shutil.rmtree(project.path("pairs"))
+    assert jobs(project.make(TABLE)) == ["study_table"]
+    assert project.read(TABLE) == table
+
+
+def test_the_plan_warns_of_absent_work_that_a_new_job_needs(project):
+    project.delete("weights/own/mine.*")
+    project.change(epsilons=(0.02, 0.05))
+    said = project.plan(TABLE).text
+    assert "1 finished training is made again." in said
+    assert "1 finished SUP is made again if earlier jobs change the inputs" in said
+
+
+def test_another_processor_measures_only_new_cells(project):
+    rows = project.read(TABLE).splitlines()
+    record = project.folder / EVALUATION / "perturbed.json"
+    record.write_text(re.sub('"processor": "[^"]+"', '"processor": "the first"', record.read_text()))
+    project.delete("**/*.npy", "cells", "weights/own/halfway.*", "manifests")
+    project.rounding = 1e-4
+    project.change(epsilons=(0.02, 0.05))
+    said = project.make(TABLE)
+    assert jobs(said) == ["evaluate_perturbed", "index_dataset", "index_dataset", "study_table", "train_sup"]
+    assert set(rows) < set(project.read(TABLE).splitlines())
+    devices = json.loads(record.read_text())["settings"]["measured_on"]
+    of_the_first = {name for name, device in devices.items() if device["processor"] == "the first"}
+    assert (len(devices), of_the_first) == (4, {"own/tile16_eps0.02/seed0", "noise/tile16_eps0.02/seed0"})
+    assert project.plan(TABLE).rules == {}
+
+
+def test_a_training_comes_back_after_a_file_was_tried_in_its_place(project):
+    before = project.read(WEIGHTS)
+    project.delete("weights/own/halfway.*")
+    project.more = {}
+    assert "1 finished training is made again" in project.make(WEIGHTS)
+    project.train_in_two_stages()
+    assert project.plan(TABLE).rules == {}
+    assert project.read(WEIGHTS) != before
+    assert jobs(project.make(TABLE)) == []
+    assert project.read(WEIGHTS) == before
+    assert (project.folder / WEIGHTS).with_suffix(".csv").exists()
+
+
+def test_a_failed_job_leaves_the_finished_result(project):
+    results = [SUP, f"{EVALUATION}/clean.csv"]
+    before = list(map(project.read, results))
+    shutil.rmtree(project.path("pairs"))
+    assert project.run(*results, "--force", "--keep-going", snakefile=MODULE).returncode != 0
+    assert list(map(project.read, results)) == before
+    assert project.plan(TABLE).rules == {}
+
+
+def test_a_file_that_comes_out_differently_stops_the_run(tmp_path):
+    project = Project(tmp_path)
+    project.make(SUP)
+    record = tmp_path / SUP.replace("safetensors", "json")
+    content = json.loads(record.read_text())
+    content["fingerprint"]["inputs"]["weights"] = ["as converted by another version"]
+    record.write_text(json.dumps(content))
+    project.delete("weights")
+    stopped = project.run(SUP, WEIGHTS)
+    assert (stopped.returncode, f"differs from the file behind {SUP}" in stopped.stdout) == (1, True)
+    assert optimized(project.make(SUP))
+
+
+def test_a_sup_that_another_run_has_replaced_is_not_measured(project):
+    other_run = f'onstart:\n    shell("echo >> {SUP}")\n'
+    stopped = project.run(ERRORS, "--force", snakefile=MODULE + other_run)
+    assert (stopped.returncode, f"{SUP}: has changed since this run was planned" in stopped.stdout) == (1, True)
+
+
+def test_a_rule_without_a_stamp_gets_its_absent_input_and_runs_once(project):
+    snakefile = (
+        f'{MODULE}rule copy:\n    input: "{ERRORS}"\n    output: "copy.csv"\n    shell: "cp {{input}} {{output}}"\n'
+    )
+    project.delete("evaluations/**/perturbed.csv", "weights/own/halfway.*")
+    assert project.plan(TABLE, "copy.csv", "--until", "evaluate_perturbed", snakefile=snakefile).rules == {
+        "evaluate_perturbed": 1
+    }
+    assert jobs(project.make("copy.csv", snakefile=snakefile)) == ["copy", "evaluate_perturbed"]
+    assert project.plan("copy.csv", snakefile=snakefile).rules == {}
+
+
+def test_a_report_has_the_results_that_are_there(project):
+    project.make("--report", "report.html")
+    assert b"transfer.md" in project.read("report.html")
+
+
+def test_a_stored_experiment_is_a_place_to_start(tmp_path):
+    def run(folder, *arguments):
+        options = ["--snakefile", str(REPOSITORY / "Snakefile"), "--cores", "1", "--config", "experiment=tiny"]
+        finished = forked_snakemake(folder, [*arguments, *options])
+        assert finished.returncode == 0, finished.stdout[-3000:]
+        return finished.stdout
+
+    first = Project(tmp_path / "first", test_frames="1:")  # one frame overlaps, so a table has its path
+    index = {"tiny": {"files": ["tiny.yaml"], "makes": ["tables/transfer.csv"]}}
+    (first.folder / "config").mkdir()
+    (first.folder / "config/experiments.yaml").write_text(yaml.safe_dump(index))
+    (first.folder / "config/tiny.yaml").write_text(yaml.safe_dump(first.config()))
+    elsewhere = {"datasets": {"mine": {"root": str(first.path("pairs"))}}, "pathvars": {"results": f"{tmp_path}/out"}}
+    (first.folder / "here.yaml").write_text(yaml.safe_dump(elsewhere))
+    assert "measures nothing" not in run(first.folder, "store_results", "--configfile", "here.yaml")
+    for file in first.folder.glob("reference_results/**/*.*"):
+        assert file.is_dir() or tmp_path.name.encode() not in file.read_bytes(), file
+
+    clone = tmp_path / "clone"
+    for name in ("config", "code", "reference_results"):
+        shutil.copytree(first.folder / name, clone / name)
+    said = run(clone)
+    assert (jobs(said), "This run measures nothing" in said) == (["all", "draw_transfer", "study_table"], True)
+    table = clone / "results/experiments/tiny/tables/transfer.csv"
+    assert table.read_bytes() == first.read("reference_results/tiny/transfer.csv")
+
+    Project(clone)  # the pairs and the weights arrive
+    (clone / "more.yaml").write_text(yaml.safe_dump({"networks": {"theirs": first.config()["networks"]["own"]}}))
+    said = run(clone, TABLE, "--configfile", "more.yaml")
+    assert (jobs(said).count("train_sup"), "own: 1 perturbations, 1 of them measured before" in said) == (1, True)
+    said = run(clone, TABLE, "--forcerun", "evaluate_clean")
+    assert ("train_sup" in jobs(said), "own: 1 perturbations, 0 of them measured before" in said) == (False, True)
+    assert table.read_bytes() == first.read("reference_results/tiny/transfer.csv")

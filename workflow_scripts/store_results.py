@@ -1,0 +1,12 @@
+"""Store the tables of an experiment, and the small files of its results with their records."""
+
+from supcore.errors import SupError
+from supcore.sharing.stored_run import StoredRun
+from supcore.workflow.jobs.job import job
+
+with job(snakemake) as running:
+    if not snakemake.config.get("experiment"):
+        raise SupError("store_results: only an experiment can be stored; add --config experiment=NAME")
+    stored = StoredRun(snakemake.config, **snakemake.params.places)
+    tables = [path for path in snakemake.input if not path.endswith(".png")]
+    running.log.info("%d files are in %s", stored.write(tables), stored.folder)
