@@ -7,7 +7,7 @@ RUN := $(BIN)/supcore run
 # Tests reuse the memory that they have freed, in large pages; the large volumes of the parity tests fault less often.
 PYTEST := GLIBC_TUNABLES=glibc.malloc.mmap_max=0:glibc.malloc.trim_threshold=4000000000:glibc.malloc.hugetlb=1 \
 	$(BIN)/python -m pytest -n auto
-# Modules are compiled when they are first imported, see `install`.
+# Modules are compiled when they are first imported, see envs/install.py.
 unexport PYTHONDONTWRITEBYTECODE
 # For `make real`, `make released` and `make paper`: REAL_FRAMES is a folder with data sets such as KITTI 2015, or one of
 # them as its archive unpacks. WEIGHTS is a folder with copies of released weights. This links both, and prints the
@@ -17,8 +17,10 @@ OWN_FILES = $(BIN)/python -m supcore.workflow.launch.own_files $@ "$$REAL_FRAMES
 
 .PHONY: demo real released paper studies smoke rehearsal quick test test-all test-cpus bench check docs keys names result-tables audit lock clean
 
-demo: $(VENV)/ready
-	$(RUN)
+demo:
+	@echo "The demo attacks six miniature networks. It downloads no data, and takes 3 to 7 minutes on two cores."
+	@$(MAKE) --silent --no-print-directory $(VENV)/ready
+	@$(BIN)/python -m supcore.cli._demo
 
 real: $(VENV)/ready
 	@frames=$$($(OWN_FILES)) && $(RUN) --configfile config/real.yaml $$frames
@@ -46,11 +48,11 @@ rehearsal: $(VENV)/ready
 
 # For contributors, after every change: the fast tests, in a minute or two.
 quick: $(VENV)/ready
-	$(PYTEST) -q -m "not (thorough or equipment or real or slow)" tests/unit
+	$(PYTEST) -q -m "not (thorough or equipment or promise or real or slow)" tests/unit
 
 # All tests that need nothing but Python and take seconds each.
 test: $(VENV)/ready
-	$(PYTEST) -m "not (equipment or gpu or promise or real or slow or slurm)" --durations 15
+	@$(PYTEST) -q -rfE --disable-warnings -m "not (equipment or gpu or promise or real or slow or slurm)"
 
 # All tests, or a part of them: make test-all PART="-m slow tests/docs"
 test-all: $(VENV)/ready
@@ -121,33 +123,14 @@ audit: $(VENV)/ready $(VENV)-tools/ready
 	$(VENV)-tools/bin/pip-audit $(addprefix --requirement ,$(wildcard envs/*.lock)) --no-deps --disable-pip --progress-spinner off --format json \
 		| $(PYTHON) .ci/audit.py
 
-# Install the exact versions of a lock, checked by hash, in an environment. Locks have all dependencies.
-# Compiling all their modules would take as long as the rest, and most are never imported.
-install = $(1)/bin/python -m pip install --quiet --require-hashes --no-deps --no-build-isolation --no-compile --requirement $(2).lock
-
-# An environment with pip and setuptools, which build packages without a wheel.
-define new_environment
-	$(PYTHON) -m venv $(1)
-	$(call install,$(1),envs/build)
-endef
-
-# The environment: exact versions, then this package. pip uses one core, so the lock is divided among three.
-# The large libraries are imported once, so that the first jobs do not all compile them.
 $(VENV)/ready: envs/build.lock envs/requirements.lock pyproject.toml
-	$(PYTHON) -c 'import sys; sys.exit(not (3, 11) <= sys.version_info < (3, 15) and "The pinned versions need Python 3.11 to 3.14: make PYTHON=python3.13 demo")'
-	$(call new_environment,$(VENV))
-	awk '/^[a-z]/ {part = /^(nvidia-|triton==)/ ? "cuda" : /^torch==/ ? "torch" : "others"} part {print > ("$(VENV)/" part ".lock")}' envs/requirements.lock
-	printf 'cuda\ntorch\nothers\n' | xargs -P 3 -I PART $(call install,$(VENV),$(VENV)/PART)
-	PYTHONWARNINGS=ignore $(BIN)/python -m pip install --quiet --no-deps --no-build-isolation --editable .
-	printf 'torch._dynamo,torchvision\nsympy,snakemake.cli,seaborn,scipy.stats,skimage,cv2,pydantic.dataclasses,supcore.cli.main\n' \
-		| xargs -P 2 -I MODULES $(BIN)/python -c 'import MODULES'
-	touch $@
+	@$(PYTHON) envs/install.py $(VENV) requirements
+	@touch $@
 
 # The documentation and the tools for releases have environments of their own.
 $(VENV)-docs/ready $(VENV)-tools/ready: $(VENV)-%/ready: envs/build.lock envs/%.lock
-	$(call new_environment,$(VENV)-$*)
-	$(call install,$(VENV)-$*,envs/$*)
-	touch $@
+	@$(PYTHON) envs/install.py $(VENV)-$* $*
+	@touch $@
 
 # Pin the version ranges of pyproject.toml for every system, from the oldest supported Python on. Versions stay while
 # their range allows them; `make lock LOCK=--upgrade` takes the newest of all packages,

@@ -1,5 +1,6 @@
 """Stereoscopic universal perturbations: networks, attack, evaluation and reporting."""
 
+import gc
 import os
 import sys
 from typing import TYPE_CHECKING
@@ -20,7 +21,11 @@ __all__ = ["StereoPerturbation", "UniversalAttack", "accelerate", "load_pretrain
 # core busy: with two processes of two threads on two cores, a prediction takes fifty times longer.
 os.environ.setdefault("OMP_WAIT_POLICY", "PASSIVE")
 
-__version__ = "0.7.0"  # as in pyproject.toml; with `--sdm conda` the package is not installed, and has no metadata
+# A job of the workflow is about to import large libraries, which make many objects and no garbage. `job` lowers this.
+if hasattr(getattr(sys.modules.get("__main__"), "snakemake", None), "rule"):
+    gc.set_threshold(200_000)
+
+__version__ = "0.8.0.dev0"  # as in pyproject.toml; with `--sdm conda`, no installed package has metadata
 
 __getattr__ = lazy_names(__name__)
 

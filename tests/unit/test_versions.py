@@ -2,6 +2,7 @@
 
 import json
 import re
+import runpy
 import subprocess
 import sys
 import tomllib
@@ -39,7 +40,7 @@ EXTRAS = PROJECT["project"]["optional-dependencies"]
 GROUPS = PROJECT["dependency-groups"]
 COMMON = [ranges for extra, ranges in EXTRAS.items() if extra not in GROUPS]
 RANGES = {"requirements": sum(COMMON, PROJECT["project"]["dependencies"]), **GROUPS}
-INSTALLERS = ["Makefile", ".ci/run", "envs/Dockerfile", "envs/apptainer.def", "envs/environment.yaml"]
+INSTALLERS = [".ci/run", "envs/Dockerfile", "envs/apptainer.def", "envs/environment.yaml"]
 
 
 def pinned(lock):
@@ -94,6 +95,13 @@ def test_nothing_is_installed_without_hashes(file):
         locked = re.search(r"--require-hashes .*--requirement \S+\.lock", command)
         assert locked or "--no-deps --no-build-isolation --editable ." in command, command
         assert "--no-build-isolation" in command or re.search(r"(build|browser|zoo)\.lock", command), command
+
+
+def test_the_parts_of_the_lock_have_every_line_of_it(tmp_path):
+    lock = REPOSITORY / "envs/requirements.lock"
+    parts = runpy.run_path(str(REPOSITORY / "envs/install.py"))["divide"](lock, tmp_path)
+    lines = "".join(file.read_text() for file in parts.values()).splitlines()
+    assert (len(parts), sorted(lines)) == (3, sorted(line for line in lock.read_text().splitlines() if line[0] != "#"))
 
 
 SCRIPT = REPOSITORY / ".ci/audit.py"

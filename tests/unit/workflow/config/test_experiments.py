@@ -1,0 +1,64 @@
+"""A name stands for a chain of configurations, below the user's own settings."""
+
+import shutil
+
+import pytest
+
+from supcore.cli._demo import runs_only_a_part
+from supcore.data.indexing import index_pairs
+from supcore.errors import SupError
+from supcore.workflow.config.configuration import read_plan
+from tests.configurations import REPOSITORY
+
+
+def test_own_settings_win_and_results_get_the_folder_of_the_name():
+    plan = read_plan({"experiment": "distilled/corruptions", "seed": 7})
+    assert (plan.config["seed"], plan.config["sups"]["steps"]) == (7, 32)
+    assert plan.config["pathvars"]["results"] == "results/experiments/distilled/corruptions"
+    assert plan.config["pathvars"]["shared"] == "results/experiments/distilled/adam"
+
+
+def test_an_unknown_name_lists_all_with_their_data_and_time():
+    with pytest.raises(
+        SupError, match=r"(?s)'distiled' is not in.*claims/transfer: .*DrivingStereo. One core: 4 hours"
+    ):
+        read_plan({"experiment": "distiled"})
+
+
+def test_a_whole_kitti_raw_gives_the_pairs_of_our_excerpt(tmp_path):
+    for drive, count in {1: 3, 2: 12, 5: 2, 9: 1}.items():
+        for camera in (2, 3):
+            folder = tmp_path / f"2011_09_26/2011_09_26_drive_000{drive}_sync/image_0{camera}/data"
+            folder.mkdir(parents=True)
+            for frame in range(count):
+                (folder / f"{frame:010}.png").touch()
+    frames = read_plan({"experiment": "paper_psmnet"}).config["datasets"]["kitti_raw"]["splits"]["train"]
+    whole = index_pairs("kitti_raw", tmp_path).rows
+    assert index_pairs("kitti_raw", tmp_path, frames).rows == whole[:13] + whole[15:17]
+    shutil.rmtree(tmp_path / "2011_09_26/2011_09_26_drive_0005_sync")
+    with pytest.raises(SupError, match="no pairs in a folder '2011_09_26_drive_0005_sync/'"):
+        index_pairs("kitti_raw", tmp_path, frames)
+
+
+def test_students_outlast_the_data_set_that_only_validates_them(caplog):
+    without = read_plan({"experiment": "distilled/adam", "datasets": {"driving_stereo": None}})
+    assert without.networks == read_plan({"experiment": "distilled/adam"}).networks
+    assert "training.first is trained without its validation on driving_stereo" in caplog.text
+
+
+def test_a_step_size_on_top_of_the_spectral_rule_of_an_overlay_asks_for_a_rule():
+    with pytest.raises(SupError, match=r"sups.alpha in --config: .*paper/psmnet.yaml.*add sups.step_rule"):
+        read_plan({"experiment": "paper_psmnet", "sups": {"alpha": 0.001}})
+
+
+def test_the_demo_never_shrinks_a_table_or_an_edited_grid(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    config, table = tmp_path / "config/config.yaml", tmp_path / "results/tables/transfer.csv"
+    for file in (config, table):
+        file.parent.mkdir(parents=True)
+    shutil.copy(REPOSITORY / "config/config.yaml", config)
+    for row, is_part in {"aanet,0.01,0": False, "aanet,0.02,1": False, "aanet,0.02,0": True}.items():
+        table.write_text(f"source,epsilon,seed\nnone,,\n{row}\n")
+        assert runs_only_a_part() == is_part
+    config.write_text(config.read_text().replace("[0.02, 0.01]", "[0.02, 0.01, 0.005]"))
+    assert not runs_only_a_part()
