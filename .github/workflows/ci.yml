@@ -24,7 +24,7 @@ jobs:
       fail-fast: false
       matrix:
         target: [test]
-        python: ["3.11", "3.12", "3.13"]
+        python: ["3.11", "3.12", "3.13", "3.14"]
         system: [ubuntu-latest]
         include:
           - {target: quick, python: "3.11", system: macos-latest}

@@ -30,7 +30,7 @@ jobs:
       - run: .ci/run
       - run: apt-get update && apt-get install -y clang libomp-dev g++-aarch64-linux-gnu qemu-user
         if: always()
-      - run: make test-all PART='-m "slow or slurm" --durations 30'
+      - run: make test-all PART='--durations 30'
         if: always()
       # The numbers of other processors.
       - run: make test-cpus
@@ -38,7 +38,7 @@ jobs:
       # Whether the newest Snakemake can be admitted.
       - run: |
           .venv/bin/python -m pip install --quiet --no-deps --upgrade --target newest snakemake
-          PYTHONPATH=newest .venv/bin/python -m pytest tests/workflow/test_snakemake_internals.py
+          PYTHONPATH=newest .venv/bin/python -m pytest tests/workflow/test_snakemake_internals.py tests/workflow/test_travel.py
         if: always()
         continue-on-error: true
       # Vulnerabilities become known after a commit, and their database may be out of reach, so this only reports.

@@ -91,6 +91,7 @@ def test_a_page_needs_no_other_file_and_fits_the_screen(open_tab, results, tmp_p
 
 
 @pytest.mark.parametrize("width", [1400, 390])
+@pytest.mark.slow
 def test_the_open_leaderboard_fits_the_screen_and_sorts_by_each_epsilon(browser, tmp_path, width):
     supcore("leaderboard", "reference_results/benchmark/open_data.json", "-o", tmp_path / "board.html")
     with browser.new_context(viewport={"width": width, "height": 900}, offline=True) as context:

@@ -65,7 +65,12 @@ def test_interval_starts(golden, key, low, high, count):
 
 # The third has the gradients of DeepPruner and of the deformable PSMNet, and its prediction is compared below.
 @pytest.mark.parametrize(
-    "name", ["deeppruner", "deeppruner_fast", pytest.param("psmnet_deform25_patchmatch", marks=pytest.mark.slow)]
+    "name",
+    [
+        pytest.param("deeppruner", marks=pytest.mark.promise),
+        "deeppruner_fast",
+        pytest.param("psmnet_deform25_patchmatch", marks=pytest.mark.slow),
+    ],
 )
 def test_published_network_given_the_samples(golden, give_samples, name):
     """Each search chooses the release's samples, and from those follow its outputs, loss and image gradients."""
@@ -81,6 +86,7 @@ def test_published_network_given_the_samples(golden, give_samples, name):
 
 
 @pytest.mark.parametrize("name", NOISE_SEED)
+@pytest.mark.promise
 def test_prediction_at_an_odd_size_given_the_samples(golden, give_samples, name):
     shares = give_samples(name, 248, 264)
     disparity = published(name).predict(*pair(248, 264, 2), noise=noise(name, 248, 264))

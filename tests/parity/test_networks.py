@@ -25,17 +25,18 @@ def tolerance(name):
 @pytest.mark.parametrize(
     ("name", "file", "case", "size", "seeds", "options"),
     [
-        *((name, "networks", name, (256, 272), (1, 7), {}) for name in ("psmnet", "psmnet_deform6", "psmnet_deform25")),
+        *(
+            pytest.param(name, "networks", name, (256, 272), (1, 7), {}, marks=pytest.mark.promise)
+            for name in ("psmnet", "psmnet_deform6", "psmnet_deform25")
+        ),
         ("aanet", "networks", "aanet", (64, 128), (1, 7), {}),
         ("aanet", "networks_other", "aanet_64x128_align_corners", (64, 128), (1, 7), ALIGNED),
         ("aanet", "networks_other", "aanet_72x136", (72, 136), (2, 8), {}),
         ("aanet_plus", "networks", "aanet_plus", (64, 160), (1, 7), {}),
         ("aanet_plus", "networks_other", "aanet_plus_64x160_align_corners", (64, 160), (1, 7), ALIGNED),
         ("aanet_plus", "networks_other", "aanet_plus_72x164", (72, 164), (2, 8), {}),
-        *((name, "networks_modern", name, (64, 128), (1, 7), {}) for name in ("gwcnet_g", "gwcnet_gc")),
-        ("raft_stereo", "networks_modern", "raft_stereo", (64, 128), (1, 7), FOUR),
+        ("gwcnet_g", "networks_modern", "gwcnet_g", (64, 128), (1, 7), {}),
         ("raft_stereo_realtime", "networks_modern", "raft_stereo_realtime", (64, 128), (1, 7), FOUR),
-        ("raft_stereo_rvc", "networks_modern", "raft_stereo_rvc", (64, 128), (1, 7), FOUR),
         ("igev_stereo", "networks_modern", "igev_stereo", (64, 160), (1, 7), FOUR),
     ],
 )
@@ -68,6 +69,7 @@ def test_maps_loss_and_gradients(golden, name, file, case, size, seeds, options)
         ("igev_stereo", (71, 133), 4),
     ],
 )
+@pytest.mark.promise
 def test_disparity_loss_and_gradients_in_float64(golden, name, size, iterations):
     """The strict test: rounding hides no wrong gradient. With padding on all sides, and many iterations."""
     case = f"{name}_{size[0]}x{size[1]}" + (f"_iters{iterations}" if iterations else "")

@@ -42,7 +42,7 @@ def frames(workspace, manifest):
     return [int(pair.left[-13:-7]) for pair in read_manifest(workspace.folder / manifest)]
 
 
-@pytest.mark.promise
+@pytest.mark.slow
 def test_the_paper_runs_to_its_end_and_explains_every_published_number(workspace):
     workspace.check("paper")
     assert frames(workspace, "results/manifests/kitti2015/validation.csv") == [f for f in FRAMES_2015 if f >= 160]
@@ -82,6 +82,7 @@ def test_what_goes_on_top_of_it_does_so_too(workspace, name):
         assert not optimized
 
 
+@pytest.mark.promise
 def test_without_the_drive_a_run_names_every_missing_file_before_its_first_job(workspace):
     whole_paper = workspace.folder / "whole_paper.yaml"
     class_maps = {"segmentation": f"./{WITHOUT_DRIVE['downloads']}/kitti_segmentation/pred_{{frame}}.npy"}

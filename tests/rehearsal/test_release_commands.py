@@ -55,6 +55,7 @@ def workspace(tmp_path_factory):
 
 
 @pytest.mark.parametrize(("on_top", "files"), ROWS)
+@pytest.mark.slow
 def test_nothing_is_computed_that_the_command_does_not_ask_for(request, workspace, on_top, files):
     on_top = [OVERLAYS / name if (OVERLAYS / name).exists() else name for name in on_top]
     planned = workspace.plan(*files, config=[PAPER, *on_top]).rules

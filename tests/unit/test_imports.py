@@ -10,6 +10,7 @@ import pytest
 from supcore.imports import code_of
 
 
+@pytest.mark.promise
 def test_only_the_page_of_a_leaderboard_needs_the_extra_which_is_then_named(tmp_path):
     program = """
 import sys

@@ -36,7 +36,7 @@ def test_every_rule_with_a_script_has_the_environment():
     assert text.count('"../envs/jobs.yaml"') == text.count("    script:\n") > 30
 
 
-@pytest.mark.promise
+@pytest.mark.slow
 def test_the_transfer_table_is_made_from_snakemake_alone(tmp_path):
     if not shutil.which("micromamba"):
         pytest.skip("needs micromamba, to install conda")

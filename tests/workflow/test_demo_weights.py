@@ -34,6 +34,7 @@ def pairs(tmp_path_factory):
 
 
 @pytest.mark.parametrize("name", NETWORKS)
+@pytest.mark.slow
 def test_bundled_weights_are_accurate(pairs, name):
     entry = CONFIG["networks"][name]
     network = build_network(name, **entry["options"])

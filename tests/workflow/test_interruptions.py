@@ -13,7 +13,7 @@ from supcore.perturbation import StereoPerturbation
 from tests.conftest import wait_until
 from tests.workflow.conftest import Workspace, is_record
 
-pytestmark = [pytest.mark.workflow, pytest.mark.promise]
+pytestmark = [pytest.mark.workflow, pytest.mark.slow]
 
 SUP = "sups/psmnet/demo/tile32_eps0.02/seed0/sup.safetensors"
 JOB = "train_sup/psmnet/demo/tile32_eps0.02_seed0"
@@ -39,6 +39,7 @@ def waits(log):
     return log.exists() and "running the same job; waiting for it to finish" in log.read_text()
 
 
+@pytest.mark.promise
 def test_a_run_waits_for_another_and_goes_on_where_that_was_killed(share):
     steps = {"sups__steps": 3 * EVERY, "sups__checkpoint_every": EVERY}
     alone, here, there = (

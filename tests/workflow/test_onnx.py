@@ -12,6 +12,7 @@ pytestmark = pytest.mark.workflow
 SUP = "results/sups/deployed/exported/tile32_eps0.02/seed0/sup"
 
 
+@pytest.mark.promise
 def test_it_needs_no_weights_and_a_changed_file_makes_its_results_again(workspace):
     file = workspace.folder / "model.onnx"
     export(match, [COLOR, COLOR], file)

@@ -78,6 +78,7 @@ def rows(run, path):
     return list(csv.DictReader(run.read(path).decode().splitlines()))
 
 
+@pytest.mark.promise
 def test_every_network_stands_in_the_tables_of_studies(run):
     for study in (CORRUPTIONS, TILE_SHIFT):
         assert {row["target"] for row in rows(run, study)} == TARGETS
@@ -125,6 +126,7 @@ def test_a_layout_lists_its_pairs(run):
         ("block_matching", {"untrained_weights": 1, "evaluate_clean": 1, "evaluate_study": 2}),  # it is not imported
     ],
 )
+@pytest.mark.promise
 def test_editing_one_re_runs_its_jobs_and_no_others(run, module, jobs):
     file = run.folder / f"mine/{module}.py"
     text = file.read_text()
@@ -144,7 +146,7 @@ if os.environ.get("ZOO") == "all":
     FAMILIES += ["crestereo", "foundation-stereo", "igev-plusplus", "unimatch"]
 
 
-@pytest.mark.promise
+@pytest.mark.slow
 def test_each_family_is_attacked_corrupted_and_ranked(workspace):
     pytest.importorskip("stereo_matching", reason="pip install --no-deps -r envs/zoo.lock")
     random = {"weights": {"random": {"untrained": True}}}

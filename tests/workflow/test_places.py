@@ -40,6 +40,7 @@ def git(folder, *arguments):
     return subprocess.run(command, capture_output=True, text=True, check=True).stdout.strip()
 
 
+@pytest.mark.promise
 def test_a_module_from_a_snapshot_gives_the_same_bytes_on_one_core(elsewhere, smoke, tmp_path_factory):
     """The snapshot is the workflow as it is now, in a repository of its own. All files go below the prefix."""
     snapshot = tmp_path_factory.mktemp("snapshot")

@@ -158,6 +158,7 @@ def run(tmp_path_factory):
     return workspace
 
 
+@pytest.mark.promise
 def test_they_stand_in_the_table_without_any_optimization(run):
     rows = list(csv.DictReader(run.read("results/tables/transfer.csv").decode().splitlines()))
     assert {row["source"] for row in rows} == {"none", "noise", "theirs"}

@@ -16,7 +16,7 @@ from tests.docs.blocks import blocks
 from tests.rehearsal.trees import write_kitti
 from tests.workflow.conftest import REPOSITORY, SMOKE
 
-pytestmark = pytest.mark.promise
+pytestmark = pytest.mark.slow
 
 TABLE = "results/tables/transfer.csv"
 
@@ -65,6 +65,7 @@ def run(command, folder):
     return done.stdout + done.stderr
 
 
+@pytest.mark.promise
 def test_it_holds_every_file_of_the_folders_that_it_ships(shipped):
     found = {str(file.relative_to(shipped)) for file in shipped.rglob("*") if file.is_file() and file.suffix != ".pyc"}
     parts = {Path(file).parts[0] for file in found}

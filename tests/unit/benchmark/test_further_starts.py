@@ -24,6 +24,7 @@ def test_the_views_of_a_moved_scene_match_at_its_reference(move):
     assert moved.right.roll(4 + move, dims=3)[..., 10:30].equal(left[..., 10:30])
 
 
+@pytest.mark.slow
 def test_the_matching_costs_alone_lead_a_network_too_near_on_another_scene():
     network = load_pretrained("raft_stereo", "demo")
     pairs = held_out((96, 192))

@@ -258,6 +258,7 @@ def test_wrong_settings_are_refused_before_any_work(pairs, tmp_path):
     assert not CALLS
 
 
+@pytest.mark.promise
 def test_interruptions_change_no_byte_even_for_a_random_network(pairs, tmp_path):
     network = Locked()
     network.draws = 0.5

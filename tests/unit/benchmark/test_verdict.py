@@ -116,6 +116,7 @@ def test_the_universal_perturbations_have_many_periods():
     assert max(widths.values()) <= 3
 
 
+@pytest.mark.slow
 def test_a_filter_against_one_period_is_seen_through(little_effort):
     assert benchmark(defenses.Comb(), little_effort, effort=0.01)["worst"] > 30
 

@@ -201,6 +201,7 @@ def test_a_seed_changes_the_stripes_behind_the_fixed_list(pairs, monkeypatch):
 
 
 # ---- interruptions ---------------------------------------------------------------------------------------------------
+@pytest.mark.promise
 def test_an_interruption_costs_the_running_attack_and_changes_no_byte(pairs, tmp_path):
     """Also for a network that takes PyTorch's own random numbers."""
     network = Recorder()
@@ -268,6 +269,7 @@ def test_a_log_gets_the_time_left_by_the_speed_so_far():
 
 
 # ---- the command -----------------------------------------------------------------------------------------------------
+@pytest.mark.promise
 def test_each_network_gets_its_own_attacks_and_a_finished_one_is_not_attacked_again(tmp_path, monkeypatch):
     def command(file, *names):
         networks = [word for name in names for word in ("--network", f"{__name__}:{name}")]

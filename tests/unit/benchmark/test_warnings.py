@@ -48,11 +48,13 @@ def warnings_for(network):
     return {warning.partition(":")[0] for warning in row["warnings"]}
 
 
+@pytest.mark.promise
 def test_steep_stairs_get_all_warnings_of_a_failed_attack():
     deserved = {"weak white-box attack", "gradient on few pixels", "unsteady gradient", "misleading gradient"}
     assert warnings_for(Cliffs()) == deserved
 
 
+@pytest.mark.slow
 def test_a_very_sharp_softmax_gets_its_warning():
     assert "vanishing gradient" in warnings_for(defenses.Cool())
 

@@ -20,6 +20,7 @@ def little_effort(monkeypatch):
     monkeypatch.setattr(attacks, "PATTERNS", 1)
 
 
+@pytest.mark.slow
 def test_the_warning_about_a_hidden_gradient_is_printed(tmp_path):
     file = tmp_path / "verdict.json"
     lines = supcore(*BENCHMARK, "--network", DEFENSE, *HELD_OUT, "--image-size", "96x192", "-o", file).splitlines()

@@ -162,6 +162,7 @@ class Indifferent(Toy):
         return 0 * output.disparity.mean()
 
 
+@pytest.mark.slow
 def test_a_network_as_people_write_it_is_trained_the_same_way_twice(tmp_path):
     truth = changed_truth(tmp_path, lambda truth, number: truth * (number != 1))
     files = [tmp_path / "a.safetensors", tmp_path / "b.safetensors"]
@@ -223,6 +224,7 @@ def test_of_too_many_pairs_the_header_records_those_that_were_trained_on(tmp_pat
     assert read_tensors(made)[1]["seen_pairs"] == searched_pairs_header(samples)["seen_pairs"]
 
 
+@pytest.mark.slow
 def test_a_thorough_training_is_longer_and_has_stripes_also_with_ground_truth(tmp_path):
     assert default_settings(build_toy(), is_thorough=True)["steps"] == 4 * default_settings(build_toy())["steps"]
     common = ("defend", *TOY, *SHORT, *TRUTH, "--clean-share", 0)
@@ -233,6 +235,7 @@ def test_a_thorough_training_is_longer_and_has_stripes_also_with_ground_truth(tm
     assert "--thorough" in header["command"]
 
 
+@pytest.mark.promise
 def test_without_ground_truth_it_checks_its_work_and_says_when_it_has_done_harm(tmp_path):
     harmful = ("--image-size", "64x64", "--steps", 3, "--learning-rate", 0.03)
     said = run("defend", *DEMO, *PAIRS, *harmful, "-o", tmp_path / "a.safetensors").output

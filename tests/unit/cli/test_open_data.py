@@ -120,6 +120,7 @@ def test_the_open_leaderboard_has_the_scenes_of_make_released():
     assert scenes == open_data.SCENES
 
 
+@pytest.mark.promise
 def test_one_option_puts_a_network_among_the_released_ones_with_the_command_that_repeats_it(
     cache, tmp_path, monkeypatch
 ):

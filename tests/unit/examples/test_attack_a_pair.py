@@ -10,7 +10,7 @@ from supcore.files.package_files import SHIPPED
 NOTEBOOK = json.loads((SHIPPED / "examples" / "attack_a_pair.ipynb").read_text(encoding="utf-8"))
 
 
-@pytest.mark.promise
+@pytest.mark.slow
 def test_the_notebook_runs_and_the_sup_beats_noise(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     matplotlib.use("Agg")

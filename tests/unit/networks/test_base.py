@@ -84,6 +84,7 @@ def scenes(tmp_path_factory):
 
 
 @pytest.mark.parametrize("name", ["psmnet", "psmnet_deform25", "aanet", "raft_stereo"])
+@pytest.mark.slow
 def test_bfloat16_changes_trained_networks_by_less_than_a_twentieth_of_a_pixel(scenes, name):
     """The documented tolerance: 0.05 px on average, 0.1 points of D1. Measured: 0.01 px, 0.01 points."""
     left, right, truth = scenes

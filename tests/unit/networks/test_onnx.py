@@ -405,7 +405,7 @@ def test_commands_take_the_file_and_results_have_its_hash_and_conventions(matche
     assert "only ONNX files are read; convert it by tf2onnx" in refused("benchmark", "--network", "model.tflite")
 
 
-@pytest.mark.promise
+@pytest.mark.slow
 def test_the_benchmark_of_an_export_agrees_with_that_of_its_network(tmp_path, monkeypatch):
     """The section of the manual: PyTorch's own exporter on the network as it is, and no options of the file.
 
@@ -436,6 +436,7 @@ SHORT = {
 
 
 @pytest.mark.parametrize("name", SHORT)
+@pytest.mark.slow
 def test_our_networks_export_as_they_are(name, tmp_path):
     import onnxruntime
 
@@ -447,6 +448,7 @@ def test_our_networks_export_as_they_are(name, tmp_path):
     assert np.abs(found - network.predict(*views).numpy()).mean() < 1e-3
 
 
+@pytest.mark.slow
 def test_a_program_of_torch_export_has_the_gradient_of_its_network(small_network, images):
     """In float64: in float32, rounding differs between processors."""
     network = small_network.double()

@@ -52,6 +52,7 @@ def test_every_name_of_the_package_leads_to_a_network(zoo):
 @pytest.mark.parametrize(
     ("name", "count"), [("crestereo", 20), ("igev-plusplus", 5), ("s2m2", 1), ("unimatch", 7), ("foundation-stereo", 2)]
 )
+@pytest.mark.slow
 def test_an_attack_sees_the_prediction_and_the_iterations_before_it(zoo, name, count):
     """While the layers stay in evaluation mode: batch norm neither uses the images' statistics nor learns them."""
     network = built(name, **({"num_iters": 2} if count in (2, 5) else {}))

@@ -165,7 +165,7 @@ def test_the_variable_chooses_the_implementation(monkeypatch):
         backend()
 
 
-@pytest.mark.promise
+@pytest.mark.slow
 def test_cuda_kernels_compile_and_link(tmp_path):
     """For sm_80, sm_90 and PTX, with the same script as at first use; needs no GPU."""
     if torch.version.cuda is None:

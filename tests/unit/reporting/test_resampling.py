@@ -55,6 +55,7 @@ def test_the_reduction_of_a_mean_ends_where_the_paired_t_test_rejects():
 
 
 @pytest.mark.parametrize("spreads", [(8, 0, 0), (0, 8, 0), (0, 0, 8)], ids=["sources", "targets", "pairs"])
+@pytest.mark.slow
 def test_intervals_of_transfer_cover_the_true_effect_wherever_the_networks_differ(spreads):
     random = np.random.default_rng(0)
     covered = []

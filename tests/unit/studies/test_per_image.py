@@ -52,6 +52,7 @@ def evaluated(job, folder, **settings):
     return study, study.table([folder / "records.csv"], {}, None, seed=0)
 
 
+@pytest.mark.slow
 def test_snapshots_are_in_the_table_and_drawn(job, published, tmp_path):
     study, table = evaluated(job, tmp_path, attacks=["ifgsm", "fgsm", "stripes"], steps=4, snapshots=[2])
     errors = table[table["reference"] == "clean"].set_index(["attack", "steps"])["d1_mean"]

@@ -21,7 +21,7 @@ from supcore.training import train_stereo
 from supcore.training.processes import run_processes
 from tests.conftest import wait_until
 
-pytestmark = pytest.mark.promise
+pytestmark = pytest.mark.slow
 
 # Of weights and statistics after two steps that move weights by 2e-3: rounding only.
 TOLERANCE = {"atol": 1e-6, "rtol": 1e-5}

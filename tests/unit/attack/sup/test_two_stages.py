@@ -55,6 +55,7 @@ def test_the_steps_of_the_second_stage_shrink_evenly_from_twice_epsilon(toy_netw
     assert lengths == pytest.approx([0.04, 0.03, 0.02, 0.01])
 
 
+@pytest.mark.slow
 def test_it_beats_as_many_spectral_steps(network, pairs, clean):
     square = run(UniversalAttack(network, StereoPerturbation((48, 48), SIZE, 0.02)), pairs, 16, clean)
     tall = run(TwoStageAttack(network, StereoPerturbation((96, 48), SIZE, 0.02), steps=16), pairs, 16, clean)

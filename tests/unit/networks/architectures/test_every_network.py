@@ -117,6 +117,7 @@ UNUSED = {
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("name", [*RICHEST[:-1], "mccnn"])  # semi-global matching jumps
+@pytest.mark.slow
 def test_training_reaches_every_weight_and_lowers_the_loss(name):
     network = untrained(name).train()
     wide = F.interpolate(random_pair(8, 10, batch=2)[0], scale_factor=8, mode="bilinear")

@@ -112,7 +112,7 @@ class Loads(StereoNetwork):
 
 class Builds(Loads):
     def __init__(self):
-        super().__init__()
+        StereoNetwork.__init__(self)
         options = {"base_channels": 8, "block_counts": (1, 2, 1, 1), "pooling_sizes": (16, 8, 4, 2)}
         self.inner = build_network("psmnet", max_disparity=32, **options)
 """
