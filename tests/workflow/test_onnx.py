@@ -24,3 +24,16 @@ def test_it_needs_no_weights_and_a_changed_file_makes_its_results_again(workspac
 
     export(lambda *views: match(*views) + 0.01, [COLOR, COLOR], file)
     assert workspace.plan(f"{SUP}.safetensors", config=config).rules["train_sup"] == 1
+
+
+@pytest.mark.promise
+def test_a_released_file_is_fetched_again_once_a_job_reads_it(workspace):
+    export(match, [COLOR, COLOR], workspace.folder / "copy")
+    (workspace.folder / "weights.yaml").write_text("weights: {released.onnx: {first: {path: copy}}}")
+    network = {"architecture": "released.onnx", "weights": {"demo": {"registry": "first"}}}
+    config = workspace.changed_config(networks__deployed=network, weights_registry="weights.yaml")
+    weights, errors = "weights/deployed/demo.safetensors", "evaluations/synthetic_things/deployed/demo/clean.csv"
+    workspace.make(f"results/{weights}", config=config)
+    (workspace.folder / "results/downloads/deployed/demo.checkpoint").unlink()
+    assert workspace.plan(f"results/{weights}", config=config).rules == {}
+    assert "download_weights" in workspace.make(f"results/{errors}", config=config)

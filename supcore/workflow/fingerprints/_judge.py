@@ -59,8 +59,8 @@ class Judge:
             return [_UNKNOWN]
         if step.recorded.doubt and self._call.only_touches:
             return [step.recorded.doubt]
-        if stored is None and self._is_contradicted(step):
-            return ["the settings that later results have recorded for it"]
+        if stored is None:
+            return ["the settings that later results have recorded for it"] if self._is_contradicted(step) else []
         return self._differences(step, step.recorded, step.present)
 
     def _differences(self, step: Step, recorded: Record, present: Record) -> list[str]:
@@ -69,7 +69,7 @@ class Judge:
         for path, maker in step.makers.items():
             if maker.recorded is not None or maker.listed_pairs or not self._settings_count:
                 continue
-            if not recorded.origins and Shelf(maker.result).kind:
+            if not recorded.origins and (Shelf(maker.result).kind or maker.lacks_source):  # of an earlier release
                 self._tell(f"Warning: {path} is absent, and {_UNKNOWN}; if its settings have changed, ask for it")
             elif not maker.is_origin_of(recorded, self.contents):
                 changes.append(f"how {path} is made")

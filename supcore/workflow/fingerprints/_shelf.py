@@ -117,7 +117,7 @@ class Shelf:
         for copy in self.copies():
             record, first, *_ = map(Path, self.places(copy).values())
             if self._of_other_rules and copy != own_copy and first.exists() and _took_work(record):
-                if not _is_ours(record):  # what the user or an earlier release has made is never deleted
+                if not is_made_by_job(record):  # what the user or an earlier release has made is never deleted
                     continue
                 replaced += 1
                 if replaced <= MOST_REPLACED:
@@ -144,7 +144,7 @@ def _took_work(record: Path) -> bool:
         return record.with_suffix(".safetensors").exists()
 
 
-def _is_ours(record: Path) -> bool:
+def is_made_by_job(record: Path) -> bool:
     """Whether a job of this workflow has written a record, with its fingerprint."""
     try:
         return bool(read_json(record).keys() >= {"fingerprint", "artifacts"})

@@ -72,9 +72,15 @@ class Step:
         return None if pairs == UNLISTED else pairs
 
     @property
+    def lacks_source(self) -> bool:
+        """Whether the user's pairs or weights that it is made from are absent."""
+        name = self.result.hashed_setting
+        return name != "own_content" and self.present.settings.get(name) is None
+
+    @property
     def lacks_pairs(self) -> bool:
         """Whether it lists the pairs of an absent data set."""
-        return self.result.lists_pairs and self.present.settings.get("pairs") is None
+        return self.result.lists_pairs and self.lacks_source
 
     @property
     def is_quickly_made(self) -> bool:
@@ -149,6 +155,9 @@ def steps_to_run(steps: Mapping[str, Step], others: Iterable[PlannedJob]) -> set
         for step in dict.fromkeys(steps.values()):
             follows = not changing.isdisjoint(chain(*step.result.inputs.values()))
             is_needed = not step.absent.isdisjoint(needed) or not step.absent.isdisjoint(step.job.targets)
+            if step.result.name in needed and any("path" in network["options"] for network in step.result.networks):
+                # The weights of a released ONNX network only stand for its download, which their users read.
+                is_needed |= not all(map(os.path.exists, step.result.inputs.get("checkpoint", ())))
             if step.changes or step.is_asked_for or follows or is_needed:
                 running.add(step)
                 needed.update(step.job.inputs)

@@ -13,7 +13,7 @@ from supcore.errors import SupError
 from supcore.workflow.fingerprints._contents import _note, _recall
 from supcore.workflow.fingerprints._judge import Judge
 from supcore.workflow.fingerprints._record import Record, hashes_by_path
-from supcore.workflow.fingerprints._shelf import Shelf
+from supcore.workflow.fingerprints._shelf import Shelf, is_made_by_job
 from supcore.workflow.fingerprints._steps import Step, steps_to_run
 from supcore.workflow.snakemake_internals import LOGGER, Invocation, PlannedJob, refusal
 
@@ -74,7 +74,8 @@ class Planner:
         decisions = {}
         for job in jobs:
             step = self._steps[job.outputs[0]]
-            if step.changes or step.is_asked_for or step not in self._unfinished:
+            is_only_absent = step.absent and not step.changes and not step.is_asked_for  # which Snakemake sees itself
+            if step not in self._unfinished or not is_only_absent:
                 decisions[job] = step in self._unfinished
         return decisions
 
@@ -213,7 +214,9 @@ class Planner:
 def _forget(step: Step) -> None:
     """Do for ``--delete-all-output`` what Snakemake does not know of."""
     shelf = Shelf(step.result)
-    shelf.retire()
     shelf.tidy()
+    if shelf.kind and not is_made_by_job(step.result.record_file):  # the user has put it there
+        shelf.put(None)
+    shelf.retire()
     if not step.result.has_provenance:
         step.result.record_file.unlink(missing_ok=True)
