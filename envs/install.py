@@ -71,9 +71,10 @@ def install(folder: Path, name: str) -> None:
         return
     parts = divide(Path("envs/requirements.lock"), folder)
     run_together("installing", {part: [*pinned, str(file)] for part, file in parts.items()})
-    run_together("installing", {"supcore": [*pip, "--editable", "."]})
-    code = "import gc; gc.disable(); import {}"
-    run_together("preparing", {part: [python, "-c", code.format(names)] for part, names in LARGE_LIBRARIES.items()})
+    commands = {"supcore": [*pip, "--editable", "."]}
+    for part, names in LARGE_LIBRARIES.items():
+        commands[part] = [python, "-c", f"import gc; gc.disable(); import {names}"]
+    run_together("preparing", commands)
 
 
 if __name__ == "__main__":

@@ -6,6 +6,7 @@ import subprocess
 import sys
 from contextlib import suppress
 from pathlib import Path
+from threading import Thread
 
 from supcore.files.package_files import shipped_file
 from supcore.files.yaml_files import read_yaml
@@ -38,22 +39,22 @@ def runs_only_a_part() -> bool:
 
 def _show_first_errors() -> None:
     """Print the errors of one miniature on the bundled streets, under a bundled SUP."""
-    print(
-        "A first look: the miniature PSMNet on four rendered streets, under a SUP that comes with supcore.", flush=True
-    )
     command = [sys.executable, "-m", "supcore", "evaluate", "--network", "psmnet", "--weights", "demo"]
     for kind in ("left", "right", "disparity"):
         command += [f"--{kind}", f"resources/streets/{kind}"]
     command += ["--sup", "resources/benchmark_sups/psmnet_tile48_norm002.safetensors"]
-    subprocess.run(command, env=os.environ | {"SUPCORE_CONV_BACKEND": "torch"}, check=False)  # compiles no kernels
-    print("\nNow the demo makes its own SUPs, and measures six networks under each.", flush=True)
+    without_kernels = os.environ | {"SUPCORE_CONV_BACKEND": "torch"}  # which take half a minute to compile
+    errors = subprocess.run(command, env=without_kernels, capture_output=True, text=True, check=False).stdout
+    if errors:  # otherwise the run names the fault
+        print(f"\nWhile the demo makes its own SUPs, here is what a bundled one does to a miniature PSMNet:\n{errors}")
+        sys.stdout.flush()
 
 
 def _main() -> None:
     from supcore.cli.main import main
 
     if not _TABLE.exists():
-        _show_first_errors()
+        Thread(target=_show_first_errors, daemon=True).start()
     if not runs_only_a_part():
         main(["run"])
     try:

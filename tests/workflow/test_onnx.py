@@ -30,10 +30,15 @@ def test_it_needs_no_weights_and_a_changed_file_makes_its_results_again(workspac
 def test_a_released_file_is_fetched_again_once_a_job_reads_it(workspace):
     export(match, [COLOR, COLOR], workspace.folder / "copy")
     (workspace.folder / "weights.yaml").write_text("weights: {released.onnx: {first: {path: copy}}}")
-    network = {"architecture": "released.onnx", "weights": {"demo": {"registry": "first"}}}
-    config = workspace.changed_config(networks__deployed=network, weights_registry="weights.yaml")
-    weights, errors = "weights/deployed/demo.safetensors", "evaluations/synthetic_things/deployed/demo/clean.csv"
+    network = {"architecture": "released.onnx", "weights": {"theirs": {"registry": "first"}}}
+    config = workspace.changed_config(
+        networks__deployed=network,
+        weights_registry="weights.yaml",
+        sups__weights=["demo", "theirs"],
+        evaluation__datasets={"synthetic_things": {"split": "test", "weights": ["demo", "theirs"]}},
+    )
+    weights, errors = "weights/deployed/theirs.safetensors", "evaluations/synthetic_things/deployed/theirs/clean.csv"
     workspace.make(f"results/{weights}", config=config)
-    (workspace.folder / "results/downloads/deployed/demo.checkpoint").unlink()
+    (workspace.folder / "results/downloads/deployed/theirs.checkpoint").unlink()
     assert workspace.plan(f"results/{weights}", config=config).rules == {}
     assert "download_weights" in workspace.make(f"results/{errors}", config=config)
