@@ -505,6 +505,10 @@ weights:
       sha256: 5aa5a24e
       options: {align_corners: false}
       corrected: {align_corners: true}
+    distilled:
+      student: {path: resources/distilled_weights/aanet.safetensors, sha256: "189601f2033bf531932676afbca28575"}
+      parameters: 3931676
+      trained_on: {kitti2015: ":", middeval3: ":"}  # the first through its teacher
 
   # Not in the paper; the original authors' weights.
   aanet_plus:

@@ -196,7 +196,7 @@ def _released_weights(
 ) -> Iterator[Finding]:
     """Check the weights of the named networks; without names, of those that are on the disk. Downloads nothing."""
     from supcore.download import load_registry
-    from supcore.download.obtain import find_copy
+    from supcore.download.obtain import own_copies
 
     registry = load_registry(shipped_file(REGISTRY))
     listed = [name for name, entries in registry.weights.items() if weights in entries]
@@ -207,7 +207,7 @@ def _released_weights(
     on_disk = []
     for name, entry in entries.items():
         is_downloaded = any((downloads / origin.file.name).exists() for origin in entry.origins)
-        if entry.path or is_downloaded or find_copy(entry, downloads):
+        if entry.path or not entry.origins or is_downloaded or own_copies(entry, downloads):
             on_disk.append(name)
 
     for name in networks or on_disk or listed:

@@ -41,7 +41,7 @@ def write_releases(folder: Path) -> None:
     members: dict[str, dict[str, bytes]] = {}
     for network, entries in registry.weights.items():
         for name, entry in entries.items():
-            if network not in OPTIONS:
+            if network not in OPTIONS or entry.tensors or entry.student:
                 continue
             content = checkpoint(network, entry.options, derived_seed(0, entry.origins[0].member or name))
             for origin in entry.origins:

@@ -6,8 +6,11 @@ import yaml
 from safetensors.torch import save_file
 
 from supcore import load_pretrained
+from supcore.data import read_disparity, read_pair
 from supcore.download import load_registry
 from supcore.errors import SupError
+from supcore.files.package_files import shipped_file
+from supcore.metrics import d1_error
 from supcore.networks.loading.students import _pack, _tensors_hash
 from tests.conftest import SMALL, build_small
 
@@ -73,3 +76,11 @@ def test_a_changed_bit_of_a_student_is_noticed(states, tmp_path):
     (tmp_path / "packed").write_bytes(content)
     with pytest.raises(SupError, match="packed: lacks the tensors of psmnet/distilled"):
         load()
+
+
+def test_the_shipped_aanet_matches_a_street_without_any_download(tmp_path):
+    left, right, truth = (
+        shipped_file(f"resources/streets/{kind}/street_0.png") for kind in ("left", "right", "disparity")
+    )
+    disparity = load_pretrained("aanet", "distilled", cache=tmp_path).predict(*read_pair(left, right))
+    assert d1_error(disparity, torch.from_numpy(read_disparity(truth))[None, None]) < 15
