@@ -440,6 +440,13 @@ weights:
       trained_on: {kitti2015: ":", kitti2012: ":"}
       options: {post_crp_sampler: patch_match, redraw: true}
       corrected: {redraw: false}
+    distilled:
+      file: psmnet_upstream_KITTI2015.tar
+      tensors: *teacher
+      student: {path: resources/distilled_weights/psmnet_deform25_patchmatch.safetensors, sha256: "4762a7e3a50f2bba845e7950c5d0e98b"}
+      parameters: 7850276
+      trained_on: {kitti2015: ":", middeval3: ":"}  # the first through its teacher
+      options: {max_disparity: 96, align_corners: true, identity_smoothing: true, extra_padding_block: false}
 
   # The original authors sample uniformly after the confidence range prediction for KITTI weights; the SUP code never does.
   deeppruner:
