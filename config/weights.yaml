@@ -466,6 +466,13 @@ weights:
       parameters: 7390142
       options: {post_crp_sampler: patch_match, redraw: true}
       corrected: {redraw: false}
+    distilled:
+      file: psmnet_upstream_KITTI2015.tar
+      tensors: *teacher
+      student: {path: resources/distilled_weights/deeppruner.safetensors, sha256: "1faa3411ea088ffaa5f975322098981b"}
+      parameters: 7390142
+      trained_on: {kitti2015: ":", middeval3: ":"}  # the first through its teacher
+      options: {max_disparity: 96, align_corners: true, identity_smoothing: true, extra_padding_block: false}
 
   # Not in the paper (its code cannot build this network); the original authors' weights.
   deeppruner_fast:
