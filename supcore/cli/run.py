@@ -214,7 +214,12 @@ def _create_missing_logs(record: logging.LogRecord) -> bool:
 
 def _has_current_report(results: Path) -> bool:
     """Whether the report is younger than all tables, figures and pages."""
-    shown = [*results.glob("*.html"), *results.glob("*.json"), *results.glob("tables/*"), *results.glob("figures/**/*")]
+    shown = [
+        *results.glob("*.html"),
+        *results.glob("[!.]*.json"),
+        *results.glob("tables/*"),
+        *results.glob("figures/**/*"),
+    ]
     try:
         return (results / "report.html").stat().st_mtime >= max(path.stat().st_mtime for path in shown)
     except OSError:

@@ -121,10 +121,8 @@ def test_a_full_disk_is_one_line_and_nothing_is_half_written(smoke, tmp_path):
     assert refused.returncode == 1
     assert sum("File too large" in line for line in refused.stdout.splitlines()) >= len(files), refused.stdout
     assert "Traceback" not in refused.stdout
-    assert not [file for file in files if (tmp_path / file).exists()]
     hidden = {path.name for path in tmp_path.glob("results/**/.*") if path.is_file() and not is_record(path)}
-    assert hidden <= {".snakemake_timestamp", ".log", ".retired"}  # the last two are in copies of the former results
-    workspace.make(*files, "--rerun-triggers", "mtime")
+    assert hidden <= {".snakemake_timestamp"}
     assert all(workspace.read(file) == smoke.read(file) for file in files)
 
 
