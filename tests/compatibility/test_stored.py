@@ -156,6 +156,7 @@ def test_errors_of_a_release_are_not_taken_over_when_the_ground_truth_has_change
 
 
 @pytest.mark.workflow
+@pytest.mark.promise
 def test_changed_options_count(release, tmp_path):
     """At the first start, too."""
     Path("changed.yaml").write_text("sups: {alpha_of_epsilon: 0.2}\n")

@@ -12,6 +12,7 @@ from supcore.workflow.planning.paper import claimed_names, miniatures
 from tests.configurations import merged, planned
 
 
+@pytest.mark.promise
 def test_the_stored_verdicts_and_contrasts_follow_from_the_stored_errors_of_every_image():
     for path, content in claim_table.files().items():
         assert path.read_text(encoding="utf-8") == content, f"{path}: run `make result-tables`"

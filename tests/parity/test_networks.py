@@ -93,6 +93,7 @@ def test_disparity_loss_and_gradients_in_float64(golden, name, size, iterations)
         ("gwcnet_gc", "networks_modern", "gwcnet_gc_72x136/disparity", (72, 136), 2, {}),
     ],
 )
+@pytest.mark.promise
 def test_prediction_with_padding_and_with_align_corners(golden, name, file, case, size, seed, options):
     expected = tensors(golden / f"{file}.npz")[case]
     disparity = published(name, **options).predict(*pair(*size, seed))

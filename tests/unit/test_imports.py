@@ -26,6 +26,7 @@ main([*command, "board.html"])
     assert done.stderr.splitlines()[-1].endswith(": pip install 'supcore[workflow]'")
 
 
+@pytest.mark.slow
 def test_the_library_and_the_card_of_a_sup_need_none_of_them(tmp_path):
     """Released weights are fetched, and a SUP is shared, from where the library alone is installed."""
     program = f"""

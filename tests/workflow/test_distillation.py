@@ -16,7 +16,7 @@ from tests.configurations import REPOSITORY
 from tests.conftest import wait_until
 from tests.workflow.conftest import SMOKE, TRAINING
 
-pytestmark = [pytest.mark.workflow, pytest.mark.promise]
+pytestmark = [pytest.mark.workflow, pytest.mark.slow]
 
 TEACHER = {"network": "psmnet", "weights": "demo"}
 RECIPE = {

@@ -311,6 +311,7 @@ def test_a_common_key(finished, changes, rules):
     assert finished.rules(changed(finished.config, changes)) == rules
 
 
+@pytest.mark.promise
 def test_a_tile_that_is_larger_than_the_images_is_refused_in_the_plan(finished):
     target = SUP.format("steps").replace("tile32", "tile96")
     refused = finished.workspace.snakemake("--dry-run", target, config=finished.write(finished.config))

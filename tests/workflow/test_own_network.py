@@ -87,6 +87,7 @@ def test_every_network_stands_in_the_tables_of_studies(run):
     assert "| haze" in run.read("results/tables/corruptions.md").decode()
 
 
+@pytest.mark.slow
 def test_the_shipped_examples_run_as_they_are(smoke, tmp_path):
     workspace = smoke.copy(tmp_path)
     one_target = {"synthetic_driving": {"split": "test", "weights": ["demo"], "networks": ["psmnet"]}}
@@ -97,6 +98,7 @@ def test_the_shipped_examples_run_as_they_are(smoke, tmp_path):
     assert {row["shift"] for row in rows(workspace, TILE_SHIFT)} == {"0", "16", "32"}
 
 
+@pytest.mark.promise
 def test_an_own_network_is_trained_and_fine_tuned_against_its_sup(run):
     (trained, _), (tuned, _) = (read_tensors(run.folder / path) for path in (TRAINED, TUNED))
     assert trained.keys() == tuned.keys()

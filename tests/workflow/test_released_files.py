@@ -169,6 +169,7 @@ def test_they_stand_in_the_table_without_any_optimization(run):
     assert "Validation results @ step=14000:" in text
 
 
+@pytest.mark.promise
 def test_the_tested_pairs_that_a_finished_sup_has_seen_are_counted(run, tmp_path, monkeypatch):
     workspace = run.copy(tmp_path / "copy")
     monkeypatch.chdir(workspace.folder)

@@ -57,6 +57,7 @@ def test_an_output_that_is_rounded_with_a_straight_through_gradient_is_not_satur
     assert checks._saturation(network, *pair, checks.gradient(network, *pair)) == 0
 
 
+@pytest.mark.slow
 def test_the_gradient_of_a_decoy_is_uneven_and_that_of_the_same_filter_is_not(pairs):
     decoy, honest = defenses.Decoy().eval(), defenses.BandStop().eval()
     pair = [view[:1] for view in pairs]

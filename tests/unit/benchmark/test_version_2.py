@@ -170,6 +170,7 @@ def test_the_verdict_has_the_errors_of_the_predictions(recorded):
     ("number", "attack"),
     [(0, None), (1, "SUP of psmnet"), (5, "SUP of nvresnet2d"), (8, "stripes"), (9, "white-box"), (17, "white-box")],
 )
+@pytest.mark.slow
 def test_the_error_of_every_attack_but_noise_enters_the_worst_case(number, attack, recorded, pairs, tmp_path):
     network = Recorder()
     network.fooled_by = recorded.calls[MEASURING][1 + number].views

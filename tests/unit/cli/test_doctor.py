@@ -162,6 +162,7 @@ def released(installation):
         ("absent", "/cache; run `supcore evaluate` to download them"),
     ],
 )
+@pytest.mark.slow
 def test_released_weights_must_predict_a_street(weights, said, released, tmp_path):
     done = run("doctor", "--weights", weights, "--cache", tmp_path / "cache", "--size", "256x256")
     *_, line, last = done.output.splitlines()

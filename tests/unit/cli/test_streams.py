@@ -41,6 +41,7 @@ def test_the_tests_of_this_file_cover_every_command_with_an_output():
 
 
 @pytest.mark.parametrize("name", COMMANDS)
+@pytest.mark.slow
 def test_standard_output_and_a_pipe_get_the_same_bytes_as_a_file(name, sup, tmp_path):
     table = write_short_transfer_table(tmp_path / "transfer.csv")
     command = [name, *(str(word).format(sup=sup, table=table) for word in COMMANDS[name])]

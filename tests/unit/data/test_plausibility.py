@@ -169,6 +169,7 @@ def test_an_mpo_file_has_both_views_unless_its_second_picture_is_a_preview(tmp_p
         check_views(tmp_path / name, 1)
 
 
+@pytest.mark.slow
 def test_videos_are_cut_by_folder_or_one_for_each_view(tmp_path):
     for name in ("one", "two"):
         write_video(tmp_path / f"takes/{name}.avi", np.hstack([LEFT, RIGHT]))

@@ -356,6 +356,7 @@ def test_a_terminal_and_the_notes_tell_two_sets_of_weights_of_one_network_apart(
     assert [line.partition(" failed")[0] for line in notes(both)] == names
 
 
+@pytest.mark.slow
 def test_only_results_of_the_benchmark_are_called_a_leaderboard():
     for file, is_benchmark in ((STORED, True), (REPOSITORY / "reference_results/benchmark/synthetic_3.json", False)):
         page = to_html(read_leaderboard(file), {})

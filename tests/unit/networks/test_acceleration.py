@@ -26,6 +26,7 @@ def disparity_and_gradient(network):
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("name", RICHEST)
+@pytest.mark.promise
 def test_accelerated_networks_predict_the_same(name):
     """In float64 with the same gradients; in float32, where rounding changes them, with errors of the same size."""
     network = with_random_norms(untrained(name))

@@ -130,6 +130,7 @@ def test_float32_leaves_a_callers_own_autocast_alone():
         assert not torch.equal(network.predict(*pair), plain)
 
 
+@pytest.mark.slow
 def test_an_exported_network_gives_the_same_from_its_file(images, tmp_path):
     network = untrained("mccnn")
     torch.export.save(torch.export.export(network, tuple(images)), tmp_path / "network.pt2")

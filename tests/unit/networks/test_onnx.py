@@ -292,6 +292,7 @@ def test_an_export_has_the_disparities_and_the_gradient_of_its_network(psmnet, c
     assert F.cosine_similarity(gradient(network, *views), gradient(PSMNET, *views), dim=0) > 0.999
 
 
+@pytest.mark.slow
 def test_a_quantized_file_predicts_as_it_is_deployed_and_has_the_gradient_of_a_substitute(psmnet, tmp_path):
     views = [view[..., -64:, :128] for view in streets(1)]
     quantize(psmnet, tmp_path / "int8.onnx", [views])

@@ -85,6 +85,7 @@ def test_autocast_casts_as_before():
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("name", [name for name in RICHEST if name != "nvresnet2d"])  # whose ELUs save every result
+@pytest.mark.slow
 def test_a_frozen_network_has_the_same_gradients_with_fewer_bytes(name, monkeypatch):
     monkeypatch.setenv("SUPCORE_CONV_BACKEND", "torch")  # our kernels save little in any case
     network = accelerate(untrained(name)).eval().requires_grad_(False)

@@ -63,6 +63,7 @@ def test_every_attack_gives_the_stored_result(small_network, images, name):
 @pytest.mark.parametrize(
     ("name", "options"), [("toy", EVERYTHING), ("toy", ADAPTIVE), ("deeppruner", replace(EVERYTHING, steps=2))]
 )
+@pytest.mark.slow
 def test_result_does_not_depend_on_the_batch(toy_network, make_small_network, images, name, options):
     """Alone, together or in another order: each pair has its own random numbers and its own best restart.
 

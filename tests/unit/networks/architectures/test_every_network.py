@@ -95,6 +95,7 @@ def test_the_loss_weights_the_stages_as_published(name, weights):
 
 @pytest.mark.parametrize("name", ["anynet", "rtstereonet", "nvtiny", "nvresnet2d", "raft_small"])
 @pytest.mark.parametrize("weights", [torch.float32, torch.bfloat16, torch.float16], ids=str)
+@pytest.mark.slow
 def test_disparities_keep_their_precision_in_sixteen_bits(name, weights):
     network = untrained(name).to(weights)
     network.precision = "bfloat16"

@@ -69,6 +69,7 @@ def test_a_network_that_diverges_gives_nan_and_no_error(position):
         ("igev_stereo", 64, {"base_channels": 8, "max_disparity": 32}),
     ],
 )
+@pytest.mark.slow
 def test_the_same_predictions_have_a_true_gradient_if_the_flow_is_not_detached(name, side, options):
     torch.manual_seed(0)
     published = build_network(name, **options, iterations=3).eval().requires_grad_(False).double()

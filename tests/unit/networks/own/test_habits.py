@@ -47,6 +47,7 @@ def by_itself(module, left, right):
 
 
 @pytest.mark.parametrize("seed", range(4))
+@pytest.mark.promise
 def test_predictions_and_gradients_are_those_of_the_module(seed, tmp_path):
     draw = random.Random(seed)
     chosen = [habit for place, habit in enumerate(HABITS) if place % 4 == seed or draw.random() < 0.4]
