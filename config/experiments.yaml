@@ -29,6 +29,13 @@ distilled:
   files: [distilled.yaml, overlays/distilled/one_seed.yaml, overlays/distilled/first_table.yaml, overlays/frames/kitti_raw.yaml]
   makes: [tables/transfer.csv, tables/image_errors.csv, tables/offsets.csv, tables/overlap.csv]
 
+distilled/shipped:
+  about: The same table on the students that we ship, from its stored errors
+  data: none; KITTI raw and 2015 to measure it again
+  time: 1 minute; 1 hour to measure it again
+  files: [shipped_students.yaml, overlays/frames/kitti_raw.yaml]
+  makes: [tables/transfer.csv, tables/overlap.csv]
+
 distilled/adam:
   about: The same table with the second recipe
   data: KITTI raw and 2015, DrivingStereo
