@@ -416,6 +416,13 @@ weights:
       trained_on: {kitti2015: ":"}
       options: {align_corners: false}
       corrected: {align_corners: true}
+    distilled:
+      file: psmnet_upstream_KITTI2015.tar
+      tensors: *teacher
+      student: {path: resources/distilled_weights/psmnet.safetensors, sha256: "f0050788fcce72b9c711d02bd03a53c8"}
+      parameters: 5224768
+      trained_on: {kitti2015: ":", middeval3: ":"}  # the first through its teacher
+      options: {max_disparity: 96, align_corners: true}
 
   # Trained by the SUP authors; KITTI 2015 only.
   psmnet_deform6:
