@@ -28,6 +28,8 @@ class Judge:
     def judge(self, step: Step) -> None:
         """Fill in the ``recorded``, ``changes`` and ``is_certain`` of a step, after those of its makers."""
         result = step.result
+        if result.lists_pairs and step.is_new:  # hashing a whole data set is left to its job
+            return
         step.look(self.contents)
         has_certain_inputs = all(maker.is_certain for maker in step.makers.values())
         stored = result.recorded(self.contents) if step.exists or result.record_file.exists() else None

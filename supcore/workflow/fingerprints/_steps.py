@@ -2,6 +2,7 @@
 
 import os
 from collections.abc import Iterable, Mapping
+from functools import cached_property
 from itertools import chain
 
 from supcore.workflow.fingerprints._contents import Contents, _digest
@@ -59,6 +60,11 @@ class Step:
     def exists(self) -> bool:
         """Whether any output but its record is there."""
         return not self.absent.issuperset(self.result.files)
+
+    @cached_property
+    def is_new(self) -> bool:
+        """Whether nothing of it is there, nor of any result that follows from it."""
+        return self.absent.issuperset(self.job.outputs) and all(user.is_new for user in self.users)
 
     @property
     def was_used(self) -> bool:

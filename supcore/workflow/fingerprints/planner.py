@@ -67,7 +67,7 @@ class Planner:
                 continue
             try:
                 self._judge.judge(step)
-            except (SupError, OSError) as error:
+            except Exception as error:  # of a user's layout, say, or of a damaged record
                 step.changes = [f"cannot be judged before its job ({error})"]
 
         self._unfinished = steps_to_run(self._steps, others)
