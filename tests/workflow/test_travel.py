@@ -7,7 +7,7 @@ import shutil
 import pytest
 import yaml
 
-from tests.workflow.conftest import REPOSITORY, forked_snakemake
+from tests.workflow.conftest import REPOSITORY, forked_snakemake, supcore
 from tests.workflow.project import MODULE, SUP, TABLE, Project, jobs, optimized
 
 pytestmark = [pytest.mark.workflow, pytest.mark.promise]
@@ -124,6 +124,24 @@ def test_a_rule_without_a_stamp_gets_its_absent_input_and_runs_once(project):
     assert project.plan("copy.csv", snakefile=snakefile).rules == {}
 
 
+def test_jobs_that_a_checkpoint_adds_are_judged_too(project):
+    snakefile = f"""{MODULE}
+checkpoint choose:
+    output: touch("chosen")
+rule later:
+    input: lambda wc: checkpoints.choose.get() and "{TABLE}"
+"""
+    project.delete("weights/own/halfway.*")
+    project.change(steps=2)
+    finished = jobs(project.make("later", snakefile=snakefile))
+    assert finished == ["choose", "evaluate_perturbed", "later", "study_table", "train_sup"]
+
+
+def test_the_first_plan_hashes_no_data_set(tmp_path):
+    assert Project(tmp_path).plan(TABLE).rules["index_dataset"] == 2
+    assert not list(tmp_path.glob(".snakemake/supcore/hashes/*"))
+
+
 def test_a_report_has_the_results_that_are_there(project):
     project.make("--report", "report.html")
     assert b"transfer.md" in project.read("report.html")
@@ -162,3 +180,12 @@ def test_a_stored_experiment_is_a_place_to_start(tmp_path):
     said = run(clone, TABLE, "--forcerun", "evaluate_clean")
     assert ("train_sup" in jobs(said), "own: 1 perturbations, 0 of them measured before" in said) == (False, True)
     assert table.read_bytes() == first.read("reference_results/tiny/transfer.csv")
+
+
+def test_the_table_of_the_shipped_students_needs_no_data_and_no_teacher(tmp_path):
+    done = forked_snakemake(tmp_path, ["run", "--config", "experiment=distilled/shipped"], main=supcore)
+    assert (done.returncode, "This run measures nothing" in done.stdout) == (0, True), done.stdout[-3000:]
+    made = tmp_path / "results/experiments/distilled/shipped"
+    stored = REPOSITORY / "reference_results/distilled/shipped/transfer.csv"
+    assert (made / "tables/transfer.csv").read_bytes() == stored.read_bytes()
+    assert (made / "figures/transfer_heatmap_ground_truth.png").exists()
