@@ -39,7 +39,6 @@ def waits(log):
     return log.exists() and "running the same job; waiting for it to finish" in log.read_text()
 
 
-@pytest.mark.promise
 def test_a_run_waits_for_another_and_goes_on_where_that_was_killed(share):
     steps = {"sups__steps": 3 * EVERY, "sups__checkpoint_every": EVERY}
     alone, here, there = (

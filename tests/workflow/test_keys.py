@@ -227,7 +227,7 @@ def finished(tmp_path_factory):
     return Finished(Workspace(tmp_path_factory.mktemp("keys")), FEW)
 
 
-@pytest.mark.promise
+@pytest.mark.slow
 def test_each_key_of_a_source_and_of_a_recipe(workspace):
     finished = Finished(workspace, EVERY)
     assert finished.rules(finished.config) == set()

@@ -78,7 +78,7 @@ def rows(run, path):
     return list(csv.DictReader(run.read(path).decode().splitlines()))
 
 
-@pytest.mark.promise
+@pytest.mark.slow
 def test_every_network_stands_in_the_tables_of_studies(run):
     for study in (CORRUPTIONS, TILE_SHIFT):
         assert {row["target"] for row in rows(run, study)} == TARGETS
@@ -98,7 +98,7 @@ def test_the_shipped_examples_run_as_they_are(smoke, tmp_path):
     assert {row["shift"] for row in rows(workspace, TILE_SHIFT)} == {"0", "16", "32"}
 
 
-@pytest.mark.promise
+@pytest.mark.slow
 def test_an_own_network_is_trained_and_fine_tuned_against_its_sup(run):
     (trained, _), (tuned, _) = (read_tensors(run.folder / path) for path in (TRAINED, TUNED))
     assert trained.keys() == tuned.keys()
@@ -128,7 +128,7 @@ def test_a_layout_lists_its_pairs(run):
         ("block_matching", {"untrained_weights": 1, "evaluate_clean": 1, "evaluate_study": 2}),  # it is not imported
     ],
 )
-@pytest.mark.promise
+@pytest.mark.slow
 def test_editing_one_re_runs_its_jobs_and_no_others(run, module, jobs):
     file = run.folder / f"mine/{module}.py"
     text = file.read_text()
