@@ -304,7 +304,7 @@ class Invocation:
 
         Args:
             decide: takes the jobs with an input ``stamp``, each after those that it needs, and the other jobs that will
-                run. It returns True for a job that must run, and False for one that must not, and may omit others.
+                run. It returns whether each job must run. Snakemake decides on the jobs that it leaves out.
         """
         dag = self._workflow.dag
         if any(isinstance(processor, _Steering) for processor in dag.dag_processors):

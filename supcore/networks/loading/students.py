@@ -108,8 +108,9 @@ def _pack(student: _State, teacher: _State, path: Path, metadata: Mapping[str, A
 def _unpacked(path: str | Path, teacher: _State) -> tuple[dict[str, Tensor], dict[str, Any]]:
     """The state dict of a packed student in float32, and the header for a file of it."""
     state, header = read_tensors(resolve_path(Path(path)))
+    rounded = [name for name, tensor in state.items() if tensor.dtype == torch.int8]
     try:
-        for name in [name for name, tensor in state.items() if tensor.dtype == torch.int8]:
+        for name in rounded:
             state[name] = state[name].float() * state.pop(_SCALE.format(name))
         for name, original in header["copied"].items():
             state[name] = teacher[original].clone()

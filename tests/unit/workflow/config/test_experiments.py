@@ -8,7 +8,7 @@ from supcore.cli._demo import runs_only_a_part
 from supcore.data.indexing import index_pairs
 from supcore.errors import SupError
 from supcore.workflow.config.configuration import read_plan
-from tests.configurations import REPOSITORY
+from tests.configurations import REPOSITORY, merged, planned
 
 
 def test_own_settings_win_and_results_get_the_folder_of_the_name():
@@ -62,3 +62,11 @@ def test_the_demo_never_shrinks_a_table_or_an_edited_grid(tmp_path, monkeypatch)
         assert runs_only_a_part() == is_part
     config.write_text(config.read_text().replace("[0.02, 0.01]", "[0.02, 0.01, 0.005]"))
     assert not runs_only_a_part()
+
+
+def test_the_first_part_of_the_demo_makes_sups_that_the_whole_demo_keeps():
+    whole = planned(merged(["config/config.yaml"]))
+    part = planned(merged(["config/config.yaml", "config/overlays/demo/first_part.yaml"]))
+    assert part.all_sups == [whole.strongest_sup(source) for source in whole.sources]
+    for source in whole.sources:
+        assert part.source(source).options(0.02) == whole.source(source).options(0.02)
