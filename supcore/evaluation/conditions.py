@@ -56,6 +56,7 @@ class Condition:
         perturb: changes the images; None for clean images.
         labels: further columns of the records.
         goal: the disparity that the SUPs lead to, if they are targeted.
+        against_itself: whether clean images also get the reference ``clean``, against which their errors are 0.
     """
 
     source: str
@@ -65,6 +66,7 @@ class Condition:
     perturb: Perturb | None = None
     labels: Mapping[str, str] = field(default_factory=dict)
     goal: "Goal | None" = None
+    against_itself: bool = False
 
 
 def unperturbed(batch: Batch) -> Views:

@@ -103,7 +103,8 @@ class CorruptionsPlan(StudyPlan):
         noises = super().looks(plan, network) - len(self.attacks(plan, network))
         redrawn = (conditions if is_random(name) else noises for name, _ in self.chosen())
         further_draws = int(self.settings.get("draws", 1)) - 1
-        return conditions * len(self.chosen()) + (further_draws and further_draws * sum(redrawn))
+        first_draw = conditions * len(self.chosen()) - 1  # the clean predictions are read from their file
+        return first_draw + (further_draws and further_draws * sum(redrawn))
 
     def paper_cells(self, plan: Plan, dataset: str, network: str) -> Iterable[PaperCell]:
         published = published_conditions()

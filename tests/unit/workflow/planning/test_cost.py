@@ -93,7 +93,7 @@ def test_studies_cost_their_conditions_and_attacks_on_single_pairs():
     }
     config["training"]["recipe"]["learning_rate"] = 0.001
     costs = {cost.stage: cost for cost in CostEstimate(planned(config), TIMES).rows()}
-    assert costs["evaluating (corruptions)"].steps == 40 * 3 * 3
+    assert costs["evaluating (corruptions)"].steps == 40 * (3 * 3 - 1), "clean predictions are read"
     attack, evaluation = costs["attacking single pairs (per_image)"], costs["evaluating (per_image)"]
     assert (attack.jobs, attack.steps, evaluation.steps) == (1, 40 * 2 * 121, 40 * 2 * 2)
     assert attack.milliseconds == PSMNET / 2
