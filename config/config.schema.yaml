@@ -354,6 +354,11 @@ properties:
               type: boolean
             own_sups_only: {description: the same for these networks alone, $ref: "#/$defs/names"}
             epsilons: {description: "epsilons of the SUPs and the noise to apply; by default all", $ref: "#/$defs/epsilons"}
+            network_epsilons:
+              description: "fewer `epsilons` for single networks, such as `{psmnet: [0.02]}`"
+              type: object
+              additionalProperties: {$ref: "#/$defs/epsilons"}
+            seeds: {description: "seeds of the SUPs and the noise to apply; by default all", $ref: "#/$defs/seeds"}
             studies_only:
               description: use the data set only for the studies that list it, not for the transfer table
               type: boolean

@@ -306,18 +306,20 @@ def _check_evaluation(plan: Plan) -> None:
         check_names(f"{key}.networks", "network", entry.get("networks", []), plan.networks)
         check_names(f"{key}.sources", "source", entry.get("sources", []), plan.sources)
         check_names(f"{key}.own_sups_only", "network", entry.get("own_sups_only", []), plan.networks)
-        for epsilon in entry.get("epsilons", []):
-            if not any(float(sup["epsilon"]) == epsilon for sup in plan.all_sups):
-                raise SupError(
-                    f"config key {key}.epsilons: no SUP has {epsilon}; add it to sups.epsilons, or remove it"
-                )
+        check_names(f"{key}.network_epsilons", "network", entry.get("network_epsilons", {}), plan.networks)
+        _check_applied(plan, f"{key}.epsilons", "epsilon", entry.get("epsilons", []))
+        _check_applied(plan, f"{key}.seeds", "seed", entry.get("seeds", []))
+        for network, epsilons in entry.get("network_epsilons", {}).items():
+            _check_applied(plan, f"{key}.network_epsilons.{network}", "epsilon", epsilons)
         for network in plan.targets(name):
             plan.evaluation_weights(name, network)  # refuses a network without such weights
-            if not plan.perturbations(name, network):
-                raise SupError(
-                    f"config key evaluation.paired_seeds: no SUP on {name} has the seed of {network}; add it to "
-                    "sups.seeds"
-                )
+            if plan.perturbations(name, network):
+                continue
+            if "seeds" in entry or "network_epsilons" in entry:
+                raise SupError(f"config key {key}: its epsilons and seeds leave no SUP for {network}; allow more")
+            raise SupError(
+                f"config key evaluation.paired_seeds: no SUP on {name} has the seed of {network}; add it to sups.seeds"
+            )
         if name in plan.transfer_datasets:
             _check_fit(plan, name)
     if not plan.transfer_datasets:
@@ -325,6 +327,13 @@ def _check_evaluation(plan: Plan) -> None:
             "config key evaluation.datasets: every data set is studies_only, which leaves none for the transfer table; "
             f"remove studies_only from one of {', '.join(plan.evaluated)}"
         )
+
+
+def _check_applied(plan: Plan, key: str, wildcard: str, values: list[float]) -> None:
+    """Check that there are SUPs with each ``epsilon`` or ``seed`` that an evaluation asks for."""
+    for value in values:
+        if not any(float(sup[wildcard]) == value for sup in plan.all_sups):
+            raise SupError(f"config key {key}: no SUP has {value}; add it to sups.{wildcard}s, or remove it")
 
 
 def _check_fit(plan: Plan, dataset: str) -> None:

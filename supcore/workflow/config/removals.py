@@ -215,6 +215,8 @@ def _remove_evaluations(config: dict[str, Any], removed: Removed) -> None:
         _shorten(entry, "sources", removed.sources)
         if _shorten(entry, "own_sups_only", removed.networks) and not entry["own_sups_only"]:
             del entry["own_sups_only"]
+        for network in removed.networks:
+            entry.get("network_epsilons", {}).pop(network, None)
         unmeasured = _without_weights(config, removed, entry["weights"]) - removed.networks
         if unmeasured:
             entry.setdefault("networks", list(config["networks"]))

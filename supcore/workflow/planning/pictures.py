@@ -10,8 +10,9 @@ def scenes(plan: Plan) -> list[Row]:
     for dataset in plan.transfer_datasets:
         for source in plan.attacking(dataset):
             network = plan.source(source).networks[0]
-            is_measured = plan.strongest(source) in plan._applied_sups(source, dataset, None)
-            if is_measured and network in plan.targets(dataset):
+            if network not in plan.targets(dataset):
+                continue
+            if plan.strongest(source) in plan._applied_sups(source, dataset, network):
                 (row,) = plan.evaluations(dataset, [network])
                 rows.append(row | {"source": source})
     return rows

@@ -521,9 +521,14 @@ class Plan:
         return [name for name in sources if self._applied_sups(name, dataset, network)]
 
     def _applied_sups(self, source: str, dataset: str, network: str | None) -> list[SupName]:
-        """The sorted SUPs of a source that a data set's ``epsilons`` and ``evaluation.paired_seeds`` leave."""
-        epsilons = self.config["evaluation"]["datasets"][dataset].get("epsilons")
-        names = [name for name in self.sorted_sups(source) if epsilons is None or float(name.epsilon) in epsilons]
+        """The sorted SUPs of a source that a data set's epsilons and seeds, and ``evaluation.paired_seeds``, leave."""
+        entry = self.config["evaluation"]["datasets"][dataset]
+        names = self.sorted_sups(source)
+        for epsilons in (entry.get("epsilons"), entry.get("network_epsilons", {}).get(network)):
+            if epsilons is not None:
+                names = [name for name in names if float(name.epsilon) in epsilons]
+        if "seeds" in entry:
+            names = [name for name in names if name.seed in entry["seeds"]]
         if network is None or not self.config["evaluation"].get("paired_seeds"):
             return names
         if source not in CONTROLS and (self.source(source).released or network in self.source(source).networks):
