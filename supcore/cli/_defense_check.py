@@ -13,8 +13,8 @@ from supcore.data.dataset import StereoDataset, StereoPair
 from supcore.networks import StereoNetwork
 from supcore.perturbation import StereoPerturbation
 from supcore.running.progress import StepProgress
+from supcore.training.finetuning.result_check import MOST_POINTS_MORE, MOST_TIMES_BEFORE
 from supcore.training.labels import labeled
-from supcore.training.result_check import MOST_POINTS_MORE, MOST_TIMES_BEFORE
 from supcore.training.validation import validate
 
 EPSILON = 0.02

@@ -151,8 +151,8 @@ def defend(
     from supcore.networks.repetition import doubt_repetition
     from supcore.running.progress import StepProgress
     from supcore.training import TrainingOptions, train_stereo
+    from supcore.training.finetuning.result_check import ResultCheck
     from supcore.training.labels import MOST_PAIRS
-    from supcore.training.result_check import ResultCheck
     from supcore.training.stereo import lack_of_truth
 
     name = given["network"]

@@ -170,4 +170,10 @@ MOVED: dict[str, str] = {
     "supcore.cli.terminal": "supcore.cli.common.terminal",
     "supcore.training._labels": "supcore.training.labels",
     "supcore.training._trainable": "supcore.training.trainable",
+    "supcore.training._distillation": "supcore.training.distillation._method",
+    "supcore.training._universal_finetuning": "supcore.training.finetuning._universal",
+    "supcore.training.result_check": "supcore.training.finetuning.result_check",
+    "supcore.training.stripe_finetuning": "supcore.training.finetuning.stripe_finetuning",
+    "supcore.training.stripes": "supcore.training.finetuning.stripes",
+    "supcore.training.sup_finetuning": "supcore.training.finetuning.sup_finetuning",
 }

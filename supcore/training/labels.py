@@ -72,15 +72,15 @@ class LabeledPairs(StereoDataset):
             share += float((pair.disparity > 0).float().mean()) / len(chosen)
             if progress:
                 progress(number + 1)
-        _check_labeled_share(network, share)
+        check_labeled_share(network, share)
         if not uses_truth or not all(sample.disparity for sample in self.samples):
-            _check_range(network, self, len(self))
+            check_labeled_range(network, self, len(self))
 
     def __getitem__(self, index: int) -> StereoPair:
         return StereoPair(**load_file(self._folder / str(range(len(self))[index])))
 
 
-def _check_labeled_share(network: StereoNetwork, share: float) -> None:
+def check_labeled_share(network: StereoNetwork, share: float) -> None:
     """Doubt a network that has labeled only this share of the pixels, in [0, 1], if it is too small."""
     if share < LEAST_LABELED:
         text = (
@@ -90,7 +90,7 @@ def _check_labeled_share(network: StereoNetwork, share: float) -> None:
         report(Doubt(text, is_strong=True))
 
 
-def _check_range(network: StereoNetwork, pairs: StereoDataset, count: int) -> None:
+def check_labeled_range(network: StereoNetwork, pairs: StereoDataset, count: int) -> None:
     """Doubt labels of the first ``count`` pairs if distinct points in these lie beyond the network's range.
 
     The network errs alike in both views there, so the left-right check passes its wrong disparities.

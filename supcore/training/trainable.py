@@ -22,10 +22,10 @@ def freeze_all_but(network: nn.Module, layers: Sequence[str]) -> None:
     network.requires_grad_(False)
     for name in names:
         candidates[name].requires_grad_()
-    _compile_frozen(network)
+    compile_frozen(network)
 
 
-def _compile_frozen(network: nn.Module) -> None:
+def compile_frozen(network: nn.Module) -> None:
     """Let the frozen convolutions of the library's networks run our kernels."""
     for part in networks_of_library(network):
         for layer in part.modules():

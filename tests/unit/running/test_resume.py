@@ -130,7 +130,9 @@ def jobs(make_samples):
 )
 def test_a_resumed_job_gives_the_same_bytes(jobs, tmp_path, monkeypatch, kill_after, job, killed_after, change):
     """Also if the resumed job loads its images with another number of workers."""
-    monkeypatch.setattr("supcore.training._adversaries.LEADERS", 1)  # so that the first stripes decide later ones
+    monkeypatch.setattr(
+        "supcore.training.finetuning._adversaries.LEADERS", 1
+    )  # so that the first stripes decide later ones
     kill_after(killed_after, jobs[job], tmp_path / "job.pt", **change)
     steps, options = [], change.get("options", TRAINING)
     helped = change | {"options": replace(options, workers=1), "progress": lambda step, row: steps.append(step)}

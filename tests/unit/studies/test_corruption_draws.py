@@ -27,7 +27,12 @@ def test_draws_give_the_mean_of_whole_runs_with_their_seeds():
         settings = {"corruptions": ["shot_noise", "pixelate"], "severities": [], "shared_draws": False, "draws": draws}
         return make_study("corruptions", settings).records(job).astype({"d1": float, "epe": float})
 
-    first, second = records(job, 1), records(replace(job, seed=derived_seed(0, "draw", 1)), 1)
+    passes = []
+    network.register_forward_hook(lambda *_: passes.append(1))
+    first = records(job, 1)
+    assert len(passes) == 2 * 3, "each clean pair is predicted once"
+    assert first.query("corruption == 'none' and reference == 'clean'")["d1"].tolist() == [0, 0]
+    second = records(replace(job, seed=derived_seed(0, "draw", 1)), 1)
     assert not first.equals(second)
     expected = first.assign(d1=(first["d1"] + second["d1"]) / 2, epe=(first["epe"] + second["epe"]) / 2)
     pd.testing.assert_frame_equal(records(job, 2), expected)

@@ -16,8 +16,8 @@ from supcore.errors import SupError
 from supcore.files.package_files import shipped_file
 from supcore.networks.fast.alterations import has_altered_part
 from supcore.training import Piecewise, train_stereo
-from supcore.training._student_crops import student_crop
 from supcore.training.distillation import Distillation, TaughtPairs, copy_features
+from supcore.training.distillation._student_crops import student_crop
 from supcore.training.labels import labeled
 from tests.unit.networks.small import SMALL, random_pair, untrained, with_random_norms
 

@@ -16,7 +16,7 @@ from supcore.errors import SupError
 from supcore.files import atomic_path
 from supcore.networks import StereoNetwork
 from supcore.running.progress import StepProgress
-from supcore.training.labels import MOST_PAIRS, _check_labeled_share, _check_range, labeled
+from supcore.training.labels import MOST_PAIRS, check_labeled_range, check_labeled_share, labeled
 
 
 class TaughtPairs(StereoDataset):
@@ -63,8 +63,8 @@ class TaughtPairs(StereoDataset):
             share += float((label > 0).float().mean()) / len(taught)
         self._labels_digest = digest.hexdigest()
         if taught:
-            _check_labeled_share(teacher, share)
-            _check_range(teacher, self, len(taught))
+            check_labeled_share(teacher, share)
+            check_labeled_range(teacher, self, len(taught))
 
     def _label_missing(self, teacher: StereoNetwork, log: Callable[[str], object]) -> None:
         """Write the labels that have no file yet."""

@@ -11,7 +11,7 @@ from supcore.networks import StereoOutput
 from supcore.networks.fast.correlation_volume import correlation_volume
 from supcore.networks.layers.blocks import DeformableConvolution
 from supcore.networks.layers.losses import masked_smooth_l1
-from supcore.training._students import Student, cross_entropy
+from supcore.training.distillation._students import Student, cross_entropy
 from supcore.training.processes import freeze_batch_norm
 
 SCALE = 3  # pixels of a cell of the finest volume

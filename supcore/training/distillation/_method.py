@@ -16,21 +16,21 @@ from supcore.networks.architectures.aanet import AANet
 from supcore.networks.architectures.deeppruner import DeepPruner
 from supcore.networks.architectures.psmnet import PSMNet
 from supcore.running.seeding import numpy_generator
-from supcore.training._aanet_student import AANetStudent
-from supcore.training._copied_features import features_of
-from supcore.training._student_crops import student_crop
-from supcore.training._students import DeepPrunerStudent, PSMNetStudent, Student
 from supcore.training.batches import Batch, pass_indices
-from supcore.training.finetuning import _Supervised
+from supcore.training.distillation._aanet_student import AANetStudent
+from supcore.training.distillation._copied_features import features_of
+from supcore.training.distillation._student_crops import student_crop
+from supcore.training.distillation._students import DeepPrunerStudent, PSMNetStudent, Student
 from supcore.training.options import TrainingOptions
 from supcore.training.processes import Shard, freeze_batch_norm
-from supcore.training.trainable import _compile_frozen
+from supcore.training.supervised import Supervised
+from supcore.training.trainable import compile_frozen
 
 STUDENTS: dict[type, type[Student]] = {PSMNet: PSMNetStudent, DeepPruner: DeepPrunerStudent, AANet: AANetStudent}
 
 
 @dataclass
-class Distillation(_Supervised):
+class Distillation(Supervised):
     """An extension of :func:`~supcore.training.train_stereo` for a short training on small crops of few scenes.
 
     Attributes:
@@ -61,7 +61,7 @@ class Distillation(_Supervised):
                 if weight.requires_grad and self._rate_factor(name, weight) == 0:
                     undo.callback(weight.requires_grad_)
                     weight.requires_grad_(False)
-            _compile_frozen(network)
+            compile_frozen(network)
             yield
 
     def _rate_factor(self, name: str, weight: Tensor) -> float:

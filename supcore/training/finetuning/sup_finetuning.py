@@ -14,7 +14,7 @@ from supcore.evaluation.conditions import Views
 from supcore.networks import StereoNetwork
 from supcore.perturbation import StereoPerturbation
 from supcore.running.seeding import numpy_generator
-from supcore.training.finetuning import Finetuning
+from supcore.training.finetuning._base import Finetuning
 from supcore.training.validation import clean_and_perturbed, validate
 
 

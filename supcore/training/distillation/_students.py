@@ -12,7 +12,7 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from supcore.networks import StereoOutput
-from supcore.training._matching_start import start_deeppruner, start_psmnet
+from supcore.training.distillation._matching_start import start_deeppruner, start_psmnet
 from supcore.training.processes import freeze_batch_norm
 
 

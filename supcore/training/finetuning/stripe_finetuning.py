@@ -16,9 +16,9 @@ from supcore.errors import SupError
 from supcore.evaluation.conditions import Batch, Condition, Views
 from supcore.networks import StereoNetwork
 from supcore.running.seeding import derived_seed, numpy_generator
-from supcore.training.finetuning import Finetuning
+from supcore.training.finetuning._base import Finetuning
+from supcore.training.finetuning.stripes import add_random_stripes
 from supcore.training.processes import Shard
-from supcore.training.stripes import add_random_stripes
 from supcore.training.validation import clean_and_perturbed, mean_errors, validate
 
 # One step from a random start, as in "Fast is better than free" (Wong et al., ICLR 2020).

@@ -4,7 +4,7 @@ import math
 
 import numpy as np
 
-from supcore.training._adversaries import StripeAdversary
+from supcore.training.finetuning._adversaries import StripeAdversary
 
 
 def test_the_stripes_follow_what_harms_the_network_at_present():

@@ -20,10 +20,10 @@ from supcore.metrics import wrong_pixels
 from supcore.networks import StereoNetwork, StereoOutput
 from supcore.perturbation import clamp_unit
 from supcore.running.seeding import numpy_generator
-from supcore.training._adversaries import Adversary, StripeAdversary
-from supcore.training._moved_crops import moved_crop
 from supcore.training.batches import Batch
-from supcore.training.finetuning import Finetuning
+from supcore.training.finetuning._adversaries import Adversary, StripeAdversary
+from supcore.training.finetuning._base import Finetuning
+from supcore.training.finetuning._moved_crops import moved_crop
 from supcore.training.labels import LabeledPairs
 from supcore.training.options import TrainingOptions
 from supcore.training.processes import Shard
