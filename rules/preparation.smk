@@ -209,7 +209,7 @@ def reads_dataset(job, dataset):
 
 def needing_entries(job):
     """The entries of the configuration that a job downloads a file for, each by its keys."""
-    if job.rule_name == "download_weights":
+    if job.rule_name in ("download_weights", "download_pretrained"):
         return [("networks", job.wildcards["network"])]
     if job.rule_name == "download_sup":
         return [("sups", "sources", job.wildcards["source"])]

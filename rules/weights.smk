@@ -29,6 +29,7 @@ rule bundled_weights:
 
 localrules:
     download_weights,
+    download_pretrained,
     retrain_demo_weights,
 
 
@@ -62,10 +63,18 @@ rule download_weights:
         "../workflow_scripts/download_weights.py"
 
 
+# Fine-tuned weights need the checkpoint that they started from. Under their name, users would take it for them.
+use rule download_weights as download_pretrained with:
+    input:
+        stamp=stamp("download_pretrained"),
+    output:
+        "<shared>/downloads/{network}/{weights}/pretrained.checkpoint",
+
+
 # Downloaded weights in the format of this workflow.
 rule released_weights:
     input:
-        checkpoint="<shared>/downloads/{network}/{weights}.checkpoint",
+        checkpoint=downloaded_checkpoint,
         stamp=stamp("released_weights"),
     output:
         weights="<shared>/weights/{network}/{weights}.safetensors",

@@ -56,6 +56,8 @@ with job(snakemake) as running:
         header["open_ranges"] = network._foreign.open_ranges
     if params.get("difference"):
         header |= tuning_header(network, [])
-        header["shipped"] = vars(network)["_weights_header"]["shipped"]
+        header["shipped"] = saved["shipped"]
+        if saved["original_share"]:  # unmixed weights keep their bytes, and so all results that follow from them
+            header["original_share"] = saved["original_share"]
     save_weights(network, snakemake.output.weights, header)
     running.log.info("%s: %d parameters, %d unused entries", architecture, count, len(unused_entries))

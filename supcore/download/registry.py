@@ -154,6 +154,7 @@ class _Difference:
 
     path: Text
     sha256: Sha256
+    original_share: Annotated[float, Field(ge=0, lt=1)] = 0.0  # of the checkpoint in a mix with the fine-tuned weights
 
 
 @dataclass(frozen=True, config=_STRICT)

@@ -232,9 +232,10 @@ def test_weights_that_are_a_difference_follow_their_file(tmp_path):
     project = Project(tmp_path)
     network = {"architecture": "anynet", "weights": {"mine": {"registry": "tuned"}}}
     project.more = {"weights_registry": "weights.yaml", "networks": {"own": network}}
-    for seed in (1, 2):
-        write_difference(tmp_path, seed)
+    for seed, share in ((1, 0), (2, 0.5)):
+        write_difference(tmp_path, seed, original_share=share)
         project.make("results/weights/own/mine.safetensors")
         made = load_pretrained("anynet", tmp_path / "results/weights/own/mine.safetensors")
         torch.testing.assert_close(made.state_dict(), by_name(tmp_path).state_dict(), atol=0, rtol=0)
         assert tuning_hashes(made) == ["abc"]
+    assert [file.name for file in tmp_path.glob("results/**/*.checkpoint")] == ["pretrained.checkpoint"]

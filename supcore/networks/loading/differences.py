@@ -15,9 +15,15 @@ from supcore.errors import SupError
 from supcore.files import sha256
 from supcore.files.package_files import resolve_path
 from supcore.files.tensors import read_tensors, write_tensors
+from supcore.running.resume import network_identity
 
 _FORMAT = 6
 BASE = "difference_from"  # the key of the header that has the SHA-256 of the pretrained checkpoint
+
+
+def origin_header(original: nn.Module, original_share: float) -> dict[str, Any]:
+    """What the header of fine-tuned weights says of the weights before: their hash, and their share in [0, 1)."""
+    return {"original_hash": network_identity(original)["weights"][:16], "original_share": original_share}
 
 
 def save_difference(
@@ -40,7 +46,9 @@ def save_difference(
     write_tensors(path, differences, {**metadata, "format": _FORMAT, BASE: checkpoint_hash})
 
 
-def add_difference(network: nn.Module, checkpoint: str | Path, path: str, expected_hash: str) -> None:
+def add_difference(
+    network: nn.Module, checkpoint: str | Path, path: str, expected_hash: str, original_share: float = 0.0
+) -> None:
     """Turn the pretrained weights of a network into the fine-tuned weights.
 
     Args:
@@ -48,6 +56,7 @@ def add_difference(network: nn.Module, checkpoint: str | Path, path: str, expect
         checkpoint: the file of the pretrained weights.
         path: a file that :func:`save_difference` has written.
         expected_hash: its SHA-256, or the beginning of it. A damaged file would load, and give wrong errors.
+        original_share: of the pretrained weights in the result, in [0, 1).
 
     Raises:
         SupError: the file is damaged, or belongs to another checkpoint.
@@ -58,9 +67,11 @@ def add_difference(network: nn.Module, checkpoint: str | Path, path: str, expect
         raise SupError(f"{path}: does not match its sha256 in the list of weights; restore it, or reinstall supcore")
     if header.get(BASE) != sha256(checkpoint):
         raise SupError(f"{path}: is not a difference from {checkpoint}; correct its entry in the list of weights")
+    header |= origin_header(network, original_share)
     with torch.no_grad():
         for name, weight in network.state_dict().items():
             if name in differences:
-                weight.add_(differences[name].to(weight))
+                # In two steps, since only some processors would fuse them, and round once.
+                weight.add_((1 - original_share) * differences[name].to(weight))
     header["shipped"] = path.startswith("resources/defended_weights/")
     vars(network)["_weights_header"] = header

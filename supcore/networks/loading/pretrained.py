@@ -45,7 +45,7 @@ def load_pretrained(
     Args:
         name: see :func:`~supcore.networks.build_network`.
         weights: ``"demo"`` for the small networks that come with the library; the name of released weights in
-            ``config/weights.yaml``, such as ``"kitti15"``, ``"defended"`` or ``"distilled"``; a file; or one on the
+            ``config/weights.yaml``, such as ``"kitti15"``, ``"balanced"`` or ``"distilled"``; a file; or one on the
             Hugging Face Hub, as ``"hf://owner/name/model.safetensors"``, or with a branch, tag or commit,
             ``"hf://owner/name@v1/…"``. Files by :func:`~supcore.networks.save_weights` state the options of their
             network. None for a network without weights.
@@ -154,8 +154,9 @@ def _released(
     content = "pretrained" if entry.difference else weights  # users take such files for what their names say
     checkpoint = obtain_weights(entry, downloads / "checkpoints" / f"{name}_{content}.checkpoint", downloads)
     load_weights(network, checkpoint)
-    if entry.difference:
-        add_difference(network, checkpoint, entry.difference.path, entry.difference.sha256)
+    difference = entry.difference
+    if difference:
+        add_difference(network, checkpoint, difference.path, difference.sha256, difference.original_share)
 
     # Log the options that differ from those of the paper's code.
     corrected = [f"{option}={value}" for option, value in entry.corrected.items() if option not in options]

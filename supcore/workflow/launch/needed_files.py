@@ -20,7 +20,7 @@ ARCHIVES = {
     "download_class_maps": ("the class maps of KITTI 2015", "kitti_segmentation.zip"),
     "export_oak_d": ("the pairs of an OAK-D camera", "stereodemo-0.7.tar.gz"),
 }
-DOWNLOADING_RULES = ("download_weights", "download_sup", *ARCHIVES)
+DOWNLOADING_RULES = ("download_weights", "download_pretrained", "download_sup", *ARCHIVES)
 _MOST_NAMED = 4  # of the results that depend on a file
 
 
@@ -65,7 +65,7 @@ class MissingFilesError(SupError):
 
 def needed_checkpoint(plan: Plan, rule: str, wildcards: Mapping[str, str]) -> Checkpoint:
     """What a job of one of :data:`DOWNLOADING_RULES` fetches."""
-    if rule == "download_weights":
+    if rule in ("download_weights", "download_pretrained"):
         return plan.released_weights(wildcards["network"], wildcards["weights"])
     if rule == "download_sup":
         source = plan.source(wildcards["source"])

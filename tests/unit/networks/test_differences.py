@@ -19,7 +19,7 @@ from tests.released import released_folders
 from tests.unit.cli.command import supcore
 
 
-def write_difference(folder, seed=1):
+def write_difference(folder, seed=1, **mix):
     """Writes weights.yaml with the weights `tuned` of AnyNet, and returns that network before rounding."""
     torch.manual_seed(0)
     pretrained = build_network("anynet")
@@ -28,7 +28,7 @@ def write_difference(folder, seed=1):
     checkpoint, difference = folder / "pretrained.safetensors", folder / "difference.safetensors"
     save_weights(pretrained, checkpoint)
     save_difference(tuned, pretrained, sha256(checkpoint), difference, {"seen_pairs": ["abc"]})
-    entry = {"path": str(checkpoint), "difference": {"path": str(difference), "sha256": sha256(difference)}}
+    entry = {"path": str(checkpoint), "difference": {"path": str(difference), "sha256": sha256(difference), **mix}}
     (folder / "weights.yaml").write_text(yaml.safe_dump({"weights": {"anynet": {"tuned": entry}}}))
     return tuned
 
@@ -42,6 +42,15 @@ def test_the_name_gives_the_tuned_weights_up_to_rounding_and_the_pairs_that_they
     loaded = by_name(tmp_path)
     torch.testing.assert_close(loaded.state_dict(), tuned.state_dict(), atol=2e-3, rtol=0)
     assert tuning_hashes(loaded) == ["abc"]
+
+
+def test_an_entry_may_mix_them_with_the_pretrained_weights(tmp_path):
+    tuned = write_difference(tmp_path, original_share=0.25)
+    pretrained = load_pretrained("anynet", tmp_path / "pretrained.safetensors")
+    for mixed, after, before in zip(
+        *(each.parameters() for each in (by_name(tmp_path), tuned, pretrained)), strict=True
+    ):
+        torch.testing.assert_close(mixed, 0.75 * after + 0.25 * before, atol=2e-3, rtol=0)
 
 
 def test_a_difference_is_refused_alone_on_another_checkpoint_and_with_a_changed_bit(tmp_path):
