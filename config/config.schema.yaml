@@ -498,6 +498,11 @@ properties:
             stripe_share:
               description: share of the perturbed crops that get stripes of free periods in place of a SUP; none if left out
               $ref: "#/$defs/probability"
+            original_share:
+              description: as for `stripes`; none if left out
+              type: number
+              minimum: 0
+              exclusiveMaximum: 1
             ground_truth:
               description: whether ground truth replaces the predictions at the pixels that have it
               type: boolean

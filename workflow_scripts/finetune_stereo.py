@@ -3,6 +3,7 @@
 from supcore.attack.sup.seen_pairs import tuning_header
 from supcore.data.dataset import StereoDataset
 from supcore.data.manifest import read_manifest
+from supcore.networks.loading.differences import origin_header
 from supcore.perturbation import StereoPerturbation
 from supcore.training import AdversarialFinetuning, StripeFinetuning, UniversalFinetuning
 from supcore.workflow.jobs.device import prepare_device
@@ -35,13 +36,14 @@ def main():
             sups = [StereoPerturbation.load(path) for path in snakemake.input.sups]
             extension = AdversarialFinetuning(sups, **common)
 
+        origin = origin_header(network, extension.original_share)
         history = train(snakemake, running, network, extension)
 
         # The weights record their pairs, so that a benchmark warns if it tests on them.
         trained_on = []
         for manifest in snakemake.input.training:
             trained_on += read_manifest(manifest)
-        store(snakemake, network, history, tuning_header(network, trained_on))
+        store(snakemake, network, history, tuning_header(network, trained_on) | origin)
 
 
 if __name__ == "__main__":  # several processes import this file

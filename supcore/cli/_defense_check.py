@@ -13,6 +13,7 @@ from supcore.data.dataset import StereoDataset, StereoPair
 from supcore.networks import StereoNetwork
 from supcore.perturbation import StereoPerturbation
 from supcore.running.progress import StepProgress
+from supcore.training.finetuning import mixed_weights
 from supcore.training.finetuning.result_check import MOST_POINTS_MORE, MOST_TIMES_BEFORE
 from supcore.training.labels import labeled
 from supcore.training.validation import validate
@@ -21,6 +22,7 @@ EPSILON = 0.02
 STEPS = 32
 TILE_WIDTH = 64  # px
 MOST_CHANGED = 10.0  # % of the clean disparities, without ground truth
+SHARES = (0.0, 0.25, 0.5)  # of the original weights
 LEAST_GAIN = 0.1  # share of the error under a new SUP
 
 
@@ -40,11 +42,18 @@ class DefenseCheck:
         trained: the pairs that a new SUP is optimized on.
         held_out: the pairs that errors are measured on.
         size: (H, W) that all pairs have at least.
+        share: of the original weights in the result of the training, in [0, 1).
     """
 
     def __init__(
-        self, network: StereoNetwork, trained: StereoDataset, held_out: StereoDataset, size: tuple[int, int]
+        self,
+        network: StereoNetwork,
+        trained: StereoDataset,
+        held_out: StereoDataset,
+        size: tuple[int, int],
+        share: float,
     ) -> None:
+        self._share = share
         self._network = network
         self._original = copy.deepcopy(network.state_dict())
         self._trained = trained
@@ -60,9 +69,17 @@ class DefenseCheck:
             return "no error can be measured, since no pixel has a label", []
         tuned = copy.deepcopy(self._network.state_dict())
         self._network.load_state_dict(self._original)
-        before = self._errors("before")
+        before = self._errors("before the training")
         self._network.load_state_dict(tuned)
-        after = self._errors("after")
+        after = self._errors("after the training")
+
+        # Each mix faces a SUP of its own, since the SUP of other weights would flatter it.
+        by_share = {1.0: before, self._share: after}
+        for share in SHARES:
+            if share not in by_share:
+                self._network.load_state_dict(mixed_weights(tuned, self._original, share, present_share=self._share))
+                by_share[share] = self._errors(f"with --original-share {share:g}")
+        self._network.load_state_dict(tuned)
 
         reference = "ground truth" if self._has_truth else "the original network's clean predictions"
         lines = [f"errors against {reference}", f"{'':50}before   after"]
@@ -70,12 +87,17 @@ class DefenseCheck:
         for name, *values in zip(names, before, after, strict=True):
             cells = ["–" if value is None else f"{value:.1f} %" for value in values]
             lines.append(f"  {name:46}{cells[0]:>8}{cells[1]:>8}")
+        lines.append(f"{'D1 by the share of the original weights':48}   clean  attacked")
+        for share, errors in sorted(by_share.items()):
+            name = f"{share:g} (written)" if share == self._share else f"{share:g}"
+            lines.append(f"  {name:46}{errors.clean:6.1f} %{errors.attacked:8.1f} %")
         return "\n".join(lines), self._warnings(before, after)
 
     def _warnings(self, before: _Errors, after: _Errors) -> list[str]:
         warnings = []
         if after.clean > (MOST_TIMES_BEFORE * before.clean + MOST_POINTS_MORE if self._has_truth else MOST_CHANGED):
-            warnings.append("the network got much worse on clean images; raise --clean-share, or lower --learning-rate")
+            remedy = "raise --original-share or --clean-share, or lower --learning-rate"
+            warnings.append(f"the network got much worse on clean images; {remedy}")
         if (after.lagging or 0) > max(MOST_LAGGING, before.lagging or 0):
             warnings.append("the network now guesses where it matched the views; raise --clean-share, or add scenes")
         if after.attacked > (1 - LEAST_GAIN) * before.attacked:
@@ -87,9 +109,7 @@ class DefenseCheck:
         sup = StereoPerturbation((self._size[0], min(TILE_WIDTH, self._size[1])), self._size, EPSILON)
         attack = TwoStageAttack(network, sup.to(network.device), STEPS)
         indices = spread(range(len(self._trained)), STEPS)
-        progress = StepProgress(
-            STEPS, f"attack {when}", lambda line: log_line(f"Attack {when} the training: {line}"), seconds=20
-        )
+        progress = StepProgress(STEPS, f"attack {when}", lambda line: log_line(f"Attack {when}: {line}"), seconds=20)
         for step in range(STEPS):
             pair = self._cut(self._trained[indices[step % len(indices)]])
             take_step(attack, 0, step, *pair.views(network.device), None)

@@ -16,7 +16,7 @@ def default_settings(network: StereoNetwork, is_thorough: bool = False) -> dict[
     count = max(1, sum(parameter.numel() for parameter in network.parameters()))
     # Adam moves every weight alike, so the same rate changes a larger network more.
     learning_rate = float(f"{min(1e-3, 0.17 / count**0.5):.1g}")
-    settings: dict[str, Any] = {"batch": 2, "learning_rate": learning_rate, "stripe_share": 0.0}
+    settings: dict[str, Any] = {"batch": 2, "learning_rate": learning_rate, "stripe_share": 0.0, "original_share": 0.0}
     if count < SMALL:
         settings |= {"steps": 2100, "epsilons": (0.015, 0.02, 0.025), "clean_share": 0.5, "gray_share": 0.0}
     else:

@@ -101,6 +101,13 @@ def benchmark_command(tuned: str, image_size: tuple[int, int] | None) -> str:
     return shlex.join(["supcore", "benchmark", *words, "--effort", "3"])
 
 
+def mixing_command(finished: Path) -> str:
+    """For ``supcore defend``: the command that gives its result another share of the original weights."""
+    words = _as_given("network", "weights", "options", "key", "as_published", "cache", "device", "seed")
+    words += ["--finished", str(finished), "--original-share", "0.5"]
+    return shlex.join(["supcore", "defend", *words, "-o", str(finished.with_stem(f"{finished.stem}_mixed"))])
+
+
 def _as_given(*names: str) -> list[str]:
     """The words of those options of the running command that the user has given, by the names of their arguments."""
     context = click.get_current_context()

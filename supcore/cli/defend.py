@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import click
 from click.core import ParameterSource
 
-from supcore.cli._row_commands import COMMAND, benchmark_command, command_without_output
+from supcore.cli._row_commands import COMMAND, benchmark_command, command_without_output, mixing_command
 from supcore.cli.common.chosen_pairs import take_pair_options
 from supcore.cli.common.doubts import doubts_option, recorded_doubts
 from supcore.cli.common.options import (
@@ -26,7 +26,7 @@ from supcore.cli.common.options import (
     truth_options,
     unfinished_work,
 )
-from supcore.cli.common.streams import counted, log_line, say_written
+from supcore.cli.common.streams import counted, is_streaming, log_line, say_written
 from supcore.errors import SupError, lack_of_memory, sanitized
 
 if TYPE_CHECKING:  # PyTorch, which --help can do without
@@ -35,9 +35,10 @@ if TYPE_CHECKING:  # PyTorch, which --help can do without
 
 CROP_SIZE = (256, 320)  # height and width in pixels, where the images are not smaller
 MOST_HELD_OUT = 10
+_OF_NETWORK = ("network", "weights", "options", "key", "cache", "device", "precision", "as_published")
+_OF_BOTH_METHODS = ("steps", "batch", "learning_rate", "epsilons", "original_share")
 _METHOD_OF_OPTION = {
     "fgsm": "stripes",
-    "original_share": "stripes",
     "clean_share": "universal",
     "thorough": "universal",
 }
@@ -112,8 +113,13 @@ _METHOD_OF_OPTION = {
     "--original-share",
     type=click.FloatRange(0, 1, max_open=True),
     default=0.25,
-    show_default=True,
-    help="Share of the original weights in the result. More of them keep clean images better.",
+    help="Share of the original weights in the result. More lowers the clean error, and raises the worst one. "
+    "[0; stripes: 0.25]",
+)
+@click.option(
+    "--finished",
+    metavar="WEIGHTS",
+    help="Train nothing, but give these fine-tuned weights another --original-share. --weights names their original.",
 )
 @click.option(
     "--held-out",
@@ -132,8 +138,9 @@ def defend(
     It chooses steps, batch, crops, learning rate and epsilons by the size of the network, and prints them. The method
     stripes is quicker and weaker, and needs ground truth.
 
-    Errors on held-out pairs are printed before and after. Test the result by `supcore benchmark`, on other pairs. An
-    interrupted run resumes where it stopped.
+    Errors on held-out pairs are printed before and after; with the method universal, also for several values of
+    --original-share. Test the result by `supcore benchmark`, on other pairs. An interrupted run resumes where it
+    stopped.
     """
     from supcore.attack.predictions import spread
     from supcore.attack.sup.seen_pairs import tuning_header
@@ -147,6 +154,7 @@ def defend(
     from supcore.evaluation.guessed_range import JUDGED_PAIRS, choose_range, doubt_guess
     from supcore.evaluation.predictions import judge_matcher
     from supcore.networks import save_weights
+    from supcore.networks.loading.differences import origin_header
     from supcore.networks.registry import is_onnx_file
     from supcore.networks.repetition import doubt_repetition
     from supcore.running.progress import StepProgress
@@ -158,7 +166,11 @@ def defend(
     name = given["network"]
     if is_onnx_file(name):
         raise SupError(f"{name}: cannot be fine-tuned; fine-tune its PyTorch model instead")
-    settings = {key: given.pop(key) for key in ("steps", "batch", "learning_rate", "epsilons", *_METHOD_OF_OPTION)}
+    settings = {key: given.pop(key) for key in (*_OF_BOTH_METHODS, *_METHOD_OF_OPTION)}
+    finished = given.pop("finished", None)
+    if finished is not None:
+        _mix(finished, settings["original_share"], output, given)
+        return
 
     # The pairs, and the method that suits them.
     found = _found_pairs(given)
@@ -222,15 +234,16 @@ def defend(
     with continuable(checkpoint):
         check: DefenseCheck | ResultCheck
         if is_universal:
-            check = DefenseCheck(model, pairs, checked, (height, width))
+            check = DefenseCheck(model, pairs, checked, (height, width), extension.original_share)
         else:
             check = ResultCheck(model, checked, options.max_target)
+        header = origin_header(model, extension.original_share)
         train_stereo(
             model, pairs, options, checkpoint=checkpoint, progress=report, extension=extension, on_start=progress.begin
         )
 
         # Write the result before its check, which takes gradients on whole pairs and may run out of memory.
-        header = tuning_header(model, [samples[index] for index in spread(range(trained_count), used_count)])
+        header |= tuning_header(model, [samples[index] for index in spread(range(trained_count), used_count)])
         save_weights(model, output, header | recorded_doubts() | {COMMAND: command_without_output()})
         checkpoint.unlink(missing_ok=True)
 
@@ -243,7 +256,23 @@ def defend(
     click.echo(f"On {counted(len(checked), 'pair' if is_universal else 'clean pair')}, {kind}: {errors}")
     for warning in warnings:
         log_line(f"WARNING {warning}")
+    if not is_streaming():
+        log_line(f"For another share of the original weights, without a training: {mixing_command(output)}")
     say_written(f"Wrote {output}. To test it on other pairs of this kind: {test}")
+
+
+def _mix(finished: str, share: float, output: Path, given: dict[str, Any]) -> None:
+    """Check the options beside ``--finished``, and write the mix."""
+    from supcore.cli._defense_mix import write_mix
+
+    if not _is_given("original_share"):
+        raise click.UsageError("--finished needs a share; add --original-share")
+    allowed = (*_OF_NETWORK, "finished", "original_share", "output", "seed", "despite_doubts")
+    for option in click.get_current_context().command.params:
+        if option.name not in allowed and _is_given(str(option.name)):
+            raise click.UsageError(f"{option.opts[0]} is for a training, and --finished trains nothing; leave it out")
+    write_mix(finished, share, output, {name: given[name] for name in _OF_NETWORK})
+    say_written(f"Wrote {output}, with a share of {share:g} of the original weights")
 
 
 @contextmanager
@@ -298,7 +327,7 @@ def _finetuning(is_universal: bool, settings: dict[str, Any], seed: int) -> "Fin
 
     epsilons = settings["epsilons"]
     if is_universal:
-        shares = {name: settings[name] for name in ("gray_share", "stripe_share")}
+        shares = {name: settings[name] for name in ("gray_share", "stripe_share", "original_share")}
         return UniversalFinetuning(epsilons, 1 - settings["clean_share"], **shares, seed=seed, log=log_line)
     return StripeFinetuning(epsilons, fgsm=settings["fgsm"], seed=seed, original_share=settings["original_share"])
 

@@ -5,7 +5,7 @@
 ``_adversaries`` learn with the network, on ``_moved_crops``.
 """
 
-from supcore.training.finetuning._base import Finetuning
+from supcore.training.finetuning._base import Finetuning, mixed_weights
 from supcore.training.finetuning._universal import UniversalFinetuning
 
-__all__ = ["Finetuning", "UniversalFinetuning"]
+__all__ = ["Finetuning", "UniversalFinetuning", "mixed_weights"]

@@ -1,6 +1,7 @@
 """The base class of fine-tunings: trainings with perturbed pairs, which also validate under perturbations."""
 
 from abc import ABC, abstractmethod
+from collections.abc import Mapping
 from typing import Any, ClassVar
 
 from torch import Tensor
@@ -53,3 +54,23 @@ class Finetuning(Supervised, ABC):
     @abstractmethod
     def identity(self) -> dict[str, Any]:
         """Everything that the result depends on."""
+
+
+def mixed_weights(
+    tuned: Mapping[str, Tensor], original: Mapping[str, Tensor], share: float, *, present_share: float = 0.0
+) -> dict[str, Tensor]:
+    """A weighted mean of fine-tuned and original weights (Wortsman et al., CVPR 2022).
+
+    Args:
+        tuned: the state dict after a fine-tuning.
+        original: the state dict before it.
+        share: of the original weights in the result, in [0, 1].
+        present_share: which they have in ``tuned`` already, in [0, 1). It may be larger than ``share``.
+    """
+    weight = (share - present_share) / (1 - present_share)
+    mixed = {}
+    for name, value in tuned.items():
+        # Integers are counters, such as those of batch norm. An unchanged buffer may be infinite, as a mask is.
+        is_mixed = value.is_floating_point() and not value.equal(original[name])
+        mixed[name] = value.lerp(original[name], weight) if is_mixed else value
+    return mixed

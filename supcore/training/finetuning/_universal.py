@@ -54,6 +54,8 @@ class UniversalFinetuning(Finetuning):
         seed: of the SUPs.
         log: takes lines about the labeling, which comes before the first step.
         stripe_share: of the perturbed crops that begin with stripes of free periods in place of a SUP, in [0, 1].
+        original_share: of the original weights in the result, in [0, 1). More lowers the clean error, and raises the
+            worst one. No step depends on it, so an interrupted training may go on with another share.
     """
 
     extra_block: ClassVar[bool] = False
@@ -67,6 +69,7 @@ class UniversalFinetuning(Finetuning):
     seed: int = 0
     log: Callable[[str], object] | None = field(default=None, repr=False, compare=False)
     stripe_share: float = 0.0
+    original_share: float = 0.0
     selection: Selection = field(default="last", init=False)
 
     def __post_init__(self) -> None:
@@ -75,9 +78,11 @@ class UniversalFinetuning(Finetuning):
         for name in ("probability", "gray_share", "stripe_share"):
             if not 0 <= getattr(self, name) <= 1:
                 raise SupError(f"{name} must be from 0 to 1, got {getattr(self, name)}")
+        if not 0 <= self.original_share < 1:
+            raise SupError(f"original_share must be at least 0 and below 1, got {self.original_share}")
 
     def identity(self) -> dict[str, Any]:
-        """Everything that the result depends on."""
+        """Everything that the steps depend on."""
         settings = {name: getattr(self, name) for name in ("probability", "gray_share", "ground_truth", "seed")}
         if self.stripe_share:  # so that trainings without it resume from earlier checkpoints
             settings["stripe_share"] = self.stripe_share

@@ -209,6 +209,25 @@ def test_every_stage_shows_its_progress_and_the_suggested_benchmark_runs_on_such
     assert "on 2 of 4 pairs of 32x64" in supcore(*words, "--effort", 0.002, "--despite-doubts")
 
 
+def test_a_finished_file_gives_the_weights_and_the_printed_errors_of_any_other_share(tmp_path, monkeypatch):
+    monkeypatch.setattr("supcore.cli._defense_check.STEPS", 2)
+    train = ("defend", *TOY, *SHORT, *TRUTH, "--method", "universal", "--learning-rate", 0.1)
+    plain, half, mixed = (tmp_path / f"{name}.safetensors" for name in ("plain", "half", "half_mixed"))
+    first = run(*train, "-o", plain)
+    second = run(*train, "--original-share", 0.5, "-o", half)
+    tables = [re.findall(r"^  ([\d.]+) \D*([\d.]+) %", done.stdout, re.MULTILINE) for done in (first, second)]
+    assert [share for share, _ in tables[0]] == ["0", "0.25", "0.5", "1"]
+    assert len({clean for _, clean in tables[0]}) > 2
+    np.testing.assert_allclose(*np.array(tables, dtype=float), atol=0.11)  # the last printed digit
+
+    command = re.search("without a training: supcore (.*)", second.stderr)[1].split()
+    supcore(*command, "--original-share", 0)
+    torch.testing.assert_close(read_tensors(mixed)[0], read_tensors(plain)[0])
+    assert read_tensors(mixed)[1]["seen_pairs"] == read_tensors(plain)[1]["seen_pairs"]
+    assert "was not fine-tuned from these --weights" in refused(*command, "--weights", plain)
+    assert "--steps is for a training" in run(*command, "--steps", 3).stderr
+
+
 def test_a_full_temporary_folder_gets_one_line(tmp_path, monkeypatch):
     monkeypatch.setattr("shutil.disk_usage", lambda folder: SimpleNamespace(free=1000))
     line = refused("defend", *TOY, *PAIRS, "--despite-doubts", "-o", tmp_path / "made.safetensors")
@@ -217,6 +236,7 @@ def test_a_full_temporary_folder_gets_one_line(tmp_path, monkeypatch):
 
 def test_of_too_many_pairs_the_header_records_those_that_were_trained_on(tmp_path, monkeypatch):
     monkeypatch.setattr("supcore.training.labels.MOST_PAIRS", 2)
+    monkeypatch.setattr("supcore.cli._defense_check.STEPS", 2)
     made = tmp_path / "made.safetensors"
     supcore("defend", *TOY, *SHORT, *TRUTH, "--method", "universal", "--held-out", 0, "-o", made)
     names = ["street_0.png", "street_2.png"]
@@ -236,7 +256,8 @@ def test_a_thorough_training_is_longer_and_has_stripes_also_with_ground_truth(tm
 
 
 @pytest.mark.promise
-def test_without_ground_truth_it_checks_its_work_and_says_when_it_has_done_harm(tmp_path):
+def test_without_ground_truth_it_checks_its_work_and_says_when_it_has_done_harm(tmp_path, monkeypatch):
+    monkeypatch.setattr("supcore.cli._defense_check.STEPS", 8)
     harmful = ("--image-size", "64x64", "--steps", 3, "--learning-rate", 0.03)
     said = run("defend", *DEMO, *PAIRS, *harmful, "-o", tmp_path / "a.safetensors").output
     before, after = map(float, re.search(r"D1 on clean images +([\d.]+) % +([\d.]+) %", said).groups())

@@ -28,7 +28,7 @@ def test_draws_give_the_mean_of_whole_runs_with_their_seeds():
         return make_study("corruptions", settings).records(job).astype({"d1": float, "epe": float})
 
     passes = []
-    network.register_forward_hook(lambda *_: passes.append(1))
+    network.dres1.register_forward_hook(lambda *_: passes.append(1))
     first = records(job, 1)
     assert len(passes) == 2 * 3, "each clean pair is predicted once"
     assert first.query("corruption == 'none' and reference == 'clean'")["d1"].tolist() == [0, 0]

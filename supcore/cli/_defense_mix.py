@@ -1,0 +1,51 @@
+"""``supcore defend --finished``: give fine-tuned weights another share of the original ones, without a training."""
+
+from pathlib import Path
+from typing import Any
+
+from supcore.attack.sup.seen_pairs import tuning_header
+from supcore.checking.doubts import Doubt, report
+from supcore.cli._row_commands import COMMAND, command_without_output
+from supcore.cli.common.options import chosen_network
+from supcore.errors import SupError
+from supcore.networks import save_weights
+from supcore.networks.loading.differences import origin_header
+from supcore.training.finetuning import mixed_weights
+
+
+def write_mix(finished: str, share: float, output: Path, network_arguments: dict[str, Any]) -> None:
+    """Write a mix of fine-tuned weights and their original.
+
+    Args:
+        finished: the file or the name of the fine-tuned weights.
+        share: of the original weights in the result, in [0, 1).
+        output: the file to write.
+        network_arguments: of :func:`~supcore.cli.common.options.chosen_network`, for the original weights.
+
+    Raises:
+        SupError: the two do not belong together.
+    """
+    original = chosen_network(**network_arguments, trains=True)
+    tuned = chosen_network(**network_arguments | {"weights": finished, "key": None}, trains=True)
+    header = origin_header(original, share)
+    recorded = vars(tuned).get("_weights_header", {})
+    before = original.state_dict()
+    after = tuned.state_dict()
+
+    mismatch = f"{finished}: was not fine-tuned from these --weights; give the weights that its training began with"
+    if any(name not in before or before[name].shape != value.shape for name, value in after.items()):
+        raise SupError(mismatch)
+    if "original_hash" not in recorded:
+        report(Doubt(f"{finished}: does not record its original weights; check that --weights names them"))
+    elif recorded["original_hash"] != header["original_hash"]:
+        report(Doubt(mismatch, is_strong=True))
+    if "original_share" not in recorded:
+        report(Doubt(f"{finished}: counts as unmixed, which is too low if it was trained against stripes"))
+    present_share = recorded.get("original_share", 0.0)
+    if not (isinstance(present_share, int | float) and 0 <= present_share < 1):
+        raise SupError(f"{finished}: its original_share is not from 0 to below 1; restore the file")
+
+    tuned.load_state_dict(mixed_weights(after, before, share, present_share=present_share))
+    header |= tuning_header(tuned, [])
+    header[COMMAND] = command_without_output()
+    save_weights(tuned, output, header)
