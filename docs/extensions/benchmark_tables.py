@@ -42,10 +42,12 @@ def ranking(name: str) -> str:
         cells: dict[str, str | None] = {"network": matcher_name(row), **error_cells(row, ["clean"])}
         cells |= curve_cells(row, rows, "ε = {}")
         cells["ε = 0.02"] = worst_cell(row)
+        if any("whole_clean" in other for other in rows):
+            cells |= error_cells(row, ["whole_clean", "whole_attacked"])
         limits = training_range(row)
         cells["range of training runs"] = f"{limits[0]:.1f} to {limits[1]:.1f}" if limits else None
         seen = ["trained on ETH3D"] if has_seen_the_data(row) else []
-        cells["caveat"] = in_words(", ".join([*caveats(row), *seen])) or None
+        cells["caveat"] = in_words(", ".join([*caveats(row, rows), *seen])) or None
         printed.append(cells)
     constant = f"{rows[0]['constant']:.1f}"
     printed.append({"network": "*constant map*", "ε = 0.02": constant, "clean": constant})

@@ -4,7 +4,7 @@ Begin with ``verdict``, which joins all parts. ``pairs`` and ``open_data`` have 
 In each fold, a ``contest`` runs the ``races/`` and tries the ``pool``; ``universal`` does so for all folds, and
 ``outcome`` sums them up. ``attacks`` and ``errors`` have the per-image attacks. ``checks`` finds what makes a network
 only look robust. ``run`` keeps finished attacks, ``batches`` fits them to the device, and ``progress`` says how long
-they take.
+they take. ``_whole_scenes`` measures the winners once more, at the scenes' own size.
 
 The package has the name of its function: ``from supcore import benchmark`` is the package. So import the function by
 ``from supcore.benchmark import benchmark``.

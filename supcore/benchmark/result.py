@@ -65,6 +65,7 @@ class Row(Point, total=False):
     recipe: _Text
     made_by: _Text
     shipped: bool
+    original_hash: _Text
 
     # The test.
     dataset: _Text
@@ -101,6 +102,8 @@ class Row(Point, total=False):
     per_image_bound: _Percent
     per_image_pairs: int
     worst_on_per_image_pairs: _Percent | None
+    whole_clean: _Percent | None
+    whole_attacked: _Percent | None
 
     # Whether the errors can be trusted.
     warnings: list[_Text]

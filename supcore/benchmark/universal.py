@@ -134,6 +134,10 @@ class UniversalAttacks:
         for entry in {*self._proofs(), *best_found.values()}:
             entry.save(folder)
 
+    def _winners(self) -> list[Entry]:
+        """The strongest perturbation of each fold."""
+        return list(winners(self._contests).values())
+
     def _proofs(self) -> list[Entry]:
         """The winners of all folds at all epsilons."""
         entries: list[Entry] = []

@@ -12,6 +12,7 @@ import pandas as pd
 
 from supcore.attack.attacked_networks import frozen
 from supcore.benchmark import checks
+from supcore.benchmark._whole_scenes import whole_scene_errors
 from supcore.benchmark.attacks import EPSILON
 from supcore.benchmark.batches import Batches
 from supcore.benchmark.errors import (
@@ -23,6 +24,7 @@ from supcore.benchmark.errors import (
     single_pairs,
 )
 from supcore.benchmark.network_names import origin_name
+from supcore.benchmark.open_data import IDENTITY as OPEN_DATA
 from supcore.benchmark.pairs import BenchmarkPairs, affordable, digest_of, divided, street_scenes
 from supcore.benchmark.pool import given_entries
 from supcore.benchmark.progress import Progress, Work, _counting_passes
@@ -107,12 +109,15 @@ def benchmark(
         - ``per_image``: under the stronger one of Auto-PGD and stripes, on only ``per_image_pairs`` of the pairs.
           Compare it with ``worst_on_per_image_pairs``. ``per_image_bound`` is on all pairs, under the strongest attack
           on each;
+        - ``whole_clean`` and ``whole_attacked``: only for the open leaderboard, on its scenes at their own size, clean
+          and under the ``proofs``. No attack searches at that size. None for a network that cannot take it;
         - ``warnings``: why the errors may be too small, and what to do; empty if no check fails;
         - ``doubts``: what checks infer of the network's output or range, if anything, see
           :mod:`supcore.checking.doubts`;
         - ``weights``, ``weights_hash`` and ``options``: the name of the weights, a hash of their values, and the
           options of the network;
         - ``shipped``: only present for the defended weights that come with the library;
+        - ``original_hash``: the ``weights_hash`` before a fine-tuning, if the weights record it;
         - ``seed``: as given;
         - ``tested_by``: the attacks, in words;
         - ``checks``: the numbers behind the warnings, see :func:`supcore.benchmark.checks.warnings_of`.
@@ -163,6 +168,9 @@ def benchmark(
             by_pair = _per_image(network, chosen, numbers, is_random, run, may_go_on=protocol != 2)
             verdict["per_image"] = float(by_pair.mean())
             verdict |= attacks.beside_per_image(dict(zip(by_pair.index, by_pair, strict=True)))
+        if isinstance(attacks, UniversalAttacks) and chosen.identity == OPEN_DATA:
+            progress("whole scenes")
+            verdict |= whole_scene_errors(network, chosen, attacks._winners(), log)
 
     if proofs is not None:
         attacks.save_proofs(Path(proofs))
@@ -207,9 +215,12 @@ def _description(network: StereoNetwork, identity: dict[str, Any], name: str, we
         "year": network.year,
         "license": network.license,
     }
-    if weights and vars(network).get("_weights_header", {}).get("shipped"):
+    header = vars(network).get("_weights_header", {}) if weights else {}
+    if header.get("shipped"):
         description["shipped"] = True
-        description["recipe"] = "defended"
+        description["recipe"] = "balanced" if header.get("original_share") else "defended"
+    if "original_hash" in header:
+        description["original_hash"] = str(header["original_hash"])
     return description
 
 

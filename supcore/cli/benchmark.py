@@ -104,10 +104,10 @@ def benchmark(
     evaluate` confirms from the files in proofs/. Warnings name what makes a network look more robust than it is, such
     as gradient masking or guessing.
 
-    With --open-data, the network is printed among pretrained networks. By default, it is tested on the demo's streets,
-    and printed among miniatures. Of your own pairs or a data set, up to 40 from all over the first half are
-    attacked, and errors are measured on up to 16 from all over the second. Without ground truth, errors are against the
-    network's own clean prediction.
+    With --open-data, the network is also measured on whole scenes, and printed among pretrained networks. By default,
+    it is tested on the demo's streets, and printed among miniatures. Of your own pairs or a data set, up to 40 from all
+    over the first half are attacked, and errors are measured on up to 16 from all over the second. Without ground
+    truth, errors are against the network's own clean prediction.
 
     An interrupted run resumes after its last finished attack. `supcore leaderboard` merges seeds and training runs.
     """
@@ -230,6 +230,7 @@ def _print(verdicts: Sequence["Row"], pairs: str) -> None:
     """Print the table, and what is wrong with its numbers; ``pairs`` says in words what they are measured on."""
     from supcore.leaderboard.row import NEW_TRAINING, in_words, pool_caveat, smallest_in_words
     from supcore.leaderboard.verdict_table import for_terminal, printed, stored_rows
+    from supcore.leaderboard.whole_scenes import cost_caveat, whole_scene_notes
 
     has_truth = verdicts[0]["reference"] == "ground_truth"
     reference = "ground truth" if has_truth else "the clean prediction"
@@ -246,6 +247,8 @@ def _print(verdicts: Sequence["Row"], pairs: str) -> None:
     click.echo("\nEvery worst error is a lower bound: a stronger attack may exist.")
     if "found" in verdicts[0]:
         click.echo("It includes the pool of known perturbations; found is what the run reached without the pool.")
+    for note in whole_scene_notes(verdicts):
+        click.echo(note)
     if not has_truth:
         click.echo("\nWithout ground truth (--disparity), a network that is always wrong may look robust.")
     for verdict in verdicts:
@@ -256,8 +259,8 @@ def _print(verdicts: Sequence["Row"], pairs: str) -> None:
             click.echo(f"On {counted(verdict['per_image_pairs'], 'pair')} alone, {per_image}, and {universal}.")
         if verdict.get("pool") == "raced":
             click.echo("The pool was raced, which may miss its strongest perturbation; --effort 2 measures all of it.")
-        if pool_caveat(verdict):
-            click.echo(pool_caveat(verdict))
+        for caveat in filter(None, [cost_caveat(verdict, [*verdicts, *others]), pool_caveat(verdict)]):
+            click.echo(caveat)
         if "made_by" in verdict:
             click.echo(f"To make its weights again:\n  {verdict['made_by']}\n{NEW_TRAINING}")
         _print_proofs(verdict)

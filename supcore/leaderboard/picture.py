@@ -13,6 +13,9 @@ from supcore.benchmark.network_names import distinct_name, matcher_name
 from supcore.evaluation.labels import label
 from supcore.leaderboard.row import Row, curve_of, gray_levels, has_seen_the_data, standing
 from supcore.leaderboard.trainings import training_range
+from supcore.leaderboard.whole_scenes import (
+    _name_without_weights,
+)
 from supcore.reporting.plots.style import styled
 
 # Of the part of a bar that each epsilon adds, from the smallest. Darker is worse, since it takes less.
@@ -20,6 +23,7 @@ _SHADES = ("#08306b", "#3787c0", "#abd0e6")
 _WITHOUT_CURVE = "0.78"  # a light part alone would say that smaller epsilons do nothing
 _CONSTANT: dict[str, Any] = {"color": "#d55e00", "linestyle": "--", "linewidth": 0.9}
 _RANGE: dict[str, Any] = {"color": "black", "linewidth": 0.8, "marker": ".", "markersize": 2.5}
+_WHOLE: dict[str, Any] = {"color": "black", "marker": "D", "markerfacecolor": "#e7b800", "markeredgewidth": 0.5}
 _NOTES = "≥ may be far too low: no gradients, or a warning", "* trained on this data"
 _NARROW = 5.0  # inches, up to which the legend has one column
 _LONGEST_NAME = 24  # characters in a line
@@ -53,6 +57,8 @@ def bars_from_clean_to_worst(rows: Sequence[Row], width: float = 5.6) -> Figure:
     )
 
     handles: list[Patch | Line2D] = [Line2D([], [], color="black", marker="|", linestyle="none", label="clean")]
+    if any(row.get("whole_clean") is not None for row in rows):
+        handles.append(Line2D([], [], linestyle="none", label="clean, on whole scenes", **_WHOLE))
     for epsilon, shade in zip(epsilons, _SHADES[-len(epsilons) :], strict=True):
         handles.append(Patch(color=shade, label=f"ε = {epsilon} ({gray_levels(epsilon)})"))
     if any(len(curve_of(row)) < len(epsilons) for row in rows):
@@ -79,6 +85,9 @@ def _draw_bar(axes: Axes, place: int, row: Row, epsilons: Sequence[str]) -> None
             axes.barh(place, curve[epsilon]["worst"] - start, height=0.62, left=start, color=color, linewidth=0)
             start = curve[epsilon]["worst"]
     axes.vlines(clean, place - 0.42, place + 0.42, color="black", linewidth=1, clip_on=False)
+    whole_clean = row.get("whole_clean")
+    if whole_clean is not None:
+        axes.plot(whole_clean, place, zorder=5, clip_on=False, **_WHOLE)
     if limits := training_range(row):
         axes.plot(limits, (place, place), zorder=4, **_RANGE)
     number = f"{'≥ ' if standing(row) else ''}{row['worst']:.0f}"
@@ -133,7 +142,7 @@ def _with_originals(rows: Sequence[Row]) -> list[tuple[Row, str]]:
     below: dict[str, list[Row]] = {}
     originals = []
     for row, name in zip(by_error, names, strict=True):
-        without_weights = matcher_name(row | {"weights": None, "trainings": {}, "shipped": False})
+        without_weights = _name_without_weights(row)
         if name != without_weights and names.count(without_weights) == 1:
             below.setdefault(without_weights, []).append(row)
         else:

@@ -22,6 +22,12 @@ from supcore.leaderboard.row import (
     worst_cell,
 )
 from supcore.leaderboard.trainings import OF_TRAININGS, training_cells, training_range
+from supcore.leaderboard.whole_scenes import (
+    _KEYS,
+    _have_whole_scenes,
+    cost_caveat,
+    whole_scene_notes,
+)
 
 # The order of columns in print and in CSV files. Scripts take columns by their places, so add new ones at the end.
 _TEXT_COLUMNS = ["rank", "network", "clean", "noise", "worst", "from", "SUPs", "images"]
@@ -38,7 +44,7 @@ _CSV_COLUMNS_OF_TRAININGS = ["recipe", "n_trainings", "trainings_lowest", "train
 # What a narrow terminal leaves out, in this order.
 _DISPENSABLE = ["bound", "license", "year", "images", "SUPs", "family", "constant", "pool", "from", "seeds", "transfer"]
 _DISPENSABLE += ["noise", "bad-1", "trained on", "trainings", "spread", "stripes", "white-box", "found"]
-_DISPENSABLE += ["range", "ε = 0.01"]
+_DISPENSABLE += ["whole attacked", "range", "ε = 0.01", "whole clean"]
 _OF_SEEDS = "Of several seeds the largest worst error counts; spread is from the smallest to the largest."
 
 WEAKER_TEST = (
@@ -69,7 +75,8 @@ def printed(rows: Sequence[Row]) -> dict[str, pd.DataFrame]:
         if any("trained_on" in row for row in board):
             table = table.drop(columns=["SUPs", "images", "year", "license", "bound"])  # so that its own ones fit
         table = _with_seeds_and_data(table, board, rows)
-        tables[_title(board[0])] = _with_trainings(_with_curve(table, board, rows, "ε = {}"), board, rows)
+        table = _with_trainings(_with_curve(table, board, rows, "ε = {}"), board, rows)
+        tables[_title(board[0])] = _with_whole_scenes(table, board, rows)
     return tables
 
 
@@ -94,7 +101,7 @@ def to_text(rows: Sequence[Row], first_columns: Sequence[str] = ()) -> str:
         table = cells.rename(columns={"worst SUP": "worst"})[list(dict.fromkeys([*first_columns, *_TEXT_COLUMNS]))]
         table = _with_curve(_with_seeds_and_data(table, board, rows), board, rows, "eps={}")
         table = table.replace({column: {"–": "-"} for column in table if str(column).startswith("eps=")})
-        table = _with_trainings(table, board, rows)
+        table = _with_whole_scenes(_with_trainings(table, board, rows), board, rows, missing="-")
         blocks.append(f"{title}\n{table.to_string(index=False)}")
     explained = [*miniature_notes(rows, name=str), *notes(rows, name=str), *merging_notes(rows)]
     if explained:
@@ -138,6 +145,15 @@ def _with_trainings(table: pd.DataFrame, board: Sequence[Row], rows: Sequence[Ro
     return table.join(pd.DataFrame(map(training_cells, board)))
 
 
+def _with_whole_scenes(
+    table: pd.DataFrame, board: Sequence[Row], rows: Sequence[Row], missing: str = "–"
+) -> pd.DataFrame:
+    """The table of a board with the errors on whole scenes, if any of all ``rows`` has them."""
+    if not _have_whole_scenes(rows):
+        return table
+    return table.join(pd.DataFrame([error_cells(row, _KEYS) for row in board]).replace("–", missing))
+
+
 def merging_notes(rows: Sequence[Row]) -> list[str]:
     """What the errors of rows with several seeds or trainings are, if there are any."""
     sentences = []
@@ -179,8 +195,9 @@ def notes(rows: Sequence[Row], name: Callable[[str], str] = label) -> list[str]:
     failure = " failed a plausibility check" if name is label else ", in doubt"
     for row in rows:
         lines += [f"{_network(row, name, rows)}{failure}: {doubt}." for doubt in row.get("doubts", [])]
-        if pool_caveat(row):
-            lines.append(f"{_network(row, name, rows)}: {pool_caveat(row)}")
+        for caveat in filter(None, [cost_caveat(row, rows), pool_caveat(row)]):
+            lines.append(f"{_network(row, name, rows)}: {caveat}")
+    lines += whole_scene_notes(rows)
     return list(dict.fromkeys(lines))  # each of them once, for all data sets
 
 
@@ -264,11 +281,11 @@ def to_table(rows: Sequence[Row], first_columns: Sequence[str] = ()) -> pd.DataF
             if isinstance(value, str):
                 cells[column] = spreadsheet_text(value)
         table_rows.append(cells)
-    nested = ["worst_ci", "conditions", "checks", "options", "proofs", "curve", "trainings", "shipped"]
+    nested = ["worst_ci", "conditions", "checks", "options", "proofs", "curve", "trainings", "shipped", "original_hash"]
     table = pd.DataFrame(table_rows).drop(columns=nested, errors="ignore")
     # Only on the open leaderboard does `command` have a place among the older columns.
     last = _LAST_CSV_COLUMNS if "trained_on" in table else [*_LAST_CSV_COLUMNS, "command"]
-    last = [*last, *newest, *_CSV_COLUMNS_OF_TRAININGS, "worst_by_image"]
+    last = [*last, *newest, *_CSV_COLUMNS_OF_TRAININGS, "worst_by_image", *_KEYS]
     further = [column for column in _FURTHER_CSV_COLUMNS if column in table]
     further += [column for column in table.columns if column not in last]
     further += [column for column in last if column in table]

@@ -10,6 +10,9 @@ from pydantic import TypeAdapter, ValidationError
 from supcore.benchmark.result import Point, is_far_ahead
 from supcore.benchmark.result import Row as Row
 from supcore.errors import sanitized
+from supcore.leaderboard.whole_scenes import (
+    cost_caveat,
+)
 from supcore.reporting.statistics.intervals import FEWEST_IMAGES
 
 # The errors beside the worst one, with their printed headings. In files, the error under stripes is called `waves`.
@@ -24,6 +27,8 @@ HEADINGS = {
     "found": "found",
     "worst_bad1": "bad-1",
     "constant": "constant",
+    "whole_clean": "whole clean",
+    "whole_attacked": "whole attacked",
 }
 # The errors that are the largest of several attacks. More seeds are more attacks.
 _LARGEST: Final = ("white_box", "waves", "found")
@@ -177,6 +182,10 @@ def _merged(rows: Sequence[Row]) -> Row:
     for row in rows:
         if "recipe" in row:  # any run may have named it
             merged.setdefault("recipe", row["recipe"])
+        if "original_hash" in row:
+            merged.setdefault("original_hash", row["original_hash"])
+        if merged.get("whole_clean") is None and "whole_clean" in row:  # which depends on no attack
+            merged["whole_clean"] = row["whole_clean"]
     if any(row.get("shipped") for row in rows):
         merged["shipped"] = True
     if any(row.get("pool") == "measured" for row in rows):
@@ -243,8 +252,8 @@ def reservations(row: Row) -> list[str]:
     return []
 
 
-def caveats(row: Row) -> list[str]:
-    """What a reader must know of a row, in a few words each; the gravest first."""
+def caveats(row: Row, rows: Sequence[Row] = ()) -> list[str]:
+    """What a reader must know of a row, in a few words each; the gravest first. ``rows`` may have its original."""
     words = [warning.partition(":")[0] for warning in row["warnings"]]
     if row.get("doubts"):
         words.append("doubt")
@@ -252,6 +261,8 @@ def caveats(row: Row) -> list[str]:
         words.append("no gradients")
     if row.get("effort", 1) < 1:
         words.append("low effort")
+    if cost_caveat(row, rows):
+        words.append("clean cost")
     if pool_caveat(row):
         words.append("behind pool")
     return words

@@ -26,6 +26,10 @@ from supcore.leaderboard.row import (
     worst_cell,
 )
 from supcore.leaderboard.trainings import merge_runs, training_cells
+from supcore.leaderboard.whole_scenes import (
+    _KEYS,
+    _have_whole_scenes,
+)
 from supcore.networks.registry import is_onnx_file
 
 # Stored rows: the demo's networks on street scenes, and released ones on KITTI and on the open data sets.
@@ -48,11 +52,13 @@ _DISPENSABLE = (
     "noise",
     "bad-1",
     "range",
+    "whole attacked",
     "per-image",
     "stripes",
     "white-box",
     "found",
     "eps=0.01",
+    "whole clean",
 )
 
 
@@ -91,11 +97,13 @@ def _table(named_rows: Sequence[tuple[str, Row]], verdicts: Sequence[Row]) -> pd
     rows = [row for _, row in named_rows]
     lines = []
     for name, row in sorted(named_rows, key=_place):
-        lines.append(_cells(name, row) | curve_cells(row, rows, "eps={}"))
+        lines.append(_cells(name, row, rows) | curve_cells(row, rows, "eps={}"))
         if any("pool" in other for other in rows):
             lines[-1]["pool"] = pool_cell(row)
         if any("trainings" in other for other in rows):
             lines[-1] |= training_cells(row)
+        if _have_whole_scenes(rows):
+            lines[-1] |= error_cells(row, _KEYS)
     if verdicts and verdicts[0].get("constant") is not None:
         constant = f"{verdicts[0]['constant']:.1f}"
         lines.append({"network": "constant map", "worst": constant, "clean": constant})
@@ -125,7 +133,7 @@ def _name(row: Row) -> str:
     return name.removeprefix(f"{miniature.kind} ") if miniature else name
 
 
-def _cells(name: str, row: Row) -> dict[str, str]:
+def _cells(name: str, row: Row, rows: Sequence[Row]) -> dict[str, str]:
     """A printed row, by column."""
     cells = {"network": name, "worst": worst_cell(row)}
     cells |= error_cells(row, list(ERRORS.values()))
@@ -133,7 +141,7 @@ def _cells(name: str, row: Row) -> dict[str, str]:
         cells[HEADINGS["per_image"]] = f"{per_image_bound(row):.1f}"
     cells["SUPs"] = str(row["n_sups"])
     cells["strongest attack"] = row.get("worst_attack", "–")
-    cells["caveat"] = "warning" if row["warnings"] else next(iter(caveats(row)), "–")
+    cells["caveat"] = "warning" if row["warnings"] else next(iter(caveats(row, rows)), "–")
     miniature = stored_miniature(row["target"], row.get("options"))
     cells["variant"] = miniature.kind.replace("mini", "miniature") if miniature else "–"
     if "trained_on" in row:  # of the open leaderboard

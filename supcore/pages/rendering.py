@@ -109,8 +109,10 @@ def _divided(board: pd.DataFrame) -> list[pd.DataFrame]:
     smaller = [column for column in board if str(column).startswith("ε = ")]
     if not smaller:
         return [board]
-    main = ["rank", "network", "clean", *smaller, "worst SUP", "trainings", "range", "pool", "trained on"]
-    main += ["seeds", "spread", "from"]
+    main = ["rank", "network", "clean", *smaller, "worst SUP", "whole clean", "whole attacked", "trainings", "range"]
+    main += ["pool", "trained on", "seeds", "spread"]
+    if "whole clean" not in board:  # both would not fit
+        main.append("from")
     main = [column for column in main if column in board]
     return [board[main], board[["network", *board.columns.drop(main)]]]
 

@@ -8,13 +8,20 @@ import zipfile
 import numpy as np
 import pandas as pd
 import pytest
+import torch
 from PIL import Image
 from safetensors import safe_open
 
 from supcore import load_pretrained, read_pair
 from supcore.benchmark import attacks, open_data
-from supcore.data import read_disparity
+from supcore.benchmark._whole_scenes import whole_scene_errors
+from supcore.benchmark.pairs import BenchmarkPairs
+from supcore.benchmark.pool import Entry
+from supcore.data import StereoSample, read_disparity
+from supcore.data.indexing import index_pairs
 from supcore.leaderboard.verdict_table import STORED_ON_OPEN_DATA
+from supcore.metrics import d1_error
+from supcore.networks import build_network
 from tests.configurations import merged
 from tests.unit.cli.command import PAIR, PAIRS, STREETS, refused, run, supcore
 
@@ -114,6 +121,26 @@ def test_options_of_data_sets_are_not_ignored_in_silence_beside_own_pairs():
         assert f"Warning: {flag} has no effect without --dataset" in done.stderr
 
 
+def test_each_whole_scene_faces_the_winner_of_its_fold_and_a_size_that_fails_is_left_out(cache):
+    samples = [StereoSample(**row) for row in index_pairs("eth3d", cache / "eth3d", occlusions="noc").rows]
+    pairs = BenchmarkPairs("eth3d", (), (), folds=[[1], [0]], tested_samples=samples)
+    tiles = 0.02 * torch.randn(2, 2, 3, 24, 24, generator=torch.Generator().manual_seed(0)).sign()
+    winners = [Entry("", "pool", {"left": left, "right": right}, {"epsilon": 0.02}) for left, right in tiles]
+    network = load_pretrained(MATCHER, max_disparity=48)
+    expected = []
+    for sample, of_fold in zip(samples, tiles.flip(0), strict=True):
+        views = torch.stack(read_pair(sample.left, sample.right))
+        attacked = (views + of_fold.tile(3, 7)[:, None, :, :64, : views.shape[-1]]).clamp(0, 1)
+        truth = torch.from_numpy(read_disparity(sample.disparity))[None, None]
+        expected.append([float(d1_error(network.predict(*each), truth)) for each in (views, attacked)])
+    assert list(whole_scene_errors(network, pairs, winners).values()) == pytest.approx(np.mean(expected, axis=0))
+
+    lines = []
+    errors = whole_scene_errors(build_network("psmnet"), pairs, winners, lines.append)  # which needs larger images
+    assert errors == {"whole_clean": None, "whole_attacked": None}
+    assert "fails at 64x136" in lines[0]
+
+
 def test_the_open_leaderboard_has_the_scenes_of_make_released():
     datasets = merged(["config/released.yaml", "config/overlays/released/open_data.yaml"])["datasets"]
     scenes = {"middeval3": datasets["middeval3"]["splits"]["scenes"], "eth3d": datasets["eth3d"]["splits"]["test"]}
@@ -147,6 +174,8 @@ def test_one_option_puts_a_network_among_the_released_ones_with_the_command_that
         confirmed = supcore(*shlex.split(proof["command"])[1:])
         assert f"{count} pairs" in confirmed
         assert f"{proof['d1']:.2f}" in confirmed.split()
+    whole = supcore("evaluate", *mine[:6], "--dataset", "eth3d", "--image-size", "stored")
+    assert f"{row['whole_clean']:.2f}" in whole.split()
 
     (tmp_path / "mine.json").write_text(json.dumps(row | {"target": "mine:$<b>^$", "command": "<script>"}))
     supcore("leaderboard", STORED_ON_OPEN_DATA, tmp_path / "mine.json", "-o", tmp_path / "page.html")

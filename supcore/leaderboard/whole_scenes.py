@@ -1,0 +1,47 @@
+"""What a defense costs on whole scenes: its clean error there, beside that of the weights before the fine-tuning."""
+
+from collections.abc import Sequence
+
+from supcore.benchmark.network_names import matcher_name
+from supcore.benchmark.result import Row
+
+_KEYS = ("whole_clean", "whole_attacked")
+_MOST_COST = 5.0  # points of D1
+
+
+def whole_scene_notes(rows: Sequence[Row]) -> list[str]:
+    """What the two columns of whole scenes are, if any row has them."""
+    if not _have_whole_scenes(rows):
+        return []
+    return [
+        "Whole clean is the error on the scenes at their own size, with occluded pixels. Whole attacked is the error "
+        "there under the row's winning perturbations. It comes from no search, so it is no worst error."
+    ]
+
+
+def cost_caveat(row: Row, rows: Sequence[Row]) -> str:
+    """A caveat if fine-tuned weights are far worse on whole scenes than their original among ``rows``; else empty."""
+    error = row.get("whole_clean")
+    for other in rows:
+        before = other.get("whole_clean")
+        if error is None or before is None or not _is_original(other, row):
+            continue
+        if error > before + _MOST_COST:
+            return f"On whole scenes, its clean error is {error:.1f} %, where the original weights have {before:.1f} %."
+    return ""
+
+
+def _have_whole_scenes(rows: Sequence[Row]) -> bool:
+    return any("whole_clean" in row for row in rows)
+
+
+def _is_original(other: Row, row: Row) -> bool:
+    """Whether ``other`` has the weights that ``row`` was fine-tuned from: by their hash, or else by their name."""
+    if "original_hash" in row:
+        return row["original_hash"] == other.get("weights_hash")
+    is_tuned = "recipe" in row or "made_by" in row
+    return is_tuned and matcher_name(other) == _name_without_weights(row)
+
+
+def _name_without_weights(row: Row) -> str:
+    return matcher_name(row | {"weights": None, "trainings": {}, "shipped": False})
