@@ -1,12 +1,11 @@
 """Draw the paper's plots with our numbers on top, and its main result beside ours."""
 
-from supcore.reporting.plots.bars import transfer_heatmap
 from supcore.reporting.plots.style import save_figure
 from supcore.reporting.statistics.summary import read_table
 from supcore.reporting.tabular.stored_tables import read_csv
 from supcore.reproduction.claimed_errors import Run
 from supcore.reproduction.comparison import COLUMNS
-from supcore.reproduction.distilled_table import distilled_table
+from supcore.reproduction.distilled_table import distilled_figure, distilled_table
 from supcore.reproduction.paper_figures import paper_plot, paper_summary
 from supcore.workflow.jobs.job import job
 from supcore.workflow.jobs.tables import published_numbers
@@ -20,7 +19,7 @@ with job(snakemake):
     # The main result. Students are compared with no single published number, so they get the whole table.
     transfer = read_table(files.transfer)
     distilled = distilled_table(transfer, Run(**snakemake.params.claims), published)
-    summary = paper_summary(comparison, transfer) if distilled.empty else transfer_heatmap(distilled)
+    summary = paper_summary(comparison, transfer) if distilled.empty else distilled_figure(distilled)
     save_figure(summary, [outputs.pdf, outputs.png])
 
     # The plots.

@@ -7,7 +7,7 @@ from supcore.reporting.plots.curves import error_against_epsilon
 from supcore.reporting.plots.style import STYLE, save_figure
 from supcore.reporting.statistics.summary import read_table
 from supcore.reproduction.claimed_errors import Run
-from supcore.reproduction.distilled_table import distilled_table
+from supcore.reproduction.distilled_table import distilled_figure, distilled_table
 from supcore.reproduction.published import load_published
 from supcore.workflow.planning.paper import claimed_run
 
@@ -28,7 +28,7 @@ def draw_distilled() -> None:
     run = Run(**claimed_run(plan_of(*RUNS["distilled"])))
     published = load_published(REPOSITORY / "resources/published")
     table = distilled_table(read_table(STORED / "distilled/transfer.csv"), run, published)
-    save_figure(transfer_heatmap(table), [REPOSITORY / "docs/images/distilled_transfer.png"])
+    save_figure(distilled_figure(table), [REPOSITORY / "docs/images/distilled_transfer.png"])
 
 
 if __name__ == "__main__":

@@ -1,8 +1,11 @@
 """The paper's transfer table, with distilled students in place of the networks whose weights a run lacks."""
 
 import pandas as pd
+from matplotlib.figure import Figure
 
 from supcore.evaluation.columns import CLEAN, NOISE
+from supcore.reporting.plots.bars import transfer_heatmap
+from supcore.reporting.plots.curves import error_against_epsilon
 from supcore.reproduction.claimed_errors import Run
 from supcore.reproduction.published import PublishedResults, with_published
 
@@ -33,6 +36,15 @@ def distilled_table(table: pd.DataFrame, run: Run, published: PublishedResults) 
     if not has_counterpart.any():
         return rows.iloc[:0]
     return _renamed(rows, {name: f"{kind}_distilled" for name, kind in students.items()})
+
+
+def distilled_figure(table: pd.DataFrame) -> Figure:
+    """A :func:`distilled_table` beside the paper's: D1 against epsilon, or a heat map if it has only one epsilon."""
+    compared = table[(table["source"] != CLEAN) & table["published_d1"].notna()]
+    epsilon_counts = compared.groupby("dataset", sort=False)["epsilon"].nunique()
+    if epsilon_counts.max() < 2:
+        return transfer_heatmap(table)
+    return error_against_epsilon(table, str(epsilon_counts.idxmax()))
 
 
 def _renamed(rows: pd.DataFrame, names: dict[str, str]) -> pd.DataFrame:
