@@ -19,53 +19,73 @@ _KNOWN_RESIZES = {
     (b"linear", b"align_corners"),
     (b"nearest", b"asymmetric", b"floor"),
 }
+# Attributes of newer opsets that it refuses, with their defaults, which can be left out.
+_UNKNOWN_DEFAULTS = {
+    ("BatchNormalization", "training_mode"): 0,
+    ("Cast", "round_mode"): b"up",
+    ("CastLike", "round_mode"): b"up",
+    ("SpaceToDepth", "mode"): b"DCR",
+}
 _MOST_DIFFERENCE = 1e-3  # of the largest value of an output
 
 
 def replace_misread_operators(model: onnx.ModelProto) -> None:
-    """Count the axis of each Gather from the first, and write other kinds of Resize as products; in place.
+    """Write operators in the forms that onnx2pytorch knows; in place.
 
     The inputs of the graph have fixed shapes, and what is constant has been computed.
     """
     graph = model.graph
-    if not any(node.op_type == "Resize" or _is_misread(node) for node in graph.node):
-        return
     inferred = onnx.shape_inference.infer_shapes(model).graph
     shapes = {tensor.name: list(tensor.dims) for tensor in graph.initializer}
+    constants = set(shapes)
     for value in (*inferred.input, *inferred.value_info, *inferred.output):
         shapes[value.name] = [side.dim_value for side in value.type.tensor_type.shape.dim]
 
     nodes: list[onnx.NodeProto] = []
     for node in graph.node:
-        # The kinds of coordinates disagree on where a single row or column lies.
-        shrinks_to_one = node.op_type == "Resize" and 1 in shapes.get(node.output[0], [])[2:]
-        shape = shapes.get(node.input[0], []) if _is_misread(node) or shrinks_to_one else []
-        if shape and node.op_type != "Resize":
-            next(attribute for attribute in node.attribute if attribute.name == "axis").i += len(shape)
-        is_resized_image = node.op_type == "Resize" and len(shape) == 4 and all(shape)
-        nodes += _resize_by_products(model, node, shape) if is_resized_image else [node]
+        shape = shapes.get(node.input[0], []) if node.input else []
+        for attribute in list(node.attribute):
+            default = _UNKNOWN_DEFAULTS.get((node.op_type, attribute.name))
+            if default is not None and helper.get_attribute_value(attribute) == default:
+                node.attribute.remove(attribute)
+            elif node.op_type in ("Gather", "GatherElements") and attribute.name == "axis" and attribute.i < 0:
+                attribute.i += len(shape)
+
+        # It takes every constant factor for the matrix of a linear layer.
+        if node.op_type == "MatMul" and node.input[1] in constants and len(shapes[node.input[1]]) != 2:
+            nodes.append(helper.make_node("Identity", [node.input[1]], [f"{node.output[0]}_factor"]))
+            node.input[1] = nodes[-1].output[0]
+
+        resizes_maps = node.op_type == "Resize" and len(shape) > 2 and all(shape)
+        if resizes_maps and _is_misread_resize(node, shape, shapes.get(node.output[0], [])):
+            nodes += _resize_by_products(model, node, shape)
+        else:
+            nodes.append(node)
     copies = [onnx.NodeProto.FromString(node.SerializeToString()) for node in nodes]
     del graph.node[:]
     graph.node.extend(copies)
 
 
-def _is_misread(node: onnx.NodeProto) -> bool:
+def _is_misread_resize(node: onnx.NodeProto, shape: list[int], new_shape: list[int]) -> bool:
     settings = {attribute.name: helper.get_attribute_value(attribute) for attribute in node.attribute}
-    if node.op_type in ("Gather", "GatherElements"):
-        return bool(settings.get("axis", 0) < 0)
-    if node.op_type != "Resize":
-        return False
+    if "axes" in settings or settings.get("antialias"):
+        return True
+    # PyTorch resizes neither batches nor channels, and the kinds of coordinates disagree on where a single row lies.
+    if (new_shape and new_shape[:2] != shape[:2]) or 1 in new_shape[2:]:
+        return True
+    if len(node.input) == 2:  # of opset 10, whose coordinates have another default
+        return True
     kind = [settings.get("mode", b"nearest"), settings.get("coordinate_transformation_mode", b"half_pixel")]
     if kind[0] == b"nearest":
         kind.append(settings.get("nearest_mode", b"round_prefer_floor"))
-    return tuple(kind) not in _KNOWN_RESIZES or bool(settings.get("antialias"))
+    return tuple(kind) not in _KNOWN_RESIZES
 
 
 def _resize_by_products(model: onnx.ModelProto, node: onnx.NodeProto, shape: Sequence[int]) -> list[onnx.NodeProto]:
-    """Every kind of Resize of N×C×H×W is a matrix for the columns and one for the rows. ONNX Runtime tells them.
+    """Every kind of Resize is a product with one matrix for each axis. ONNX Runtime tells these matrices.
 
     Returns:
-        Nodes with the same result; the node itself if its sizes are computed, or if it changes other axes.
+        Nodes with the same result; the node itself if its sizes are computed.
     """
     constants = {
         tensor.name: numpy_helper.to_array(tensor) for tensor in model.graph.initializer if tensor.name in node.input
@@ -77,32 +97,33 @@ def _resize_by_products(model: onnx.ModelProto, node: onnx.NodeProto, shape: Seq
     def resized(values: np.ndarray) -> np.ndarray:
         return np.asarray(session.run(None, {node.input[0]: np.ascontiguousarray(values, np.float32)})[0])
 
-    *others, height, width = shape
-    if list(resized(np.zeros(shape)).shape[:2]) != others:
-        return [node]
-
-    if resized(np.zeros(shape)).any() or not np.allclose(resized(np.ones(shape)), 1, atol=1e-3):
+    of_zeros = resized(np.zeros(shape))
+    if of_zeros.any() or not np.allclose(resized(np.ones(shape)), 1, atol=1e-3):
         raise NoGradientError("it has the operator Resize with a region beyond the image; export it with a padding")
+    first = next((axis for axis in (0, 1) if of_zeros.shape[axis] != shape[axis]), 2)  # of the axes that may change
+    maps = int(np.prod(shape[:first]))
 
     def matrix(axis: int) -> np.ndarray:
-        """What becomes of each row or column, side × new side. Every map of a pass carries another one."""
-        side, maps = shape[axis], int(np.prod(others))
+        """What becomes of each slice along an axis, side × new side. Every map of a pass carries another slice."""
+        sides = [side if other < first or other == axis else 1 for other, side in enumerate(shape)]
         parts = []
-        for start in range(0, side, maps):
-            lines = np.eye(maps, side, start, np.float32).reshape(*others, *((side, 1) if axis == 2 else (1, side)))
-            result = resized(np.broadcast_to(lines, (*others, height, width)))
-            parts.append((result[..., 0] if axis == 2 else result[..., 0, :]).reshape(maps, -1))
-        return np.concatenate(parts)[:side]
+        for start in range(0, shape[axis], maps):
+            result = resized(np.broadcast_to(np.eye(maps, shape[axis], start).reshape(sides), shape))
+            parts.append(np.moveaxis(result, axis, -1).reshape(maps, -1, result.shape[axis])[:, 0].copy())
+        return np.concatenate(parts)[: shape[axis]]
 
-    name = node.output[0]
-    model.graph.initializer.append(numpy_helper.from_array(matrix(2), f"{name}_rows"))
-    model.graph.initializer.append(numpy_helper.from_array(matrix(3), f"{name}_columns"))
-    return [
-        helper.make_node("MatMul", [node.input[0], f"{name}_columns"], [f"{name}_wide"]),
-        helper.make_node("Transpose", [f"{name}_wide"], [f"{name}_turned"], perm=[0, 1, 3, 2]),
-        helper.make_node("MatMul", [f"{name}_turned", f"{name}_rows"], [f"{name}_tall"]),
-        helper.make_node("Transpose", [f"{name}_tall"], [name], perm=[0, 1, 3, 2]),
-    ]
+    # Each turn multiplies the last axis and moves it to the front, so that the axes end in their first order.
+    last = len(shape) - 1
+    turn = [*range(first), last, *range(first, last)]
+    nodes = []
+    source = node.input[0]
+    for axis in range(last, first - 1, -1):
+        name = f"{node.output[0]}_axis{axis}"
+        model.graph.initializer.append(numpy_helper.from_array(matrix(axis), f"{name}_matrix"))
+        nodes.append(helper.make_node("MatMul", [source, f"{name}_matrix"], [name]))
+        source = node.output[0] if axis == first else f"{name}_turned"
+        nodes.append(helper.make_node("Transpose", [name], [source], perm=turn))
+    return nodes
 
 
 def wrong_operator(model: onnx.ModelProto, inputs: Sequence[np.ndarray]) -> str:

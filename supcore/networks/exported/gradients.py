@@ -84,7 +84,6 @@ def _prepared(file: OnnxFile, shapes: Sequence[Sequence[int]]) -> onnx.ModelProt
         # A gradient would pass through the scale of each tensor alone, so through two of its values.
         raise NoGradientError("it is quantized dynamically; make a SUP on the float file, and evaluate it on this")
     _without_rounding(model.graph)
-    _without_training_mode(model.graph)
     replace_misread_operators(model)
     _without_final_casts(model.graph)
     return model
@@ -161,14 +160,6 @@ def _without_float16(graph: onnx.GraphProto) -> None:
     for value in (*graph.input, *graph.output):
         if value.type.tensor_type.elem_type == half:
             value.type.tensor_type.elem_type = single
-
-
-def _without_training_mode(graph: onnx.GraphProto) -> None:
-    """Remove ``training_mode=0`` from batch norms, in place. It is the default, which onnx2pytorch does not know."""
-    for node in graph.node:
-        for attribute in list(node.attribute):
-            if attribute.name == "training_mode" and attribute.i == 0:
-                node.attribute.remove(attribute)
 
 
 def _without_final_casts(graph: onnx.GraphProto) -> None:

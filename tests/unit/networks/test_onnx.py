@@ -190,13 +190,12 @@ def test_an_instance_norm_behind_a_convolution_has_its_gradient_with_our_kernels
 
 
 def test_the_operator_that_costs_a_file_its_gradients_is_named(tmp_path, caplog):
-    def through_a_volume(*views):
-        coarse = F.avg_pool2d(match(*views), 2)[None]
-        return F.interpolate(coarse, scale_factor=(1, 2, 2), mode="trilinear")[0]
+    def dilated(*views):
+        return F.max_pool2d(match(*views), 3, 1, 1)[..., :64, :128]
 
-    path = export(through_a_volume, [COLOR, COLOR], tmp_path / "model.onnx")
-    assert build_network(edited(path, "Resize", coordinate_transformation_mode="asymmetric"), values="0..1").target_only
-    assert re.search("at the operator Resize .*coordinate_transformation_mode=asymmetric", caplog.text)
+    path = export(dilated, [COLOR, COLOR], tmp_path / "model.onnx")
+    assert build_network(edited(path, "MaxPool", pads=[2, 2, 2, 2]), values="0..1").target_only
+    assert re.search("at the operator MaxPool .*ceil_mode=0", caplog.text)
 
 
 def test_an_iterative_graph_is_doubted_and_keeps_its_gradient_in_float16_with_a_branch(tmp_path):
