@@ -8,6 +8,7 @@ from pathlib import Path
 
 from filelock import FileLock
 
+from supcore.data.layouts import LAYOUTS
 from supcore.download.archives import unpack_together
 from supcore.download.copies import files_below, folder_with
 from supcore.download.obtain import find_by_hash, obtained_file
@@ -49,7 +50,7 @@ OPEN_DATASETS = {
         title="ETH3D",
         archives=("two_view_training.7z", "two_view_training_gt.7z"),
         content="*_[0-9][ls]/*",
-        marks=("*_[0-9][ls]/im0.png", "two_view_training/*/im0.png"),
+        marks=LAYOUTS["eth3d"].marks,
         citation=(
             'Schöps et al., "A Multi-View Stereo Benchmark with High-Resolution Images and Multi-Camera Videos", '
             "CVPR 2017"
@@ -59,31 +60,26 @@ OPEN_DATASETS = {
         title="MiddEval3",
         archives=("MiddEval3-data-Q.zip", "MiddEval3-GT0-Q.zip"),
         content="training[FHQ]/*/*",
-        marks=("training[FHQ]/*/im0.png",),
+        marks=LAYOUTS["middeval3"].marks,
         citation='Scharstein et al., "High-resolution stereo datasets with subpixel-accurate ground truth", GCPR 2014',
     ),
     "middlebury2005": OpenDataset(
         title="Middlebury 2005",
         archives=("middlebury2005_ALL-2views.zip",),
         content="*/*[15].png",
-        marks=("Art/disp1.png",),
+        marks=LAYOUTS["middlebury2005"].marks,
         citation=_MIDDLEBURY_PAPERS,
     ),
     "middlebury2006": OpenDataset(
         title="Middlebury 2006",
         archives=("middlebury2006_ALL-2views.zip",),
         content="*/*[15].png",
-        marks=("Aloe/disp1.png",),
+        marks=LAYOUTS["middlebury2006"].marks,
         citation=_MIDDLEBURY_PAPERS,
     ),
 }
 # Glob patterns by which the folder of a data set is recognized, by layout.
-DATASET_MARKS = {
-    "kitti2015": ("training/disp_noc_0", "training/disp_occ_0"),
-    "kitti2012": ("training/disp_noc", "training/disp_occ"),
-    "flyingthings3d": ("frames_*pass/TEST",),
-    **{layout: dataset.marks for layout, dataset in OPEN_DATASETS.items()},
-}
+DATASET_MARKS = {name: layout.marks for name, layout in LAYOUTS.items() if layout.marks}
 
 
 def find_dataset(layout: str, top: Path) -> Path | None:

@@ -42,6 +42,7 @@ class DatasetLayout:
         as_published: options that mode ``as_published`` switches on.
         encoding_of_pair: in place of ``encoding`` where the files decide: a function of a pair and of the options.
         truth_archive: the publisher's archive of the ground truth, if the images come in another one; for messages.
+        marks: glob patterns by which a search recognizes the root among the folders that archives have unpacked.
     """
 
     pairs: Callable[..., list[Paths]]
@@ -53,6 +54,7 @@ class DatasetLayout:
     as_published: Mapping[str, Any] = field(default_factory=dict)
     encoding_of_pair: Callable[..., str] | None = None
     truth_archive: str = ""
+    marks: tuple[str, ...] = ()
 
     @property
     def options(self) -> dict[str, inspect.Parameter]:
@@ -83,6 +85,12 @@ class DatasetLayout:
 def kitti_raw(root: Path) -> list[Paths]:
     """KITTI raw, synchronized and rectified: ``<date>/<drive>_sync/image_{02,03}/data``; no ground truth."""
     image = "*/*_sync/image_0{}/data/*.png"
+    converted = image.format(2).replace(".png", ".jp*g")
+    if not any(root.glob(image.format(2))) and any(root.glob(converted)):
+        raise SupError(
+            f"{root}: this copy of KITTI raw was converted to JPEG, which changes the images; unpack its archives "
+            "again, or list the JPEG files with the layout pairs"
+        )
     return match_pairs(root, {"left": image.format(2), "right": image.format(3)})
 
 
@@ -182,31 +190,40 @@ def flyingthings3d(
     """
     del saturated  # changes the encoding, not the files
     scenes = [f"{subset}/{letter}/*" for letter in sorted(set(letters))]
-    return _scene_flow(root, _frames(root, rendering), disparity, *scenes)
+    return _scene_flow(root, _frames(root, rendering, f"{subset}/*/*"), disparity, *scenes)
 
 
 def monkaa(root: Path, *, rendering: Rendering = "finalpass", disparity: str = "disparity") -> list[Paths]:
     """Monkaa: ``frames_{rendering}/<scene>/{left,right}``, or the release's links, ``monkaa_frames_{rendering}``."""
-    return _scene_flow(root, *_linked(root, "monkaa", rendering, disparity), "*")
+    return _scene_flow(root, *_linked(root, "monkaa", rendering, disparity, "*"), "*")
 
 
 def driving(root: Path, *, rendering: Rendering = "finalpass", disparity: str = "disparity") -> list[Paths]:
     """Driving: ``frames_{rendering}/<focal length>/<scene>/<fast|slow>/{left,right}``, or the release's links."""
-    return _scene_flow(root, *_linked(root, "driving", rendering, disparity), "*/*/*")
+    frames, truth = _linked(root, "driving", rendering, disparity, "*focallength/*/*")
+    # FlyingThings3D unpacks into the same folders, and has its scenes at the same depth.
+    pairs = _scene_flow(root, frames, truth, "*/*/*")
+    pairs = [pair for pair in pairs if pair["left"].parents[3].name not in ("TRAIN", "TEST")]
+    if not pairs:
+        raise SupError(f"{root / frames}: has only FlyingThings3D; unpack Driving there, or correct the data root")
+    return pairs
 
 
-def _linked(root: Path, name: str, rendering: str, disparity: str) -> tuple[str, str]:
+def _linked(root: Path, name: str, rendering: str, disparity: str, scenes: str) -> tuple[str, str]:
     """Folders of images and ground truth. The SUP authors' release links all three data sets into one folder."""
     link = f"{name}_frames_{rendering}"
     if (root / link).is_dir():
         return link, f"{name}_{disparity}"
-    return _frames(root, rendering), disparity
+    return _frames(root, rendering, scenes), disparity
 
 
-def _frames(root: Path, rendering: str) -> str:
-    """Folder of the images. The archives of WebP images unpack into a folder of their own."""
+def _frames(root: Path, rendering: str, scenes: str) -> str:
+    """Folder with the images of a pattern of scenes. The archives of WebP images unpack into a folder of their own."""
     png = f"frames_{rendering}"
     webp = f"{png}_webp"
+    for folder in (png, webp):
+        if any(root.glob(f"{folder}/{scenes}/left")):
+            return folder
     if (root / webp).is_dir() and not (root / png).is_dir():
         return webp
     return png
@@ -239,6 +256,12 @@ def _scene_flow(root: Path, frames: str, truth: str, *scenes: str) -> list[Paths
 
 Occlusions = Literal["all", "noc", "split"]
 
+# Scenes of other archives, which have the same files and may share a folder: test sets, and Middlebury 2014.
+_BESIDE_ETH3D = re.compile(r"(lakeside|sand_box|storage_room|storage_room_2|tunnel)_\d[ls]|\w+-(im)?perfect")
+_BESIDE_MIDDLEBURY2014 = re.compile(
+    r"(Australia|Bicycle2|Classroom2|Crusade|Djembe|Hoops|Livingroom|Newkuba|Plants|Staircase)-(im)?perfect"
+)
+
 
 def eth3d(root: Path, *, occlusions: Occlusions = "all", disparity: str = "disp0GT.pfm") -> list[Paths]:
     """ETH3D, two views, training: ``<scene>/{im0,im1}.png``, ``disp0GT.pfm`` and ``mask0nocc.png``; gray.
@@ -250,7 +273,7 @@ def eth3d(root: Path, *, occlusions: Occlusions = "all", disparity: str = "disp0
     """
     images = "two_view_training/*" if (root / "two_view_training").is_dir() else "*"
     truths = "two_view_training_gt/*" if (root / "two_view_training_gt").is_dir() else images
-    return _middlebury(root, images, truths, disparity, occlusions)
+    return _without_other_archives(_middlebury(root, images, truths, disparity, occlusions), _BESIDE_ETH3D)
 
 
 def middlebury2014(root: Path, *, rectification: Literal["perfect", "imperfect"] = "perfect") -> list[Paths]:
@@ -259,7 +282,13 @@ def middlebury2014(root: Path, *, rectification: Literal["perfect", "imperfect"]
     5-6 megapixels, disparities up to 800 px; those of ``imperfect`` rectification are also vertical.
     """
     scene = f"{{part/}}{{scene}}-{rectification}"
-    return _middlebury(root, scene, scene, "disp0.pfm", "all")
+    return _without_other_archives(_middlebury(root, scene, scene, "disp0.pfm", "all"), _BESIDE_MIDDLEBURY2014)
+
+
+def _without_other_archives(pairs: list[Paths], scenes: re.Pattern[str]) -> list[Paths]:
+    """The pairs without these scenes, unless there are no others, or no ground truth is asked for."""
+    kept = [pair for pair in pairs if "disparity" not in pair or not scenes.fullmatch(pair["left"].parent.name)]
+    return kept or pairs
 
 
 def middeval3(
@@ -407,24 +436,45 @@ def _spring_total(*, subset: str = "train", **_: object) -> int:
 
 
 LAYOUTS = {
-    "kitti_raw": DatasetLayout(kitti_raw, "*/*_sync/image_02/data/", total=47890),
-    "kitti2012": DatasetLayout(kitti2012, "training/*/", total=194, numbered=True),
-    "kitti2015": DatasetLayout(kitti2015, "training/*/", total=200, numbered=True),
+    "kitti_raw": DatasetLayout(kitti_raw, "*/*_sync/image_02/data/", total=47890, marks=("*/*_sync/image_02/data",)),
+    "kitti2012": DatasetLayout(
+        kitti2012, "training/*/", total=194, numbered=True, marks=("training/disp_noc", "training/disp_occ")
+    ),
+    "kitti2015": DatasetLayout(
+        kitti2015, "training/*/", total=200, numbered=True, marks=("training/disp_noc_0", "training/disp_occ_0")
+    ),
     "flyingthings3d": DatasetLayout(
         flyingthings3d,
         "frames_{rendering}*/{subset}/*/*/left/",
         total=_flyingthings3d_total,
         encoding=_flyingthings3d_encoding,
         as_published={"saturated": True},
+        marks=("frames_*pass*/TEST", "frames_*pass*/TRAIN"),
     ),
-    "monkaa": DatasetLayout(monkaa, "*frames_{rendering}*/*/left/", total=8664),
-    "driving": DatasetLayout(driving, "*frames_{rendering}*/*/*/*/left/", total=4400),
-    "eth3d": DatasetLayout(eth3d, "**/", total=27, truth_archive="two_view_training_gt.7z"),
-    "middlebury2005": DatasetLayout(seven_views.middlebury2005, "**/", total=6, encoding_of_pair=seven_views.encoding),
-    "middlebury2006": DatasetLayout(seven_views.middlebury2006, "**/", total=21, encoding_of_pair=seven_views.encoding),
+    "monkaa": DatasetLayout(monkaa, "*frames_{rendering}*/*/left/", total=8664, marks=("*frames_*pass*/*/left",)),
+    "driving": DatasetLayout(
+        driving, "*frames_{rendering}*/*/*/*/left/", total=4400, marks=("*frames_*pass*/*focallength",)
+    ),
+    "eth3d": DatasetLayout(
+        eth3d,
+        "**/",
+        total=27,
+        truth_archive="two_view_training_gt.7z",
+        marks=("*_[0-9][ls]/im0.png", "two_view_training/*/im0.png"),
+    ),
+    "middlebury2005": DatasetLayout(
+        seven_views.middlebury2005, "**/", total=6, encoding_of_pair=seven_views.encoding, marks=("Art/disp1.png",)
+    ),
+    "middlebury2006": DatasetLayout(
+        seven_views.middlebury2006, "**/", total=21, encoding_of_pair=seven_views.encoding, marks=("Aloe/disp1.png",)
+    ),
     "middlebury2014": DatasetLayout(middlebury2014, "**/*-{rectification}/", total=23),
     "middeval3": DatasetLayout(
-        middeval3, "{subset}{resolution}/*/", total=15, truth_archive="MiddEval3-GT0-Q.zip (or -H, -F)"
+        middeval3,
+        "{subset}{resolution}/*/",
+        total=15,
+        truth_archive="MiddEval3-GT0-Q.zip (or -H, -F)",
+        marks=("training[FHQ]/*/im0.png",),
     ),
     "driving_stereo": DatasetLayout(
         driving_stereo,
@@ -432,14 +482,16 @@ LAYOUTS = {
         total=_driving_stereo_total,
         encoding=_driving_stereo_encoding,
         check=check_driving_stereo,
+        marks=("train-left-image", "*/left-image-*-size"),
     ),
     "virtual_kitti2": DatasetLayout(
         virtual_kitti2,
         "Scene*/*/frames/rgb/Camera_0/",
         total=_virtual_kitti2_total,
         encoding=encodings.depth(FOCAL_LENGTH * BASELINE),
+        marks=("Scene*/*/frames/rgb",),
     ),
-    "spring": DatasetLayout(spring, "{subset}/*/frame_left/", total=_spring_total),
+    "spring": DatasetLayout(spring, "{subset}/*/frame_left/", total=_spring_total, marks=("*/*/frame_left",)),
     "pairs": DatasetLayout(
         own.listed_pairs,
         own.listed_pairs_places,

@@ -8,10 +8,12 @@ import sys
 from argparse import ArgumentParser
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any
+from typing import Any, get_args
 
 import yaml
 
+from supcore.data.indexing import index_pairs
+from supcore.data.layouts.datasets import Rendering
 from supcore.download.copies import folders_below
 from supcore.download.datasets import DATASET_MARKS, OPEN_DATASETS, find_dataset, own_archives
 from supcore.errors import SupError, file_errors
@@ -22,10 +24,8 @@ FRAMES = Path("data/real_frames")
 WEIGHTS = Path("downloads/own_weights")
 OVERLAY = Path("data/real_frames.yaml")  # what a configuration must know about the frames that were found
 
-MARKS = {
-    layout: marks for layout, marks in DATASET_MARKS.items() if layout != "middlebury2005"
-}  # which no target reads
 WITH_ACCOUNT = ("kitti2015", "kitti2012", "flyingthings3d")
+MARKS = {layout: DATASET_MARKS[layout] for layout in (*WITH_ACCOUNT, "eth3d", "middeval3", "middlebury2006")}
 # The data sets that each target reads.
 USED = {"released": tuple(MARKS), "real": WITH_ACCOUNT, "paper": ("kitti2015",)}
 # The data sets of config/overlays/real/frames.yaml, each with a folder that it needs.
@@ -132,14 +132,20 @@ def _present(names: tuple[str, ...]) -> dict[str, Path]:
 def _released_overlays(present: Mapping[str, Path]) -> list[str]:
     """The open data sets, from the user's copies where there are any, and each further data set that is there."""
     overlays = ["config/overlays/released/open_data.yaml"]
-    overlays += [f"config/overlays/released/{name}.yaml" for name in WITH_ACCOUNT if name in present]
+    changes = _changes_for_flyingthings3d(present, "flyingthings3d")
+    unreadable = [name for name, entry in changes.items() if entry is None]
+    for name in WITH_ACCOUNT:
+        if name in unreadable:
+            del changes[name]
+        elif name in present:
+            overlays.append(f"config/overlays/released/{name}.yaml")
     roots = {name: {"root": str(folder)} for name, folder in present.items() if name in OPEN_DATASETS}
     if "middeval3" in roots:
         sizes = {folder.name for folder in present["middeval3"].glob("training[FHQ]")}
         if sizes and "trainingQ" not in sizes:
             print("This copy of MiddEval3 lacks the quarter size, which is downloaded", file=sys.stderr)
             del roots["middeval3"]
-    return overlays + _overlay_of(roots)
+    return overlays + _overlay_of(roots | changes)
 
 
 def _real_overlays(present: Mapping[str, Path]) -> list[str]:
@@ -147,7 +153,27 @@ def _real_overlays(present: Mapping[str, Path]) -> list[str]:
     if not present:
         return []
     absent = [name for name, folder in REAL_DATASETS.items() if not (FRAMES / folder).is_dir()]
-    return ["config/overlays/real/frames.yaml", *_overlay_of(dict.fromkeys(absent))]
+    changes = _changes_for_flyingthings3d(present, "flyingthings3d_frames")
+    return ["config/overlays/real/frames.yaml", *_overlay_of(dict.fromkeys(absent) | changes)]
+
+
+def _changes_for_flyingthings3d(present: Mapping[str, Path], name: str) -> dict[str, Any]:
+    """The entry ``name`` of ``datasets`` for a copy without the overlays' clean pass; None if the layout reads no pass.
+
+    Of the data sets with an account, only this one comes in several archives, of which a user may have any.
+    """
+    if "flyingthings3d" not in present:
+        return {}
+    problems = []
+    for rendering in get_args(Rendering):
+        try:
+            index_pairs("flyingthings3d", present["flyingthings3d"], ":2", rendering=rendering)
+        except SupError as error:
+            problems.append(str(error))
+            continue
+        return {} if rendering == "cleanpass" else {name: {"layout_options": {"rendering": rendering}}}
+    print("The run goes on without FlyingThings3D:", *problems, sep="\n  ", file=sys.stderr)
+    return {name: None}
 
 
 def _overlay_of(datasets: Mapping[str, Any]) -> list[str]:

@@ -7,6 +7,7 @@ import pytest
 from supcore.errors import SupError
 from supcore.workflow.launch.own_files import FRAMES, WEIGHTS, prepare
 from tests.configurations import merged, planned
+from tests.unit.data.test_archives import scene_flow, unpack
 
 KITTI = ["training/image_2", "training/disp_noc_0", "testing/image_2"]
 
@@ -90,3 +91,11 @@ def test_copies_of_open_data_sets_win_packed_or_not():
     assert plan.named_root("eth3d").resolve().name == "archives"
     assert Path(plan.dataset_entry("middeval3")["root"]).resolve() == scene.parents[1]
     assert plan.fetched_datasets == ["eth3d", "middlebury2006"]
+
+
+@pytest.mark.parametrize("target", ["released", "real"])
+@pytest.mark.parametrize(("subset", "renderings"), [("TEST", ["finalpass"]), ("TRAIN", [])])
+def test_a_run_takes_the_pass_of_flyingthings3d_that_is_there_or_goes_on_without_it(target, subset, renderings):
+    unpack(folders("mine"), scene_flow(f"{subset}/A/0000", "frames_finalpass_webp", "webp"))
+    plan = plan_of(f"config/{target}.yaml", prepare(target, "mine", ""))
+    assert [plan.layout_options(name)["rendering"] for name in plan.datasets("flyingthings3d")] == renderings
