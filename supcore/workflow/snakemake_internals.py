@@ -18,7 +18,7 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property
 from importlib.metadata import version
 from io import StringIO
-from itertools import chain
+from itertools import chain, takewhile
 from multiprocessing.pool import ThreadPool
 from pathlib import Path
 from typing import Any
@@ -66,7 +66,7 @@ class Options:
         deletes_outputs: whether it has ``--delete-all-output``, and is no dry run.
         chosen_jobs: the rules and files of each option that chooses jobs, such as ``forcerun``.
         ignores_settings: whether the command line itself has ``--rerun-triggers`` without ``params``.
-        site_resources: the ``default-resources`` of ``--profile``, if those of our default profile have replaced them.
+        site_resources: the ``default-resources`` of ``--profile``, which those of a workflow's profile replace.
         reports: whether it asks for a report.
     """
 
@@ -100,8 +100,9 @@ def read_options(arguments: Sequence[str]) -> Options:
         typed = parsed = argument_parser().parse_args(arguments)
         # With --directory, this ends where the path of a profile is relative, since the working directory has changed.
         _, parsed = parse_args(arguments)
-        if typed.profile and typed.workflow_profile is None:
-            _, of_site = parse_args(["--workflow-profile", "none", *arguments])
+        if typed.profile:
+            options = takewhile(lambda word: word != "--", arguments)
+            _, of_site = parse_args([*options, "--workflow-profile", "none"])  # the last one counts
     if typed is None or parsed is None:
         return Options()
     return replace(

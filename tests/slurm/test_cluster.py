@@ -154,9 +154,15 @@ def test_errors_under_a_sup_are_those_of_a_local_run(workspace, smoke):
     (workspace.folder / "results/weights/psmnet/demo.safetensors").touch()
     code, output = workspace.finish(workspace.start(SUP))
     assert (code, len(submissions(output, "train_sup")), workspace.read(record)) == (0, 0, finished), output[-4000:]
-    code, output = workspace.finish(workspace.start(SUP, config=workspace.changed_config(sups__steps=2)))
+    (workspace.folder / "site").mkdir()
+    site = "default-resources: {slurm_account: lab, slurm_partition: urgent, runtime: 1}"
+    (workspace.folder / "site/config.yaml").write_text(site)
+    config = workspace.changed_config(sups__steps=2)
+    code, output = workspace.finish(workspace.start(SUP, "--profile", "site", config=config))
     assert code == 0, output[-4000:]
     assert workspace.read(SUP) != smoke.read(SUP)
+    (call,) = submissions(output, "train_sup")
+    assert re.search("-A '?lab'? +-p urgent -t 180 ", call), "a site's settings hold where we have none"
 
 
 @pytest.mark.slow
