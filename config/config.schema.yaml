@@ -62,7 +62,8 @@ properties:
   deterministic:
     description: >-
       give the same bytes in every run on a GPU, too. Takes up to six times as long, and works only for networks whose
-      operations are all deterministic in PyTorch (PSMNet, DeepPruner; not AANet). CPU results are always deterministic
+      operations are all deterministic in PyTorch (PSMNet, DeepPruner; not AANet; deformable convolutions only if
+      `nvcc` has compiled our kernels). CPU results are always deterministic
     type: boolean
     default: false
   image_size:

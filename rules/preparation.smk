@@ -15,7 +15,7 @@ from supcore.workflow.planning.configured_files import listed_pairs
 from supcore.workflow.config.checks import missing_files
 from supcore.workflow.planning.duration import Duration
 from supcore.workflow.launch.going_on import ask_to_go_on
-from supcore.workflow.jobs.gpu_slots import count_gpus
+from supcore.workflow.jobs.gpu_slots import count_gpus, has_gpu
 from supcore.workflow.launch.needed_files import (
     DOWNLOADING_RULES,
     MissingFilesError,
@@ -60,6 +60,7 @@ def after_planning():
         raise refusal(error) from None
     if CALL.only_touches:
         return
+    tell_of_unused_gpu(jobs)
     if EXPERIMENT and only_shows_errors(jobs):
         logger.warning(
             "This run measures nothing: its tables and figures come from stored errors. "
@@ -127,8 +128,8 @@ def refuse_missing_files(jobs):
     }
     needed_keys = set()
     for job in jobs:
-        if job.rule_name in key_of_rule:
-            key = key_of_rule[job.rule_name]
+        key = key_of_rule.get(job.rule_name.removeprefix("gpu_"))
+        if key:
             needed_keys.add(key.format(**job.wildcards))
 
     needed = {key: path for key, path in MISSING_FILES.items() if key in needed_keys}
@@ -289,6 +290,18 @@ def tell_of_duration(jobs):
     sentence = Duration(STUDIES, kept_errors).sentence(planned, cores)
     if sentence:
         logger.info(sentence)
+
+
+def tell_of_unused_gpu(jobs):
+    """Say so if jobs will run a network on this machine's CPU, although it has a GPU."""
+    if GPUS or CALL.local_limit("_cores") is None:
+        return
+    params = (job.named_lists()[0] for job in jobs)
+    if any("device" in each.get("settings", ()) for each in params) and has_gpu():
+        logger.warning(
+            "This run computes on the CPU, although there is a GPU. To use it, add --config device=cuda; "
+            "SUPs and trainings that the CPU has finished are then made again"
+        )
 
 
 def tell_of_idle_gpus():

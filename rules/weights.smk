@@ -221,3 +221,44 @@ rule untrained_weights:
         network=lambda wc: PLAN.built(wc.network, wc.weights),
     script:
         "../workflow_scripts/untrained_weights.py"
+
+
+# Three of these rules once more, for the networks that are built and probed on a GPU. With names of their own, they can
+# have a site's options for GPUs, which would keep the other jobs from starting.
+use rule bundled_weights as gpu_bundled_weights with:
+    input:
+        stamp=stamp("gpu_bundled_weights"),
+    wildcard_constraints:
+        network=one_of(GPU_MODULES),
+        weights=one_of(PLAN.weight_names("bundled")),
+    resources:
+        gpu=1,
+        mem_mb=lambda wc, attempt: 8000 * attempt,
+
+
+use rule released_weights as gpu_released_weights with:
+    input:
+        checkpoint=downloaded_checkpoint,
+        stamp=stamp("gpu_released_weights"),
+    wildcard_constraints:
+        network=one_of(GPU_MODULES),
+        weights=one_of(PLAN.weight_names("registry", "hub")),
+    resources:
+        gpu=1,
+        mem_mb=lambda wc, attempt: 8000 * attempt,
+
+
+use rule untrained_weights as gpu_untrained_weights with:
+    input:
+        stamp=stamp("gpu_untrained_weights"),
+    wildcard_constraints:
+        network=one_of(GPU_MODULES),
+        weights=one_of(PLAN.weight_names("untrained")),
+    resources:
+        gpu=1,
+        mem_mb=lambda wc, attempt: 8000 * attempt,
+
+
+ruleorder: gpu_bundled_weights > bundled_weights
+ruleorder: gpu_released_weights > released_weights
+ruleorder: gpu_untrained_weights > untrained_weights

@@ -10,17 +10,19 @@ from supcore.networks.loading.pretrained import verify_hash
 from supcore.networks.own.builders import check_conventions
 from supcore.networks.registry import is_onnx_file, is_own
 from supcore.running.device import seed_everything
+from supcore.workflow.jobs.device import probing_device
 from supcore.workflow.jobs.job import job
 from supcore.workflow.jobs.networks import new_network, overlooked_options
 from supcore.workflow.planning.configured_files import file_content
 
 with job(snakemake) as running:
     params = snakemake.params
+    device = probing_device(snakemake)
     architecture = params.network["architecture"]
 
     # The network with these weights. Released ones were downloaded, others lie where the configuration says.
     seed_everything(0)  # a file may leave a part of the network as it was built
-    network = new_network(params.network, "cpu", awaits_weights=True)
+    network = new_network(params.network, device, awaits_weights=True)
     checkpoint = snakemake.input.get("checkpoint") or resolve_path(params.places["file"])
     if params.get("content") and file_content(checkpoint) != params.content:
         raise SupError(f"{checkpoint}: has changed since this run was planned; start the run again")

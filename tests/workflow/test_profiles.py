@@ -6,6 +6,7 @@ import re
 import pytest
 import yaml
 
+from tests.unit.cli.command import PAIR, TOY, run
 from tests.workflow.conftest import FINETUNING, REPOSITORY, TRAINING
 
 pytestmark = pytest.mark.workflow
@@ -19,12 +20,12 @@ TRAINED, FINETUNED = (f"results/weights/student/{name}.safetensors" for name in 
 
 @pytest.fixture(scope="module")
 def rules():
-    """The text of each rule. One that is made from another by ``use rule`` has the text of that one."""
+    """The text of each rule. One that is made from another by ``use rule`` has the text of both."""
     text = "".join(path.read_text() for path in (REPOSITORY / "rules").glob("*.smk"))
-    parts = re.split(r"^rule (\w+):\n", text, flags=re.MULTILINE)[1:]
+    parts = re.split(r"^(?:rule|use rule \w+ as) (\w+)(?: with)?:\n", text, flags=re.MULTILINE)[1:]
     texts = dict(zip(parts[::2], parts[1::2], strict=True))
     for original, name in re.findall(r"^use rule (\w+) as (\w+)", text, flags=re.MULTILINE):
-        texts[name] = texts[original]
+        texts[name] += texts[original]
     return texts
 
 
@@ -111,3 +112,29 @@ def test_a_sites_profile_keeps_its_partition_and_only_local_runs_have_one_gpu(wo
     assert re.search("resources: .*mem_mb=2000.*slurm_partition=ours", said)
     assert re.search(r"Provided resources: gpu=\D*1\b", said)
     assert "resources" not in PROFILES["default"]
+
+
+def test_only_a_users_module_asks_the_cluster_for_a_gpu_to_store_its_weights(workspace):
+    own = {"architecture": "examples.defense:Rounded", "weights": {"fixed": {"untrained": True}}}
+    library = {"architecture": "anynet", "weights": own["weights"]}
+    config = workspace.changed_config(
+        device="cuda",
+        networks__own=own,
+        networks__library=library,
+        sups__weights=["demo", "fixed"],
+        evaluation__datasets={"synthetic_driving": {"split": "test", "weights": ["demo", "fixed"]}},
+    )
+    targets = [f"results/weights/{name}/fixed.safetensors" for name in ("own", "library")]
+    said = workspace.make(*targets, "--dry-run", "--workflow-profile", "slurm", config=config)
+    resources = dict(re.findall(r"wildcards: network=(\w+).*\n +resources: (.*)", said))
+    assert {name: "gpu=1" in line for name, line in resources.items()} == {"own": True, "library": False}
+
+
+def test_a_run_and_a_command_name_a_gpu_that_they_leave_idle(workspace, tmp_path, monkeypatch):
+    (tmp_path / "nvidia-smi").write_text("#!/bin/sh\necho 'GPU 0: Card'\n")
+    (tmp_path / "nvidia-smi").chmod(0o755)
+    monkeypatch.setenv("PATH", f"{tmp_path}{os.pathsep}{os.environ['PATH']}")
+    for visible, count in {"-1": 0, "0": 1}.items():
+        monkeypatch.setenv("CUDA_VISIBLE_DEVICES", visible)
+        assert run("evaluate", *TOY, *PAIR, "--corruption", "jpeg").stderr.count("add --device cuda") == count
+    assert "add --config device=cuda" in workspace.make(SUP, "--dry-run")

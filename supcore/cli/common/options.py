@@ -451,12 +451,14 @@ def chosen_network(
     from supcore.networks import load_pretrained
     from supcore.networks.acceleration import accelerate
     from supcore.networks.own.surroundings import building_on
-    from supcore.networks.registry import is_own
+    from supcore.networks.registry import is_onnx_file, is_own
     from supcore.running.device import seed_everything, use_full_float32
     from supcore.workflow.jobs.memory import keep_freed_memory
 
     # Prepare the process as the jobs of the workflow do.
     check_device(device)
+    if device == "cpu" and not is_onnx_file(network):  # which runs on the CPU in any case
+        _tell_of_unused_gpu()
     use_full_float32()
     keep_freed_memory(of_any_size=only_predicts)
     context = click.get_current_context(silent=True)
@@ -506,6 +508,18 @@ def options_of_each(networks: Sequence[tuple[str, str | None]], options: tuple[s
         for_others = known_to_any - names
         by_network[network] = tuple(option for option in options if option.partition("=")[0] not in for_others)
     return by_network
+
+
+def _tell_of_unused_gpu() -> None:
+    """Say so, once in a command, if this machine has a GPU."""
+    from supcore.workflow.jobs.gpu_slots import has_gpu
+
+    context = click.get_current_context(silent=True)
+    if context is None or context.meta.get("has_looked_for_gpu"):
+        return
+    context.meta["has_looked_for_gpu"] = True
+    if has_gpu():
+        click.echo("This command computes on the CPU, although there is a GPU. To use it, add --device cuda", err=True)
 
 
 def check_device(device: str) -> None:

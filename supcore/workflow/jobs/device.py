@@ -7,11 +7,12 @@ from typing import Any
 import torch
 
 from supcore.errors import SupError
+from supcore.networks.registry import is_own
 from supcore.ops import backend
 from supcore.ops.convolution_kernels import convolution_backend, faster_precision
 from supcore.ops.deform_conv import VARIABLE
 from supcore.ops.extension import must_compile
-from supcore.running.device import driver_problem, fix_arithmetic, seed_everything
+from supcore.running.device import driver_problem, fix_arithmetic, seed_everything, use_full_float32
 from supcore.workflow.jobs.gpu_slots import VISIBLE, claim_gpus
 from supcore.workflow.jobs.job import Job
 from supcore.workflow.jobs.memory import keep_freed_memory
@@ -51,6 +52,14 @@ def prepare_device(snakemake: Any, running: Job) -> torch.device:
         "convolution_backend": convolution_backend(device) if may_use_kernels else "torch",
     }
     return device
+
+
+def probing_device(snakemake: Any) -> torch.device:
+    """Where a job builds a network to store its weights: a user's code on the run's device, all else on the CPU."""
+    if not is_own(snakemake.params.network["architecture"]):
+        return torch.device("cpu")
+    use_full_float32()
+    return claim_device(snakemake.config["device"])
 
 
 def _processor() -> str:

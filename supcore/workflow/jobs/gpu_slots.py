@@ -61,6 +61,18 @@ def count_gpus() -> int:
     visible = os.environ.get(VISIBLE)
     if visible is not None:
         return len([card for card in visible.split(",") if card.strip()])
+    return _installed_gpus()
+
+
+def has_gpu() -> bool:
+    """Whether the driver lists a GPU, and ``CUDA_VISIBLE_DEVICES`` does not hide all. It does not load PyTorch."""
+    first = os.environ.get(VISIBLE, "0").partition(",")[0].strip()
+    # CUDA stops reading at the first entry that is no card, such as -1 or SLURM's NoDevFiles.
+    names_card = first.isdigit() or first.startswith(("GPU-", "MIG-"))
+    return names_card and _installed_gpus() > 0
+
+
+def _installed_gpus() -> int:
     try:
         listed = subprocess.run(["nvidia-smi", "--list-gpus"], capture_output=True, text=True, check=True, timeout=60)
     except (OSError, subprocess.SubprocessError):
