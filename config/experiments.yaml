@@ -23,33 +23,18 @@ paper_psmnet_longer:
   makes: [tables/transfer.csv]
 
 distilled:
-  about: The paper's table at epsilon 0.02, for one training of each student
+  about: The paper's table and claims 5 and 6 on the students that we ship
+  data: none; KITTI raw and 2015 and DrivingStereo to measure it again
+  time: 1 minute; 5 hours to measure it again
+  files: [shipped_students.yaml, overlays/frames/kitti_raw.yaml]
+  makes: [tables/transfer.csv, tables/corruptions.csv, tables/offsets.csv, tables/image_errors.csv, tables/overlap.csv, figures/paper_summary.png]
+
+distillation:
+  about: The training of these students, and their table at epsilon 0.02; not stored
   data: KITTI raw and 2015, DrivingStereo
   time: 4 hours
   files: [distilled.yaml, overlays/distilled/one_seed.yaml, overlays/distilled/first_table.yaml, overlays/frames/kitti_raw.yaml]
-  makes: [tables/transfer.csv, tables/image_errors.csv, tables/offsets.csv, tables/overlap.csv]
-
-distilled/shipped:
-  about: The same table on the students that we ship, from its stored errors
-  data: none; KITTI raw and 2015 to measure it again
-  time: 1 minute; 1 hour to measure it again
-  files: [shipped_students.yaml, overlays/frames/kitti_raw.yaml]
-  makes: [tables/transfer.csv, tables/overlap.csv]
-
-distilled/adam:
-  about: The same table with the second recipe
-  data: KITTI raw and 2015, DrivingStereo
-  time: 6 hours
-  files: [distilled.yaml, overlays/distilled/one_seed.yaml, overlays/distilled/first_table.yaml, overlays/distilled/adam.yaml, overlays/frames/kitti_raw.yaml]
-  makes: [tables/transfer.csv, tables/image_errors.csv]
-
-distilled/corruptions:
-  about: Claim 6 for the second recipe
-  data: KITTI raw and 2015, DrivingStereo
-  time: half an hour after distilled/adam
-  files: [distilled.yaml, overlays/distilled/one_seed.yaml, overlays/distilled/corruptions.yaml, overlays/distilled/adam.yaml, overlays/frames/kitti_raw.yaml]
-  makes: [tables/corruptions.csv, tables/transfer.csv, tables/image_errors.csv, tables/offsets.csv]
-  shares: distilled/adam
+  makes: [tables/transfer.csv, tables/offsets.csv, tables/overlap.csv]
 
 claims/transfer:
   about: Claims 1 to 3
@@ -164,7 +149,7 @@ released_tiles:
   makes: [tables/transfer.csv]
 
 released_finetuning:
-  about: Fine-tuning of pretrained networks
+  about: Fine-tuning of pretrained networks; not stored
   data: KITTI 2015
   time: half an hour
   files: [released.yaml, overlays/released/kitti2015.yaml, overlays/released/finetuning.yaml]
@@ -206,10 +191,3 @@ defense:
   time: half an hour
   files: [config.yaml, overlays/demo/defense.yaml]
   makes: [tables/transfer.csv]
-
-full_depth:
-  about: The robust design on rendered scenes
-  data: none
-  time: 3 hours
-  files: [robust_design.yaml, overlays/robust_design/full_depth.yaml]
-  makes: [tables/robust_design.csv, tables/transfer.csv, tables/corruptions.csv, tables/offsets.csv]

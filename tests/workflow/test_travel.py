@@ -183,9 +183,9 @@ def test_a_stored_experiment_is_a_place_to_start(tmp_path):
 
 
 def test_the_table_of_the_shipped_students_needs_no_data_and_no_teacher(tmp_path):
-    done = forked_snakemake(tmp_path, ["run", "--config", "experiment=distilled/shipped"], main=supcore)
+    done = forked_snakemake(tmp_path, ["run", "--config", "experiment=distilled"], main=supcore)
     assert (done.returncode, "This run measures nothing" in done.stdout) == (0, True), done.stdout[-3000:]
-    made = tmp_path / "results/experiments/distilled/shipped"
-    stored = REPOSITORY / "reference_results/distilled/shipped/transfer.csv"
+    made = tmp_path / "results/experiments/distilled"
+    stored = REPOSITORY / "reference_results/distilled/transfer.csv"
     assert (made / "tables/transfer.csv").read_bytes() == stored.read_bytes()
-    assert (made / "figures/transfer_heatmap_ground_truth.png").exists()
+    assert (made / "figures/paper_summary.png").exists()

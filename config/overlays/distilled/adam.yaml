@@ -1,6 +1,6 @@
-# Changes config/distilled.yaml to the recipe of the stored corruptions: Adam for twice the steps or more, features that
+# Changes config/distilled.yaml to a second recipe: Adam for twice the steps or more, features that
 # learn, a teacher with half of its range, and half of the attack's steps. The table takes 6 hours of one core.
-#   snakemake --cores all --config experiment=distilled/adam
+#   snakemake --cores all results/tables/transfer.csv --configfile config/distilled.yaml config/overlays/distilled/one_seed.yaml config/overlays/distilled/first_table.yaml config/overlays/distilled/adam.yaml
 
 networks:
   psmnet:

@@ -1,6 +1,6 @@
 # Changes the overlay one_seed.yaml to claim 6 alone: the design and its baseline under the paper's corruptions.
 # That takes about 2 hours of one core, or half an hour if both are trained already.
-#   snakemake --cores all --config experiment=distilled/corruptions
+#   snakemake --cores all results/tables/corruptions.csv --configfile config/distilled.yaml config/overlays/distilled/one_seed.yaml config/overlays/distilled/corruptions.yaml
 
 networks:
   psmnet_corrected: null

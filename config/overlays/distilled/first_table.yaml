@@ -1,5 +1,5 @@
 # Changes the overlay one_seed.yaml to KITTI 2015 at epsilon 0.02, which takes about 4 hours of one core. A larger run keeps its work.
-#   snakemake --cores all --config experiment=distilled
+#   snakemake --cores all --config experiment=distillation
 
 networks:
   psmnet_corrected: null

@@ -12,10 +12,10 @@ from tests.configurations import REPOSITORY, merged, planned
 
 
 def test_own_settings_win_and_results_get_the_folder_of_the_name():
-    plan = read_plan({"experiment": "distilled/corruptions", "seed": 7})
-    assert (plan.config["seed"], plan.config["sups"]["steps"]) == (7, 32)
-    assert plan.config["pathvars"]["results"] == "results/experiments/distilled/corruptions"
-    assert plan.config["pathvars"]["shared"] == "results/experiments/distilled/adam"
+    plan = read_plan({"experiment": "sensor/waves", "seed": 7})
+    assert (plan.config["seed"], plan.config["studies"]["corruptions"]["corruptions"]) == (7, "sensor_waves")
+    assert plan.config["pathvars"]["results"] == "results/experiments/sensor/waves"
+    assert plan.config["pathvars"]["shared"] == "results/experiments/released_finetuning"
 
 
 def test_an_unknown_name_lists_all_with_their_data_and_time():
@@ -41,8 +41,8 @@ def test_a_whole_kitti_raw_gives_the_pairs_of_our_excerpt(tmp_path):
 
 
 def test_students_outlast_the_data_set_that_only_validates_them(caplog):
-    without = read_plan({"experiment": "distilled/adam", "datasets": {"driving_stereo": None}})
-    assert without.networks == read_plan({"experiment": "distilled/adam"}).networks
+    without = read_plan({"experiment": "distillation", "datasets": {"driving_stereo": None}})
+    assert without.networks == read_plan({"experiment": "distillation"}).networks
     assert "training.first is trained without its validation on driving_stereo" in caplog.text
 
 
