@@ -266,7 +266,8 @@ def transfer_heatmap(
     columns = max(1, min(len(panels), int(PAGE_WIDTH // panel_width)))
     lines = math.ceil(len(panels) / columns)
     width = COLUMN_WIDTH if columns == 1 and panel_width < COLUMN_WIDTH else PAGE_WIDTH
-    figure = Figure(figsize=(width, 0.25 + lines * (0.85 + 0.32 * most_sources)), layout="constrained")
+    row_height = 0.44 if shown["text"].str.count("\n").max() > 1 else 0.32  # for three lines of text, or two
+    figure = Figure(figsize=(width, 0.25 + lines * (0.85 + row_height * most_sources)), layout="constrained")
     grid = figure.subplots(lines, columns, squeeze=False).ravel()
 
     for number, (axes, (dataset, rows)) in enumerate(zip(grid, panels.items(), strict=False)):
