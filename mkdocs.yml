@@ -57,7 +57,6 @@ nav:
           - reference_results/claims/README.md
           - reference_results/paper_psmnet/README.md
           - reference_results/distilled/README.md
-          - reference_results/full_depth/README.md
           - reference_results/benchmark/README.md
           - reference_results/sensor/README.md
           - reference_results/exports/README.md

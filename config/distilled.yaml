@@ -74,7 +74,7 @@ training:
     augmentation: {vertical_flip: 0, color: 0.2, view_color: 0.05}
     max_target: 96
     batch: 2
-    optimizer: soap  # the paper has Adam, which did worse in a short trial
+    optimizer: soap  # the paper has Adam
     steps: 500
     learning_rate: 0.003
     freeze_batch_norm_from: 375  # the statistics of two small crops are not those of an image

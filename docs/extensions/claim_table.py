@@ -15,7 +15,6 @@ from supcore.reproduction.claimed_errors import Run, errors_of_run
 from supcore.reproduction.claims import DETAIL_COLUMNS, claims_table, paper_errors, printed_claims
 from supcore.reproduction.contrasts import COLUMNS as CONTRAST_COLUMNS
 from supcore.reproduction.contrasts import design_contrasts, tile_contrasts
-from supcore.reproduction.image_errors import CORRUPTION
 from supcore.reproduction.published import load_published
 from supcore.workflow.planning.paper import claimed_run, contrasted_names
 
@@ -28,7 +27,7 @@ EVIDENCE = {
     "3": ("claims/transfer",),
     "4": ("claims/tiles_eps0.02",),
     "5": ("distilled",),
-    "6": ("distilled/corruptions",),
+    "6": ("distilled",),
     "7a": ("claims/finetuning",),
     "7b": ("claims/finetuning",),
     "8": DESIGNS,
@@ -49,7 +48,7 @@ CAVEATS = {
     "3": ", on ETH3D",
     "4": ": our five networks disagree",
     "5": " well enough for a verdict: we have one short training run, at ε = 0.02",
-    "6": " well enough for a verdict: we have one run, of a less accurate design",
+    "6": " well enough for a verdict: we have one short training run",
     "7a": " on two small networks, with a smaller effect than in the paper",
     "7b": " on two small networks",
     "8": ": they helped one of two small networks, and a single run on PSMNet was mixed",
@@ -85,10 +84,6 @@ def _stored_errors(folder: str) -> pd.DataFrame:
         clean = errors[errors["condition"] == CLEAN].assign(source=CLEAN, size="", epsilon=0.0)
         own = errors[errors["condition"] == f"own SUP, epsilon {epsilon}"]
         errors = pd.concat([clean, own.assign(source=own["target"], size=size, epsilon=epsilon, seed=seed)])
-    if folder == "distilled/corruptions":
-        # The conditions of a verdict need the students' own SUPs, which the run with the same weights has.
-        plan = plan_of(*RUNS["distilled/adam"])
-        errors = pd.concat([image_errors("distilled/adam"), errors[errors["source"].str.startswith(CORRUPTION)]])
     if "reference" not in errors:
         errors = errors.assign(reference="ground_truth")
     return errors_of_run(errors, Run(**claimed_run(plan)))
@@ -153,6 +148,8 @@ def _in_four_columns(printed: pd.DataFrame) -> pd.DataFrame:
             ours = effect.format(row["ours"])
         if verdict == "not tested" and row["unit"] == "%" and row["ours"] < 0:
             ours = effect.replace("less", "more").format(-row["ours"])
+        if number == "6" and pd.isna(row["ours_ci_low"]):  # a share of a rise that may be zero
+            ours = f"{abs(row['points']):.1f} points {'more' if row['points'] < 0 else 'less'} added error"
         # Without a verdict, an interval would promise more than the evidence holds.
         if verdict != "not tested" and pd.notna(row["ours_ci_low"]):
             ours += f" ({row['ours_ci_low']:.0f} to {row['ours_ci_high']:.0f})"

@@ -8,7 +8,6 @@ A mark in a page says what the table below it shows:
   with several seeds, the ends are means over them. Rows may
   have the values of two columns, as ``dataset+source``.
 - ``<!-- crops: FRAMES -->`` shows the rows of ``released/crops.csv`` for these frames.
-- ``<!-- students: FOLDER -->`` shows its ``students.csv``.
 - The other marks are described in the modules that :data:`MAKERS` names.
 """
 
@@ -21,18 +20,21 @@ from docs.extensions import (
     benchmark_tables,
     claim_table,
     defense_tables,
+    distilled_tables,
     export_table,
     paper_tables,
     speed_table,
     study_tables,
+    weights_table,
 )
 from docs.extensions.stored_runs import EXPERIMENTS
-from supcore.evaluation.labels import SORT_KEYS, label, published_label
+from supcore.evaluation.labels import SORT_KEYS, label
 from supcore.reporting.statistics.intervals import FEWEST_IMAGES
 
 REPOSITORY = Path(__file__).parents[2]
 PAGES = [REPOSITORY / "README.md", REPOSITORY / "tests/benchmarks/README.md", REPOSITORY / "docs/how-to/reproduce.md"]
 PAGES += [REPOSITORY / f"docs/explanation/{page}.md" for page in ("results", "benchmark", "measurements")]
+PAGES += [REPOSITORY / "docs/reference/networks.md"]
 PAGES += sorted(REPOSITORY.glob("reference_results/*/README.md"))
 # A mark, the table below it, and the line that ends the table.
 TABLE = re.compile(r"(<!-- (\w+): ([^\n]+) -->\n).*?(<!-- end of results -->\n)", re.DOTALL)
@@ -116,13 +118,6 @@ def crops(frames: str) -> str:
     return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))
 
 
-def students(folder: str) -> str:
-    """The table for a mark ``students``: a row for each file of distilled weights."""
-    rows = pd.read_csv(REPOSITORY / "reference_results" / folder / "students.csv", dtype="str").drop(columns="sha256")
-    rows["network"] = "distilled " + rows["network"].map(published_label)
-    return str(rows.rename(columns=label).to_markdown(index=False, disable_numparse=True))
-
-
 def experiments(_: str) -> str:
     """The table for a mark ``experiments``: a row for each entry of ``config/experiments.yaml``."""
     lines = ["| experiment | result | your data | one core, about |", "|---|---|---|---|"]
@@ -135,13 +130,14 @@ MAKERS = {
     "experiments": experiments,
     "results": table,
     "crops": crops,
-    "students": students,
+    "strongest": distilled_tables.strongest,
+    "added": distilled_tables.added,
+    "weights": weights_table.table,
     "published": paper_tables.table,
     "claims": claim_table.table,
     "transfer": study_tables.transfer,
     "tiles": study_tables.tiles,
     "paired": study_tables.paired,
-    "design": study_tables.design,
     "finetuning": defense_tables.finetuning,
     "sensor": defense_tables.sensor,
     "benchmark": benchmark_tables.ranking,

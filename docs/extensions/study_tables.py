@@ -3,25 +3,18 @@
 - ``<!-- transfer: FOLDER -->`` has the errors of each network under its own SUPs and those of the others, by data set.
 - ``<!-- tiles: FOLDER -->`` has the errors under tiles and under SUPs for the whole image, and their difference.
 - ``<!-- paired: FOLDER … -->`` has learned and fixed offsets against plain convolutions, and against each other.
-- ``<!-- design: FOLDER -->`` has the errors of every training of each design.
 """
 
 import pandas as pd
-from scipy import stats
 
 from docs.extensions.stored_runs import STORED
-from supcore.evaluation.columns import CLEAN, NO_CORRUPTION, NOISE
+from supcore.evaluation.columns import CLEAN, NOISE
 from supcore.evaluation.labels import label, ordered
 
 PLACES = {
     "the same data set": "other frames of KITTI",
     "other data sets": "ETH3D and MiddEval3",
     "other networks": "other networks, on ETH3D",
-}
-DESIGNS = {
-    "psmnet": "narrow PSMNet",
-    "psmnet_deform25": "+25 DC",
-    "psmnet_deform25_patchmatch": "+25 DC, PatchMatch",
 }
 
 
@@ -82,45 +75,3 @@ def paired(folders: str) -> str:
             cells[row["contrast"]] = f"{effect} †" if row["verdict"] == "not tested" else effect
         printed.append(cells)
     return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))
-
-
-def errors_of_trainings(folder: str) -> pd.DataFrame:
-    """A row for each trained network, indexed by its design. D1 is in percent, and offsets are in cells."""
-    errors = _errors(folder, "transfer")
-    corrupted = _errors(folder, "corruptions")
-    corrupted = corrupted[corrupted["corruption"] != NO_CORRUPTION]
-    offsets = pd.read_csv(STORED / folder / "offsets.csv")
-    is_own = errors["source"] == errors["target"]
-    is_control = errors["source"].str.startswith("psmnet_seed") & ~is_own
-
-    def by_network(rows: pd.DataFrame, column: str = "d1_mean") -> "pd.Series[float]":
-        return rows.groupby("target")[column].mean()
-
-    columns = {
-        "clean": by_network(errors[errors["source"] == "none"]),
-        "own SUP": by_network(errors[is_own]),
-        "SUPs of plain PSMNets": by_network(errors[is_control]),
-        "rise of D1 under corruptions (%)": by_network(corrupted, "d1_change"),
-        "offsets": by_network(offsets[offsets["layer"] == 0], "offset_mean"),
-    }
-    trainings = pd.DataFrame(columns)
-    return trainings.set_index(trainings.index.str.replace(r"_seed\d+$", "", regex=True))
-
-
-def design(folder: str) -> str:
-    """The table for the mark ``design``. Its last row is the paper's design minus PSMNet, with Welch's interval."""
-    trainings = errors_of_trainings(folder)
-    printed = {}
-    for name, title in DESIGNS.items():
-        printed[title] = {}
-        for column, values in trainings.loc[name].items():
-            printed[title][column] = " / ".join(f"{value:.1f}" for value in values)
-
-    differences = {}
-    for column in trainings.columns.drop("offsets"):
-        ours, plain = trainings.loc["psmnet_deform25_patchmatch", column], trainings.loc["psmnet", column]
-        low, high = stats.ttest_ind(ours, plain, equal_var=False).confidence_interval()
-        differences[column] = f"{ours.mean() - plain.mean():.1f} ({low:.1f} to {high:.1f})"
-    printed["the last minus the first"] = differences
-    table = pd.DataFrame.from_dict(printed, orient="index").fillna("").rename_axis("design")
-    return str(table.to_markdown(disable_numparse=True))

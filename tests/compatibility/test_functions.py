@@ -45,7 +45,8 @@ SCORES = pd.DataFrame(
 
 def table(name):
     """A table of a run, as the workflow reads it."""
-    read = pd.read_csv(TABLES / f"{name}.csv", dtype={"source": str, "size": str, "seed": "Int64"}, na_values=[""])
+    folder = Path(__file__).with_name("tables") if name.startswith(("real/", "robust_design/")) else TABLES
+    read = pd.read_csv(folder / f"{name}.csv", dtype={"source": str, "size": str, "seed": "Int64"}, na_values=[""])
     return read.fillna({"source": "none", "size": ""})
 
 

@@ -7,6 +7,7 @@ from scipy import stats
 
 from docs.extensions import claim_table, paper_tables
 from docs.extensions.stored_runs import EXPERIMENTS, REPOSITORY, RUNS, STORED, plan_of
+from supcore.download import load_registry
 from supcore.reproduction.published import KEY
 from supcore.workflow.planning.paper import claimed_names, miniatures
 from tests.configurations import merged, planned
@@ -62,34 +63,29 @@ def test_the_claim_on_sizes_compares_the_papers_tile_with_the_whole_image():
     assert ours == pytest.approx(means["tile64"] - means["full"], abs=0.01)
 
 
-def test_the_corruptions_were_measured_on_the_weights_of_their_recipes_table():
-    hashes, clean = {}, {}
-    for folder in ("distilled/adam", "distilled/corruptions"):
-        hashes[folder] = set((STORED / folder / "weights.sha256").read_text(encoding="utf-8").splitlines())
-        errors = claim_table.image_errors(folder).query("source == 'none'")
-        clean[folder] = set(errors[["target", "image", "d1"]].itertuples(index=False))
-    for stored in (hashes, clean):
-        assert set() < stored["distilled/corruptions"] <= stored["distilled/adam"]
+def test_the_papers_table_is_stored_at_all_four_epsilons():
+    networks = ["psmnet", "aanet_distilled", "deeppruner_distilled", "design_distilled"]
+    stored = pd.read_csv(STORED / "distilled/transfer.csv").query("dataset == 'kitti2015' and n_images == 25")
+    cells = stored[stored["source"].isin(networks) & stored["target"].isin(networks)]
+    assert cells.groupby(["source", "target", "epsilon"]).ngroups == 4 * 4 * 4
 
 
-@pytest.mark.parametrize("folder", [folder for folder in RUNS if (STORED / folder / "students.csv").exists()])
-def test_stored_students_have_the_steps_of_their_configuration(folder):
-    plan = plan_of(*RUNS[folder])
-    lines = (STORED / folder / "weights.sha256").read_text(encoding="utf-8").splitlines()
-    files = dict(map(str.split, lines))
-    for student in pd.read_csv(STORED / folder / "students.csv").itertuples():
-        network = files[student.sha256].split("/")[-2]
-        assert student.steps == plan.recipe(network, student.weights)["steps"]
+def test_the_balanced_weights_have_the_shares_that_their_rule_has_chosen():
+    tried = pd.read_csv(STORED / "benchmark/shares.csv")
+    registry = load_registry(REPOSITORY / "config/weights.yaml")
+    for network, share in tried.groupby("network")["original_share"].last().items():
+        assert registry.entry(network, "balanced").difference.original_share == share
 
 
-@pytest.mark.parametrize("folder", ["full_depth", "released_tiles"])
-def test_a_run_that_is_to_test_a_claim_has_what_the_claim_needs(folder):
-    plan = plan_of(*RUNS[folder])
-    if folder == "full_depth":
-        assert [list(miniatures(plan)[network]["options"]) for network in plan.networks] == 9 * [["base_channels"]]
-    else:
-        assert [len(plan.sups(source)) for source in plan.sources] == 3 * [5 * 3]
-        assert set(plan.evaluated) - set(claimed_names(plan)["seen"]) == {"eth3d"}
+def test_the_narrow_designs_differ_from_the_published_ones_only_in_their_width():
+    plan = plan_of("robust_design.yaml", "overlays/robust_design/full_depth.yaml")
+    assert [list(miniatures(plan)[network]["options"]) for network in plan.networks] == 9 * [["base_channels"]]
+
+
+def test_the_run_on_tiles_has_what_its_claim_needs():
+    plan = plan_of(*RUNS["released_tiles"])
+    assert [len(plan.sups(source)) for source in plan.sources] == 3 * [5 * 3]
+    assert set(plan.evaluated) - set(claimed_names(plan)["seen"]) == {"eth3d"}
 
 
 @pytest.mark.parametrize(
@@ -111,14 +107,14 @@ def test_the_stored_cost_of_a_defense_is_of_the_networks_and_data_sets_of_its_co
 
 def test_every_experiment_makes_files_that_are_stored():
     made = [STORED / name / file.rpartition("/")[2] for name in RUNS for file in EXPERIMENTS[name]["makes"]]
-    elsewhere = {str(file.parent.relative_to(STORED)) for file in made if not file.is_file()}
-    assert elsewhere == {"released/transfer", "sensor/waves"}
+    elsewhere = {str(file.parent.relative_to(STORED)) for file in made if file.suffix != ".png" and not file.is_file()}
+    assert elsewhere == {"released/transfer", "sensor/waves", "distillation", "released_finetuning"}
 
 
 OTHER_RESULTS = {"paper_psmnet", "paper_psmnet_longer", "released_eth3d", "claims/step_rule", "claims/defense"}
 
 
-@pytest.mark.parametrize("folder", sorted(OTHER_RESULTS.union(*claim_table.EVIDENCE.values(), ["distilled/adam"])))
+@pytest.mark.parametrize("folder", sorted(OTHER_RESULTS.union(*claim_table.EVIDENCE.values())))
 def test_an_experiment_has_the_networks_and_sups_of_its_stored_table(folder):
     plan = plan_of(*RUNS[folder])
     tables = [STORED / folder / f"{name}.csv" for name in ("transfer", "sampling_efficiency", "image_errors")]

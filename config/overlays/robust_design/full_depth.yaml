@@ -1,6 +1,6 @@
 # Changes config/robust_design.yaml to the paper's design at its real depth, with 25 deformable convolutions. The networks
 # have a quarter of the published channels and are trained on rendered scenes, so they are not the paper's.
-#   snakemake --cores all --config experiment=full_depth
+#   snakemake --cores all --configfile config/robust_design.yaml config/overlays/robust_design/full_depth.yaml
 # An interrupted run continues with the same command.
 
 pathvars:

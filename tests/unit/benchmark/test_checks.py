@@ -127,7 +127,8 @@ def test_an_unsteady_gradient_that_makes_most_pixels_wrong_needs_no_lead():
 @pytest.mark.parametrize("table", ["supcore_benchmark_2", "defend", "defenses_2"])
 def test_stored_results_of_version_2_have_the_warnings_of_its_limits_and_one_is_a_close_call(table, monkeypatch):
     """Five released networks are beyond the limits of share or steadiness. The lead of their gradients decides."""
-    rows = read_json(REPOSITORY / f"reference_results/benchmark/{table}.json")
+    folder = "reference_results/benchmark" if table == "supcore_benchmark_2" else "tests/compatibility/tables"
+    rows = read_json(REPOSITORY / folder / f"{table}.json")
     for row in rows:
         assert benchmark_2.warnings(row["checks"]) == row["warnings"], row["target"]
 

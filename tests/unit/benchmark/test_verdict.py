@@ -140,12 +140,13 @@ def test_the_stored_verdicts_are_of_this_version():
 
 
 @pytest.mark.parametrize("name", ["leaderboard", "kitti2015", "open_data"])
-def test_stored_rows_have_one_seed_the_same_effort_todays_warnings_and_their_proofs_in_the_pool(name):
+def test_stored_rows_have_one_seed_their_effort_todays_warnings_and_their_proofs_in_the_pool(name):
     rows = json.loads((SHIPPED / f"reference_results/benchmark/{name}.json").read_text())
     assert rows == benchmark_tables.rows_of(name), "run `make result-tables`"
     shipped = {entry.file_name for entry in pool.shipped_entries()}
     for row in rows:
-        assert (row["conditions"]["benchmark"], row["seed"], row["effort"]) == (VERSION, 0, 1)
+        effort = 3 if row["weights"] == "balanced" else 1
+        assert (row["conditions"]["benchmark"], row["seed"], row["effort"]) == (VERSION, 0, effort)
         assert row["warnings"] == checks.warnings_of(row["checks"])
         for point in (row, *row.get("curve", [])):
             assert {proof["file"] for proof in point["proofs"]} <= shipped

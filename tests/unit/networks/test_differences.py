@@ -75,10 +75,11 @@ def test_defended_weights_decide_no_claim_of_the_paper():
 
 @pytest.mark.real
 @pytest.mark.parametrize("name", ["anynet", "nvresnet2d", "raft_small"])
-def test_the_commands_in_the_row_of_shipped_weights_confirm_it(name, tmp_path):
+@pytest.mark.parametrize("kind", ["shipped", "balanced"])
+def test_the_commands_in_the_row_of_shipped_weights_confirm_it(name, kind, tmp_path):
     weights, frames = released_folders()
     (tmp_path / "copies").symlink_to(weights)
-    row = read_json(REPOSITORY / f"reference_results/benchmark/rows/open_data-{name}_shipped.json")
+    row = read_json(REPOSITORY / f"reference_results/benchmark/rows/open_data-{name}_{kind}.json")
     for proof in row["proofs"]:
         supcore(*shlex.split(proof["command"])[1:], "--cache", tmp_path, "--root", frames, "-o", tmp_path / "d1.csv")
         errors = pd.read_csv(tmp_path / "d1.csv").query(
