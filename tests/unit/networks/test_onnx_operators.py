@@ -1,43 +1,109 @@
-"""Forms of operators that onnx2pytorch gets wrong by itself give the values of ONNX Runtime."""
+"""ONNX's own test cases of the operators that we convert or rewrite: each is right with its gradient, or is refused."""
 
+import warnings
+from functools import cache
+from importlib import import_module
 from types import SimpleNamespace
 
 import numpy as np
 import onnx
 import pytest
 import torch
+from onnx import numpy_helper
+from onnx.backend.test.case import node as node_cases
 
-from supcore.networks.exported.gradients import TorchGraph
+from supcore.networks.exported.gradients import TorchGraph, blamed_operator
 from supcore.networks.exported.trial import new_session
 
-IMAGE, VOLUME = [1, 2, 5, 6], [1, 2, 3, 5, 6]
-LINEAR = 'Resize<mode="linear"'
+# By the modules that have their cases.
+OPERATORS = [
+    "abs", "add", "cast", "clip", "concat", "conv", "convtranspose", "elu", "gather",
+    "gatherelements", "identity", "leakyrelu", "matmul", "max", "min", "mod", "quantizelinear",
+    "reducel1", "reducesum", "relu", "reshape", "resize", "sub", "tile", "transpose", "batch_normalization",
+    "instance_normalization",
+]  # fmt: skip
 
 
-@pytest.mark.parametrize(
-    ("opset", "shape", "constant", "node"),
-    [
-        (18, IMAGE, "float[2] c = {2, 3}", f"{LINEAR}, axes=[3, 2]>(x, , c)"),
-        (18, IMAGE, "int64[1] c = {9}", f"{LINEAR}, axes=[-1]>(x, , , c)"),
-        (18, IMAGE, "int64[2] c = {9, 9}", f'{LINEAR}, axes=[2, 3], keep_aspect_ratio_policy="not_larger">(x, , , c)'),
-        (18, VOLUME, "float[3] c = {4, 2, 2}", f"{LINEAR}, axes=[2, 3, 4]>(x, , c)"),
-        (13, VOLUME, "float[5] c = {1, 1, 2, 2, 2}", f'{LINEAR}, coordinate_transformation_mode="asymmetric">(x, , c)'),
-        (13, IMAGE, "float[4] c = {1, 2, 2, 1}", f"{LINEAR}>(x, , c)"),
-        (13, IMAGE, "float[4] c = {1, 1, 1.5, 0.7}", f"{LINEAR}>(x, , c)"),
-        (13, [1, 2, 6], "int64[3] c = {1, 2, 8}", "Resize(x, , , c)"),
-        (10, IMAGE, "float[4] c = {1, 1, 2, 2}", f"{LINEAR}>(x, c)"),
-        (9, IMAGE, "float[4] c = {1, 1, 2, 2}", 'Upsample<mode="linear">(x, c)'),
-        (13, IMAGE, "float[6] c = {0, 1, 2, 3, 4, 5}", "MatMul(x, c)"),
-        (24, IMAGE, "float c = {0.5}", "Greater(x, c) mask = Cast<to=1>(z) z2 = Mul(mask, x)"),
-    ],
-)
-def test_a_form_of_an_operator_is_converted(opset, shape, constant, node, tmp_path):
-    last = "z2" if "z2" in node else "z"
-    graph = f"g (float{shape} x) => (float[] y) <{constant}> {{z = {node} y = Neg({last})}}"
-    onnx.save(onnx.parser.parse_model(f'<ir_version: 10, opset_import: ["": {opset}]> {graph}'), tmp_path / "a.onnx")
-    values = np.random.default_rng(0).random(shape, np.float32)
-    (expected,) = new_session(str(tmp_path / "a.onnx"), 1).run(None, {"x": values})
-    file = SimpleNamespace(path=tmp_path / "a.onnx", inputs=[SimpleNamespace(name="x", kind="float32")])
-    (output,) = TorchGraph(file, [shape])([torch.tensor(values, requires_grad=True)])
-    assert output.requires_grad
-    torch.testing.assert_close(output.detach().numpy(), expected)
+@cache
+def cases(operator):
+    """Importing a module makes its cases. Making those of all operators takes a minute."""
+    known = len(node_cases._NodeTestCases)
+    with warnings.catch_warnings(action="ignore"):
+        import_module(f"{node_cases.__name__}.{operator}")
+    return [case for case in node_cases._NodeTestCases[known:] if "expanded" not in case.name]
+
+
+def as_network(case):
+    """The case with one input of floats, and all others stored, as in a network; None if no gradient can pass it."""
+    ((inputs, _),) = case.data_sets
+    inputs = [numpy_helper.to_array(value) if isinstance(value, onnx.TensorProto) else value for value in inputs]
+    model = onnx.ModelProto.FromString(case.model.SerializeToString())
+    graph = model.graph
+    if getattr(inputs[0], "dtype", None) != np.float32 or not inputs[0].size:
+        return None
+    for declared, value in zip(graph.input[1:], inputs[1:], strict=True):
+        graph.initializer.append(numpy_helper.from_array(np.asarray(value), declared.name))
+    del graph.input[1:]
+    (node,) = graph.node
+    if node.op_type == "QuantizeLinear":  # which a network undoes at once
+        attributes = {each.name: each.i for each in node.attribute if each.name in ("axis", "block_size")}
+        graph.node.append(
+            onnx.helper.make_node("DequantizeLinear", [*node.output, *node.input[1:]], ["z"], **attributes)
+        )
+        graph.output[0].CopyFrom(onnx.helper.make_tensor_value_info("z", onnx.TensorProto.FLOAT, None))
+    # The cases ask for the newest versions, which ONNX Runtime does not know yet.
+    model.ir_version = min(model.ir_version, 10)
+    model.opset_import[0].version = min(model.opset_import[0].version, 21)
+    return model, np.nan_to_num(inputs[0], posinf=9, neginf=-9)
+
+
+def outcome(model, values, path, by_kernels):
+    name = model.graph.input[0].name
+    operator = model.graph.node[0].op_type
+    try:
+        session = new_session(model.SerializeToString(), 1)
+        expected = session.run(None, {name: values})[0].astype(float)
+    except Exception:
+        return "refused by ONNX Runtime"
+    onnx.save(model, path)
+    file = SimpleNamespace(path=path, inputs=[SimpleNamespace(name=name, kind="float32")])
+    try:
+        graph = TorchGraph(file, [values.shape], by_kernels=by_kernels)
+        found = graph([torch.tensor(values)])[0].numpy()
+    except Exception as error:
+        is_named = operator in f"{error} {blamed_operator(file, [torch.tensor(values)])}"
+        return "refused" if is_named else f"WRONG: fails without its name, {error}"
+
+    # Rounding is left out on purpose, so that there is a gradient.
+    rounds = operator in ("QuantizeLinear", "Cast")
+    rounding = numpy_helper.to_array(model.graph.initializer[0]).max() / 2 if operator == "QuantizeLinear" else 0
+    if found.shape != expected.shape or not np.allclose(found, expected, 1e-3, 1e-4 + rounding, equal_nan=True):
+        return "WRONG: values"
+
+    # The gradient against finite differences, beside the kinks of the cases, and where float32 resolves a step.
+    draw = np.random.default_rng(0)
+    point = (values.clip(-600, 600) + draw.uniform(0.1, 0.2, values.shape)).astype(np.float32)
+    weights = draw.normal(size=expected.shape)
+    tensor = torch.tensor(point, requires_grad=True)
+    (gradient,) = torch.autograd.grad((graph([tensor])[0] * torch.tensor(weights)).sum(), tensor)
+    step = (2e-3 * np.where(gradient.numpy() < 0, -1, 1)).astype(np.float32)
+
+    def run(at):
+        at = np.asarray(at)
+        return graph([torch.tensor(at)])[0].numpy() if rounds else session.run(None, {name: at})[0]
+
+    slope = np.nansum((run(point + step).astype(float) - run(point - step)) * weights) / 4e-3
+    return "right" if slope == pytest.approx(float(gradient.abs().nansum()), rel=0.03, abs=0.01) else "WRONG: gradient"
+
+
+@pytest.mark.promise
+@pytest.mark.parametrize("operator", OPERATORS)
+def test_each_form_is_right_or_refused_by_name(operator, tmp_path):
+    outcomes = {}
+    for case in cases(operator):
+        network = as_network(case)
+        for by_kernels in (False, True) if network else ():
+            outcomes[case.name, by_kernels] = outcome(*network, tmp_path / "case.onnx", by_kernels)
+            print("CASE", case.name, by_kernels, outcomes[case.name, by_kernels])
+    assert {"right", "refused"} & set(outcomes.values())
+    assert {name: text for name, text in outcomes.items() if text.startswith("WRONG")} == {}
