@@ -58,13 +58,14 @@ def ranking(name: str) -> str:
 def details(name: str) -> str:
     """Further errors of every run in a file, without merging, for the mark ``<!-- details: NAME -->``."""
     printed = []
-    for row in read_json(FOLDER / f"{name}.json"):
+    rows = read_json(FOLDER / f"{name}.json")
+    for row in rows:
         cells = {"network": matcher_name(row) + (" (shipped)" if row.get("shipped") else "")}
         cells |= error_cells(row, ["clean", "noise", "waves", "white_box", "found"])
         cells["worst"] = f"{row['worst']:.1f}"
         cells["its bad-1"] = f"{row['worst_bad1']:.1f}"
         cells["pool"] = pool_cell(row)
-        cells["caveat"] = in_words(", ".join(caveats(row)))
+        cells["caveat"] = in_words(", ".join(caveats(row, rows)))
         printed.append(cells)
     return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))
 
