@@ -107,7 +107,7 @@ def test_tables_page_and_picture_show_the_range(merged):
         ["AnyNet, tuned", "3", "20.0-70.0"],
         ["AnyNet", "-", "-"],
     ]
-    assert to_table(rows).iloc[0, -5:].tolist() == ["tuned", 3, 20, 70, RELEASED["worst_by_image"]]
+    assert to_table(rows).iloc[0, -7:-2].tolist() == ["tuned", 3, 20, 70, RELEASED["worst_by_image"]]
     for shown in (to_text(rows), to_html(rows, {})):
         assert "20.0-70.0" in shown
         assert "the median one is shown" in shown
