@@ -110,9 +110,9 @@ def _divided(board: pd.DataFrame) -> list[pd.DataFrame]:
     if not smaller:
         return [board]
     main = ["rank", "network", "clean", *smaller, "worst SUP", "whole clean", "whole attacked", "trainings", "range"]
-    main += ["pool", "trained on", "seeds", "spread"]
-    if "whole clean" not in board:  # both would not fit
-        main.append("from")
+    main += ["pool", "trained on", "seeds", "spread", "from"]
+    if "whole clean" in board:  # all would not fit
+        main = [column for column in main if column not in ("trainings", "pool", "trained on")]
     main = [column for column in main if column in board]
     return [board[main], board[["network", *board.columns.drop(main)]]]
 
