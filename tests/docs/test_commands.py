@@ -24,6 +24,7 @@ CONFIGS = sorted(
     for path in (REPOSITORY / folder).rglob("*.yaml")
     if path.name not in ("config.schema.yaml", "weights.yaml", "experiments.yaml") and not path.is_symlink()
 )
+PLANNABLE = {name: files for name, files in RUNS.items() if name != "released/transfer"}  # which needs ONNX files
 
 
 def layers(path):
@@ -32,7 +33,7 @@ def layers(path):
     command = re.search(r"--configfile ((?:\S+\.yaml ?)+)", header)
     if command:
         return command[1].split()
-    for files in sorted(RUNS.values(), key=len):
+    for files in sorted(PLANNABLE.values(), key=len):
         if str(path).removeprefix("config/") in files[1:]:
             return [f"config/{file}" for file in files]
     below = re.search(r"(?:Adds to|Changes|On top of|after) (\S+\.yaml)", header)
@@ -82,7 +83,7 @@ def test_every_configuration_can_be_planned(path, dry_run):
 
 @pytest.mark.workflow
 @pytest.mark.slow
-@pytest.mark.parametrize("name", [name for name in RUNS if name != "released/transfer"])  # which needs ONNX files
+@pytest.mark.parametrize("name", PLANNABLE)
 def test_every_experiment_can_be_planned(name, dry_run):
     dry_run("--config", f"experiment={name}")
 
