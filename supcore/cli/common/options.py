@@ -457,8 +457,8 @@ def chosen_network(
 
     # Prepare the process as the jobs of the workflow do.
     check_device(device)
-    if device == "cpu" and not is_onnx_file(network):  # which runs on the CPU in any case
-        _tell_of_unused_gpu()
+    if device == "cpu":
+        _tell_of_unused_gpu(is_onnx=is_onnx_file(network))
     use_full_float32()
     keep_freed_memory(of_any_size=only_predicts)
     context = click.get_current_context(silent=True)
@@ -510,16 +510,19 @@ def options_of_each(networks: Sequence[tuple[str, str | None]], options: tuple[s
     return by_network
 
 
-def _tell_of_unused_gpu() -> None:
-    """Say so, once in a command, if this machine has a GPU."""
+def _tell_of_unused_gpu(*, is_onnx: bool) -> None:
+    """Say so if this machine has a GPU: once in a command for its ONNX files, and once for its other networks."""
     from supcore.workflow.jobs.gpu_slots import has_gpu
 
     context = click.get_current_context(silent=True)
-    if context is None or context.meta.get("has_looked_for_gpu"):
+    remedy = "add --device cuda"
+    if is_onnx:
+        remedy = "give the network's PyTorch code and --device cuda, since ONNX files always run on the CPU"
+    if context is None or context.meta.get(remedy):
         return
-    context.meta["has_looked_for_gpu"] = True
+    context.meta[remedy] = True
     if has_gpu():
-        click.echo("This command computes on the CPU, although there is a GPU. To use it, add --device cuda", err=True)
+        click.echo(f"This command computes on the CPU, although there is a GPU. To use it, {remedy}", err=True)
 
 
 def check_device(device: str) -> None:
