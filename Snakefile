@@ -97,7 +97,7 @@ include: f"{TOP}/rules/earlier.smk"
 include: f"{TOP}/rules/preparation.smk"
 
 
-CALL.apply_site_resources()
+CALL.apply_site_resources(uses_gpus=bool(GPUS))
 CALL.after_planning(after_planning)
 
 

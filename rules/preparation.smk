@@ -42,6 +42,7 @@ def before_planning():
         )
     if GPUS:
         CALL.limit_locally("gpu", 1)
+    CALL.apply_site_partitions()
 
     # Snakemake deletes outputs only, and the evaluation cache is none.
     if CALL.options.deletes_outputs:
@@ -293,15 +294,18 @@ def tell_of_duration(jobs):
 
 
 def tell_of_unused_gpu(jobs):
-    """Say so if jobs will run a network on this machine's CPU, although it has a GPU."""
-    if GPUS or CALL.local_limit("_cores") is None:
-        return
+    """Say so if jobs will run a network on the CPU, although this machine or its cluster has a GPU."""
     params = (job.named_lists()[0] for job in jobs)
-    if any("device" in each.get("settings", ()) for each in params) and has_gpu():
-        logger.warning(
-            "This run computes on the CPU, although there is a GPU. To use it, add --config device=cuda; "
-            "SUPs and trainings that the CPU has finished are then made again"
-        )
+    if GPUS or not any("device" in each.get("settings", ()) for each in params):
+        return
+    if not has_gpu(on_cluster=CALL.local_limit("_cores") is None):
+        return
+    # A second --config would replace the first.
+    option = "device=cuda to --config" if CALL.config_option else "--config device=cuda"
+    logger.warning(
+        f"This run computes on the CPU, although there is a GPU. To use it, add {option}, or set that key in the "
+        "configuration; SUPs and trainings that the CPU has finished are then made again"
+    )
 
 
 def tell_of_idle_gpus():

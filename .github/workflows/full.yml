@@ -38,7 +38,7 @@ jobs:
       # Whether the newest Snakemake can be admitted.
       - run: |
           .venv/bin/python -m pip install --quiet --no-deps --upgrade --target newest snakemake
-          PYTHONPATH=newest .venv/bin/python -m pytest tests/workflow/test_snakemake_internals.py tests/workflow/test_travel.py
+          PYTHONPATH=newest .venv/bin/python -m pytest tests/workflow/test_snakemake_internals.py tests/workflow/test_travel.py tests/workflow/test_profiles.py
         if: always()
         continue-on-error: true
       # Vulnerabilities become known after a commit, and their database may be out of reach, so this only reports.

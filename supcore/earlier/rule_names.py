@@ -6,6 +6,8 @@ from supcore.earlier.names import GONE_RULES, RULES
 from supcore.errors import SupError
 from supcore.workflow.snakemake_internals import Invocation, read_options
 
+_NEW_GPU_RULES = {"gpu_bundled_weights", "gpu_released_weights", "gpu_untrained_weights"}
+
 
 def todays_rules(rules: Iterable[str], studies: Sequence[str]) -> dict[str, list[str]]:
     """Which of today's rules do the work of each earlier one.
@@ -59,6 +61,10 @@ def set_resources(workflow: Invocation, names_by_earlier: Mapping[str, Sequence[
     Returns:
         A line for each earlier name.
     """
+    # Profiles of 0.7.0 have a site's options for GPU jobs, but not for the rules that have had a GPU only since.
+    for name in _NEW_GPU_RULES.intersection(workflow.rule_names()) - workflow.rules_with_options():
+        workflow.apply_options("evaluate_clean", name)
+
     lines = []
     for earlier_name in sorted(workflow.rules_with_options()):
         if earlier_name in GONE_RULES:

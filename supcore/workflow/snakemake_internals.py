@@ -1,8 +1,8 @@
 """Everything that this project assumes about Snakemake beyond its documentation.
 
 No other file touches the attributes of Snakemake's ``workflow``, its log, or ``sys.argv``.
-``tests/workflow/test_snakemake_internals.py`` and ``test_travel.py`` test each assumption. Run them before you admit
-another version, here and in ``pyproject.toml``.
+``tests/workflow/test_snakemake_internals.py``, ``test_travel.py`` and ``test_profiles.py`` test each assumption. Run
+them before you admit another version, here and in ``pyproject.toml``.
 """
 
 import asyncio
@@ -24,6 +24,7 @@ from pathlib import Path
 from typing import Any
 
 from supcore.earlier.adapters import earlier_members
+from supcore.workflow._site import Site
 
 NEWEST_TESTED = (9, 27)
 
@@ -76,6 +77,7 @@ class Options:
     ignores_settings: bool = False
     site_resources: Mapping[str, Any] = field(default_factory=dict)
     reports: bool = False
+    _site: Site = field(default_factory=Site, compare=False, repr=False)
 
 
 def argument_parser() -> ArgumentParser:
@@ -105,10 +107,17 @@ def read_options(arguments: Sequence[str]) -> Options:
             _, of_site = parse_args([*options, "--workflow-profile", "none"])  # the last one counts
     if typed is None or parsed is None:
         return Options()
+    site = Site(
+        defaults=dict((getattr(of_site, "default_resources", None) or {}).items()),
+        by_rule=getattr(of_site, "set_resources", None) or {},
+        partition_file=getattr(of_site, "slurm_partition_config", None) or os.environ.get("SNAKEMAKE_SLURM_PARTITIONS"),
+        our_partition_file=getattr(parsed, "slurm_partition_config", None),
+    )
     return replace(
         options_of(parsed),
         ignores_settings="PARAMS" not in {trigger.name for trigger in typed.rerun_triggers},
-        site_resources=dict((getattr(of_site, "default_resources", None) or {}).items()),
+        site_resources=site.defaults,
+        _site=site,
     )
 
 
@@ -288,12 +297,23 @@ class Invocation:
         if name in threads and rule not in threads:
             own["_cores"] = threads[name]
 
-    def apply_site_resources(self) -> None:
-        """Give all rules the ``site_resources`` that they lack, such as a partition and an account."""
+    def apply_site_resources(self, *, uses_gpus: bool = False) -> None:
+        """Give all rules the resources of ``--profile`` that they lack, such as a partition and an account.
+
+        Args:
+            uses_gpus: whether the rules that have the resource ``gpu`` ask for one.
+        """
+        set_by_name = self._workflow.resource_settings.overwrite_resources
         for rule in self._workflow.rules:
-            for name, value in self.options.site_resources.items():
-                if name not in rule.resources:
-                    rule.resources[name] = value
+            needs_gpu = uses_gpus and "gpu" in rule.resources
+            self.options._site.complete(rule.name, rule.resources, set_by_name.get(rule.name, ()), needs_gpu=needs_gpu)
+
+    def apply_site_partitions(self) -> None:
+        """Let a site's list of SLURM partitions replace our example. Call this once Snakemake plans."""
+        site = self.options._site
+        settings = self._workflow.executor_settings
+        if site.partition_file and site.has_example_partitions and hasattr(settings, "partition_config"):
+            settings.partition_config = Path(site.partition_file)
 
     def limit_locally(self, resource: str, limit: int) -> None:
         """Limit a resource of the jobs on this machine, unless the user has. A profile would limit a cluster, too."""

@@ -2,6 +2,7 @@
 
 import os
 import re
+import shutil
 
 import pytest
 import yaml
@@ -114,6 +115,54 @@ def test_a_sites_profile_keeps_its_partition_and_only_local_runs_have_one_gpu(wo
     assert "resources" not in PROFILES["default"]
 
 
+@pytest.fixture
+def site(workspace, monkeypatch):
+    """The folder of a site's profile. Its stand-ins for SLURM run no job, and list no GPUs in `plain`."""
+    folder = workspace.folder / "site"
+    folder.mkdir()
+    sinfo = 'case "$*" in *=plain) echo "(null)";; *) echo gpu:a100:4;; esac'
+    for program, code in (("sinfo", sinfo), ("sacct", "true"), ("sbatch", "false")):
+        (folder / program).write_text(f"#!/bin/sh\n{code}\n")
+        (folder / program).chmod(0o755)
+    monkeypatch.setenv("PATH", f"{folder}{os.pathsep}{os.environ['PATH']}")
+    return folder
+
+
+def test_a_sites_defaults_give_no_job_less_than_it_needs(workspace, site):
+    defaults = {"slurm_partition": "plain", "qos": "lab", "mem_mb_per_cpu": 3000, "cpus_per_task": 1, "tasks": 1}
+    defaults |= {"gpu_model": "a100", "gres": "gpu:1"}
+    profile = {"default-resources": defaults, "set-resources": {"train_sup": {"constraint": "fast", "nodes": 2}}}
+    (site / "config.yaml").write_text(yaml.safe_dump(profile))
+
+    def resources(profile):
+        options = ("--dry-run", "--profile", "site", "--workflow-profile", profile, "--quiet", "host")
+        said = workspace.make(SUP, *options, config=workspace.changed_config(device="cuda", threads=2))
+        lines = dict(re.findall(r"^rule (\w+):$.*?resources: (.*?)$", said, re.MULTILINE | re.DOTALL))
+        return [dict(re.findall(r"(\w+)=([^,]*)", lines[rule])) for rule in ("bundled_weights", "train_sup")]
+
+    small, large = resources("slurm")
+    assert small.items() >= {"slurm_partition": "plain", "mem_mb_per_cpu": "3000", "cpus_per_task": "1"}.items()
+    assert large.items() >= {"qos": "lab", "mem_mb_per_cpu": "4000", "cpus_per_task": "2", "gpu_model": "a100"}.items()
+    assert (large["constraint"], large["nodes"]) == ("fast", "1")
+    assert not small.keys() & {"gpu_model", "tasks"}
+    assert not large.keys() & {"slurm_partition", "gres", "tasks"}
+
+    # Partitions that the user has entered choose for every job.
+    shutil.copytree(REPOSITORY / "profiles/slurm", workspace.folder / "edited")
+    (workspace.folder / "edited/partitions.yaml").write_text("partitions: {ours: {max_runtime: 24h}}")
+    assert "slurm_partition" not in resources("edited")[0]
+
+
+@pytest.mark.promise
+def test_a_sites_list_of_partitions_replaces_our_example_and_its_idle_gpus_are_named(workspace, site):
+    (site / "config.yaml").write_text("slurm-partition-config: theirs.yaml")
+    (site / "theirs.yaml").write_text("partitions: {theirs: {max_runtime: 24h}}")
+    options = ("--profile", "site", "--workflow-profile", "slurm", "--verbose", "--retries", "0")
+    said = workspace.snakemake(SUP, *options, "--slurm-init-seconds-before-status-checks", "1").stdout
+    assert set(re.findall(r"^sbatch call: .*? -p (\w+)", said, re.MULTILINE)) == {"theirs"}, said[-3000:]
+    assert "computes on the CPU, although there is a GPU" in said
+
+
 def test_only_a_users_module_asks_the_cluster_for_a_gpu_to_store_its_weights(workspace):
     own = {"architecture": "examples.defense:Rounded", "weights": {"fixed": {"untrained": True}}}
     library = {"architecture": "anynet", "weights": own["weights"]}
@@ -125,9 +174,15 @@ def test_only_a_users_module_asks_the_cluster_for_a_gpu_to_store_its_weights(wor
         evaluation__datasets={"synthetic_driving": {"split": "test", "weights": ["demo", "fixed"]}},
     )
     targets = [f"results/weights/{name}/fixed.safetensors" for name in ("own", "library")]
-    said = workspace.make(*targets, "--dry-run", "--workflow-profile", "slurm", config=config)
-    resources = dict(re.findall(r"wildcards: network=(\w+).*\n +resources: (.*)", said))
-    assert {name: "gpu=1" in line for name, line in resources.items()} == {"own": True, "library": False}
+    # A site's copy of the profile of 0.7.0 does not name these rules.
+    (workspace.folder / "copy").mkdir()
+    (workspace.folder / "copy/profile.yaml").write_text("set-resources: {evaluate_clean: {qos: cards}}")
+    said = workspace.make(*targets, "--dry-run", "--workflow-profile", "copy", config=config)
+    resources = dict(re.findall(r"wildcards: network=(\w+).*\n(?: +reason: .*\n)? +resources: (.*)", said))
+    assert {name: re.findall("gpu=1|qos=cards", line) for name, line in resources.items()} == {
+        "own": ["gpu=1", "qos=cards"],
+        "library": [],
+    }
 
 
 def test_a_run_and_a_command_name_a_gpu_that_they_leave_idle(workspace, tmp_path, monkeypatch):
@@ -137,4 +192,4 @@ def test_a_run_and_a_command_name_a_gpu_that_they_leave_idle(workspace, tmp_path
     for visible, count in {"-1": 0, "0": 1}.items():
         monkeypatch.setenv("CUDA_VISIBLE_DEVICES", visible)
         assert run("evaluate", *TOY, *PAIR, "--corruption", "jpeg").stderr.count("add --device cuda") == count
-    assert "add --config device=cuda" in workspace.make(SUP, "--dry-run")
+    assert "add device=cuda to --config" in workspace.make(SUP, "--dry-run", "--config", "seed=1")
