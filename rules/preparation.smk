@@ -298,7 +298,7 @@ def tell_of_unused_gpu(jobs):
     params = (job.named_lists()[0] for job in jobs)
     if GPUS or not any("device" in each.get("settings", ()) for each in params):
         return
-    if not has_gpu(on_cluster=CALL.local_limit("_cores") is None):
+    if not CALL.has_gpu(has_gpu):
         return
     # A second --config would replace the first.
     option = "device=cuda to --config" if CALL.config_option else "--config device=cuda"

@@ -24,7 +24,7 @@ from pathlib import Path
 from typing import Any
 
 from supcore.earlier.adapters import earlier_members
-from supcore.workflow._site import Site
+from supcore.workflow._site import Site, lists_gpus
 
 NEWEST_TESTED = (9, 27)
 
@@ -264,6 +264,10 @@ class Invocation:
         limit: Any = self._workflow.global_resources.get(resource)
         limit = getattr(limit, "value", limit)  # newer versions wrap the number
         return None if limit is None else int(limit)
+
+    def has_gpu(self, is_on_this_machine: Callable[[], bool]) -> bool:
+        """Whether jobs could have a GPU. SLURM answers for a cluster, and the given function for a local run."""
+        return is_on_this_machine() if self._workflow.local_exec else bool(lists_gpus())
 
     # Paths and rules.
     def place(self, folder: str) -> str:

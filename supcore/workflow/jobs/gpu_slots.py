@@ -17,7 +17,6 @@ from urllib.parse import quote
 from filelock import FileLock, Timeout
 
 from supcore.errors import SupError
-from supcore.workflow._site import lists_gpus
 
 logger = logging.getLogger(__name__)
 
@@ -65,14 +64,8 @@ def count_gpus() -> int:
     return _installed_gpus()
 
 
-def has_gpu(*, on_cluster: bool = False) -> bool:
-    """Whether the driver lists a GPU, and ``CUDA_VISIBLE_DEVICES`` does not hide all. It does not load PyTorch.
-
-    Args:
-        on_cluster: ask SLURM about its nodes instead.
-    """
-    if on_cluster:
-        return bool(lists_gpus())
+def has_gpu() -> bool:
+    """Whether the driver lists a GPU, and ``CUDA_VISIBLE_DEVICES`` does not hide all. It does not load PyTorch."""
     first = os.environ.get(VISIBLE, "0").partition(",")[0].strip()
     # CUDA stops reading at the first entry that is no card, such as -1 or SLURM's NoDevFiles.
     names_card = first.isdigit() or first.startswith(("GPU-", "MIG-"))
