@@ -2,6 +2,8 @@
 
 import warnings
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import cycle
+from typing import Any
 
 import numpy as np
 import onnx
@@ -56,9 +58,10 @@ def replace_misread_operators(model: onnx.ModelProto) -> None:
             nodes.append(helper.make_node("Identity", [node.input[1]], [f"{node.output[0]}_factor"]))
             node.input[1] = nodes[-1].output[0]
 
-        resizes_maps = node.op_type == "Resize" and len(shape) > 2 and all(shape)
-        if resizes_maps and _is_misread_resize(node, shape, shapes.get(node.output[0], [])):
-            nodes += _resize_by_products(model, node, shape)
+        if len(shape) > 2 and all(shape) and _needs_products(node, shape, shapes.get(node.output[0], [])):
+            nodes += _by_products(model, node, shape)
+        elif node.op_type == "MaxPool" and _needs_own_padding(node):
+            nodes += _padded_before(model, node)
         else:
             nodes.append(node)
     copies = [onnx.NodeProto.FromString(node.SerializeToString()) for node in nodes]
@@ -66,8 +69,49 @@ def replace_misread_operators(model: onnx.ModelProto) -> None:
     graph.node.extend(copies)
 
 
+def _settings(node: onnx.NodeProto) -> dict[str, Any]:
+    return {attribute.name: helper.get_attribute_value(attribute) for attribute in node.attribute}
+
+
+def _needs_products(node: onnx.NodeProto, shape: list[int], new_shape: list[int]) -> bool:
+    """Whether a node is linear along each axis, in a form that onnx2pytorch lacks. Its output has ``new_shape``."""
+    settings = _settings(node)
+    if node.op_type == "AveragePool":
+        return _is_padded_widely(node) or max(settings.get("dilations", [1])) > 1
+    if node.op_type == "Pad":  # PyTorch repeats and mirrors neither batches nor channels
+        return settings.get("mode", b"constant") != b"constant" and bool(new_shape) and new_shape[:2] != shape[:2]
+    return node.op_type == "Resize" and _is_misread_resize(node, shape, new_shape)
+
+
+def _is_padded_widely(node: onnx.NodeProto) -> bool:
+    """Whether a pooling is padded by more than half its window, which PyTorch refuses."""
+    settings = _settings(node)
+    return any(2 * pad > side for pad, side in zip(settings.get("pads", ()), cycle(settings["kernel_shape"])))
+
+
+def _needs_own_padding(node: onnx.NodeProto) -> bool:
+    """Whether a MaxPool needs a Pad before it. That would move its indices, and add a window in ``ceil_mode``."""
+    return _is_padded_widely(node) and len(node.output) == 1 and not _settings(node).get("ceil_mode")
+
+
+def _padded_before(model: onnx.ModelProto, node: onnx.NodeProto) -> list[onnx.NodeProto]:
+    """A MaxPool as a Pad with a value that never wins, and a pooling without padding."""
+    (attribute,) = [attribute for attribute in node.attribute if attribute.name == "pads"]
+    begins, ends = np.split(np.array(attribute.ints), 2)
+    pads, value = np.array([0, 0, *begins, 0, 0, *ends]), np.finfo(np.float32).min
+    names = [f"{node.output[0]}_{part}" for part in ("pads", "value", "padded")]
+    if max(opset.version for opset in model.opset_import if opset.domain in ("", "ai.onnx")) < 11:
+        padding = helper.make_node("Pad", [node.input[0]], names[2:], pads=pads.tolist(), value=float(value))
+    else:
+        model.graph.initializer.extend(map(numpy_helper.from_array, (pads, np.array(value)), names))
+        padding = helper.make_node("Pad", [node.input[0], *names[:2]], names[2:])
+    node.attribute.remove(attribute)
+    node.input[0] = names[2]
+    return [padding, node]
+
+
 def _is_misread_resize(node: onnx.NodeProto, shape: list[int], new_shape: list[int]) -> bool:
-    settings = {attribute.name: helper.get_attribute_value(attribute) for attribute in node.attribute}
+    settings = _settings(node)
     if "axes" in settings or settings.get("antialias"):
         return True
     # PyTorch resizes neither batches nor channels, and the kinds of coordinates disagree on where a single row lies.
@@ -81,8 +125,8 @@ def _is_misread_resize(node: onnx.NodeProto, shape: list[int], new_shape: list[i
     return tuple(kind) not in _KNOWN_RESIZES
 
 
-def _resize_by_products(model: onnx.ModelProto, node: onnx.NodeProto, shape: Sequence[int]) -> list[onnx.NodeProto]:
-    """Every kind of Resize is a product with one matrix for each axis. ONNX Runtime tells these matrices.
+def _by_products(model: onnx.ModelProto, node: onnx.NodeProto, shape: Sequence[int]) -> list[onnx.NodeProto]:
+    """A Resize, an AveragePool or a Pad as a product with one matrix for each axis. ONNX Runtime tells these matrices.
 
     Returns:
         Nodes with the same result; the node itself if its sizes are computed.
@@ -98,8 +142,11 @@ def _resize_by_products(model: onnx.ModelProto, node: onnx.NodeProto, shape: Seq
         return np.asarray(session.run(None, {node.input[0]: np.ascontiguousarray(values, np.float32)})[0])
 
     of_zeros = resized(np.zeros(shape))
-    if of_zeros.any() or not np.allclose(resized(np.ones(shape)), 1, atol=1e-3):
-        raise NoGradientError("it has the operator Resize with a region beyond the image; export it with a padding")
+    corner = resized(np.ones(shape)).flat[0]  # less than 1 where a pooling counts its padding
+    if of_zeros.any() or not corner > 0:
+        raise NoGradientError(
+            f"it has the operator {node.op_type} with a region beyond the image; export it with a Pad"
+        )
     first = next((axis for axis in (0, 1) if of_zeros.shape[axis] != shape[axis]), 2)  # of the axes that may change
     maps = int(np.prod(shape[:first]))
 
@@ -119,7 +166,9 @@ def _resize_by_products(model: onnx.ModelProto, node: onnx.NodeProto, shape: Seq
     source = node.input[0]
     for axis in range(last, first - 1, -1):
         name = f"{node.output[0]}_axis{axis}"
-        model.graph.initializer.append(numpy_helper.from_array(matrix(axis), f"{name}_matrix"))
+        # Each matrix was read at the corner of all other axes. So all but one have its factor too much.
+        factors = matrix(axis) if axis == last else matrix(axis) / corner
+        model.graph.initializer.append(numpy_helper.from_array(factors, f"{name}_matrix"))
         nodes.append(helper.make_node("MatMul", [source, f"{name}_matrix"], [name]))
         source = node.output[0] if axis == first else f"{name}_turned"
         nodes.append(helper.make_node("Transpose", [name], [source], perm=turn))

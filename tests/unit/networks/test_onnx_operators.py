@@ -104,6 +104,27 @@ def test_each_form_is_right_or_refused_by_name(operator, tmp_path):
         network = as_network(case)
         for by_kernels in (False, True) if network else ():
             outcomes[case.name, by_kernels] = outcome(*network, tmp_path / "case.onnx", by_kernels)
-            print("CASE", case.name, by_kernels, outcomes[case.name, by_kernels])
     assert {"right", "refused"} & set(outcomes.values())
     assert {name: text for name, text in outcomes.items() if text.startswith("WRONG")} == {}
+
+
+WIDE = {"kernel_shape": [3, 3], "pads": [2, 0, 1, 2], "strides": [1, 2]}
+
+
+@pytest.mark.parametrize(
+    ("operator", "opset", "attributes"),
+    [
+        ("AveragePool", 13, WIDE | {"count_include_pad": 1}),
+        ("AveragePool", 19, {"kernel_shape": [2, 2], "dilations": [2, 3], "ceil_mode": 1, "strides": [2, 2]}),
+        ("MaxPool", 10, WIDE),
+        ("MaxPool", 13, WIDE),
+        ("Pad", 10, {"mode": "reflect", "pads": [0, 1, 0, 2, 0, 2, 1, 0]}),
+    ],
+)
+def test_forms_that_pytorch_lacks_are_right(operator, opset, attributes, tmp_path):
+    values = np.random.default_rng(0).permutation(168).reshape(1, 3, 7, 8).astype(np.float32) - 200
+    image = onnx.helper.make_tensor_value_info("x", onnx.TensorProto.FLOAT, values.shape)
+    node = onnx.helper.make_node(operator, ["x"], ["y"], **attributes)
+    graph = onnx.helper.make_graph([node], "form", [image], [onnx.ValueInfoProto(name="y")])
+    model = onnx.helper.make_model(graph, opset_imports=[onnx.helper.make_opsetid("", opset)], ir_version=10)
+    assert outcome(model, values, tmp_path / "form.onnx", by_kernels=False) == "right"
