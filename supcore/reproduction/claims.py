@@ -237,7 +237,9 @@ def printed_claims(claims: pd.DataFrame) -> pd.DataFrame:
         ours = _effect(row["ours"], row["unit"])
         if pd.notna(row["ours_ci_low"]):
             ours += f" ({row['ours_ci_low']:.1f} to {row['ours_ci_high']:.1f})"
-        if row["points"] != "":
+        if row["points"] != "" and row["number"] == "6" and pd.isna(row["ours_ci_low"]):
+            ours = f"{row['points']:.1f} points"  # a share of a rise that may be zero means nothing
+        elif row["points"] != "":
             ours += f", or {row['points']:.1f} points"
         cells = {"": row["number"], "claim": row["claim"], "ε": row["epsilons"]}
         cells["the paper"] = _effect(row["published"], row["unit"])
