@@ -2,6 +2,8 @@
 
 import copy
 import io
+import json
+from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path
 from typing import Any
@@ -81,6 +83,9 @@ def _parsed(file: bytes) -> Any:
             raise ValueError(sanitized(" ".join(str(error).split()), 300)) from error
         except RecursionError as error:
             raise ValueError("nests too deep") from error
+    # Snakemake, too, prefers to read a file as JSON, whose number 5e-05 would be text in YAML.
+    with suppress(ValueError):
+        content = json.loads(file)
     check_size(content)
     return content
 

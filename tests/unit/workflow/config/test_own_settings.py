@@ -1,6 +1,7 @@
 """What a user sets on top of a bundled configuration has an effect, or is an error that names both files."""
 
 import copy
+import json
 
 import pytest
 import yaml
@@ -121,6 +122,13 @@ def test_two_own_files_that_contradict_each_other_are_an_error_with_both(plan):
     # A later rule replaces an earlier one and its size. In one file, the size is for sources with another rule.
     assert plan(["config.yaml"], size, rule).source("psmnet").options(0.02)["step_rule"] == "spectral"
     assert plan(["config.yaml"], {**rule, **size}).source("psmnet").options(0.02)["step_rule"] == "spectral"
+
+
+def test_a_number_in_json_is_not_taken_for_one_of_the_command_line(tmp_path):
+    """Snakemake reads a .yaml file as JSON if it can, and YAML would take 5e-05 for text."""
+    config = {"sups": {"step_rule": "spectral", "alpha": 5e-05}}
+    (tmp_path / "own.yaml").write_text(json.dumps(config))
+    assert prefer_own_settings(config, [tmp_path / "own.yaml"]) == []
 
 
 @pytest.mark.parametrize(
