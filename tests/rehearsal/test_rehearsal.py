@@ -87,7 +87,8 @@ def test_without_the_drive_a_run_names_every_missing_file_before_its_first_job(w
     whole_paper = workspace.folder / "whole_paper.yaml"
     class_maps = {"segmentation": f"./{WITHOUT_DRIVE['downloads']}/kitti_segmentation/pred_{{frame}}.npy"}
     datasets = {"datasets": {"kitti2015_classes": {"layout_options": class_maps}}}
-    whole_paper.write_text(json.dumps(miniature(merged([PAPER])) | WITHOUT_DRIVE | datasets))
+    unused = {"pathvars": {"results": "results/refused"}}  # other tests may have filled the usual folder
+    whole_paper.write_text(json.dumps(miniature(merged([PAPER])) | WITHOUT_DRIVE | datasets | unused))
     refused = workspace.snakemake(config=[PAPER, whole_paper])
     assert refused.returncode != 0
     lines = re.findall(r"^  (.+), for (.+): (\S+) \(.*404", refused.stdout, re.MULTILINE)
@@ -100,7 +101,7 @@ def test_without_the_drive_a_run_names_every_missing_file_before_its_first_job(w
     ], refused.stdout[-3000:]
     assert [results.startswith("transfer.csv") for _, results, _ in lines] == [True, True, True, True, False]
     assert "add config/overlays/paper/upstream.yaml to --configfile" in refused.stdout
-    assert not list(workspace.folder.glob("results/without_drive/*/*"))
+    assert not list(workspace.folder.glob("results/refused/*/*"))
 
 
 @pytest.mark.promise

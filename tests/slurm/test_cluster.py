@@ -171,7 +171,7 @@ def test_a_table_is_made_with_more_jobs_ready_than_may_be_submitted(workspace, s
     assert code == 0, output[-4000:]
     assert workspace.read(TABLE) == smoke.read(TABLE)
     assert len(submissions(output, "evaluate_perturbed")) > JOBS
-    assert len(submissions(output, "tables")) == 1
+    assert len(submissions(output, "study_table")) == 1
 
 
 @pytest.mark.slow

@@ -89,6 +89,9 @@ def test_the_workflow_and_the_command_give_the_same_row_of_the_benchmark(workspa
         (proof,) = row.pop("proofs")  # which is named after its network
         assert list(workspace.folder.glob(f"{folder}proofs/{proof['file']}"))
     del of_command["command"]
+    for point in of_command["curve"]:
+        for proof in point["proofs"]:
+            del proof["command"]
     # The stored winner has the command's name, so only the workflow counts it as a further SUP.
     assert of_workflow == of_command | {"target": "mine", "n_sups": of_workflow["n_sups"]}
     ranked = merged_leaderboard([REPOSITORY / "reference_results/benchmark/leaderboard.json", workspace.folder / board])

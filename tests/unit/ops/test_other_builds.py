@@ -30,7 +30,9 @@ THREADS = 2
 
 @pytest.mark.skipif(not shutil.which("clang++"), reason="no clang")
 def test_clang_passes_the_tests_of_the_kernels():
-    files = [HERE / f"test_{name}.py" for name in ("frozen_convolution", "compiled_soft_argmin", "small_kernels")]
+    files = [
+        HERE / name for name in ("frozen/test_convolution.py", "test_compiled_soft_argmin.py", "test_small_kernels.py")
+    ]
     environment = os.environ | {"CXX": "clang++", "SUPCORE_CONV_BACKEND": "cpp"}
     done = subprocess.run([sys.executable, "-m", "pytest", *files], env=environment, capture_output=True, text=True)
     assert done.returncode == 0, done.stdout[-3000:]
