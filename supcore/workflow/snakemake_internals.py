@@ -110,8 +110,8 @@ def read_options(arguments: Sequence[str]) -> Options:
     site = Site(
         defaults=dict((getattr(of_site, "default_resources", None) or {}).items()),
         by_rule=getattr(of_site, "set_resources", None) or {},
-        partition_file=getattr(of_site, "slurm_partition_config", None) or os.environ.get("SNAKEMAKE_SLURM_PARTITIONS"),
-        our_partition_file=getattr(parsed, "slurm_partition_config", None),
+        partition_file=_partition_file(of_site) or os.environ.get("SNAKEMAKE_SLURM_PARTITIONS"),
+        our_partition_file=_partition_file(parsed),
     )
     return replace(
         options_of(parsed),
@@ -119,6 +119,12 @@ def read_options(arguments: Sequence[str]) -> Options:
         site_resources=site.defaults,
         _site=site,
     )
+
+
+def _partition_file(parsed: Namespace | None) -> str | Path | None:
+    """The SLURM plugin's list of partitions. An option of a plugin that is not given has a marker in place of None."""
+    file = getattr(parsed, "slurm_partition_config", None)
+    return file if isinstance(file, str | Path) else None
 
 
 def options_of(parsed: Namespace) -> Options:

@@ -154,9 +154,12 @@ def test_a_sites_defaults_give_no_job_less_than_it_needs(workspace, site):
 
 
 @pytest.mark.promise
-def test_a_sites_list_of_partitions_replaces_our_example_and_its_idle_gpus_are_named(workspace, site):
-    (site / "config.yaml").write_text("slurm-partition-config: theirs.yaml")
+@pytest.mark.parametrize("by_variable", [False, True])
+def test_a_sites_list_of_partitions_replaces_our_example(workspace, site, by_variable, monkeypatch):
+    (site / "config.yaml").write_text("jobs: 9" if by_variable else "slurm-partition-config: theirs.yaml")
     (site / "theirs.yaml").write_text("partitions: {theirs: {max_runtime: 24h}}")
+    if by_variable:
+        monkeypatch.setenv("SNAKEMAKE_SLURM_PARTITIONS", str(site / "theirs.yaml"))
     options = ("--profile", "site", "--workflow-profile", "slurm", "--verbose", "--retries", "0")
     said = workspace.snakemake(SUP, *options, "--slurm-init-seconds-before-status-checks", "1").stdout
     assert set(re.findall(r"^sbatch call: .*? -p (\w+)", said, re.MULTILINE)) == {"theirs"}, said[-3000:]
