@@ -194,8 +194,8 @@ def test_the_operator_that_costs_a_file_its_gradients_is_named(tmp_path, caplog)
         return F.max_pool2d(match(*views), 3, 1, 1)[..., :64, :128]
 
     path = export(dilated, [COLOR, COLOR], tmp_path / "model.onnx")
-    assert build_network(edited(path, "MaxPool", pads=[2, 2, 2, 2]), values="0..1").target_only
-    assert re.search("at the operator MaxPool .*ceil_mode=0", caplog.text)
+    assert build_network(edited(path, "MaxPool", pads=[2, 2, 2, 2], ceil_mode=1), values="0..1").target_only
+    assert re.search("at the operator MaxPool .*ceil_mode=1", caplog.text)
 
 
 def test_an_iterative_graph_is_doubted_and_keeps_its_gradient_in_float16_with_a_branch(tmp_path):
