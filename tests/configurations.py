@@ -14,6 +14,7 @@ REPOSITORY = Path(__file__).resolve().parents[1]
 SCHEMA = REPOSITORY / "config/config.schema.yaml"
 CONFIG = yaml.safe_load("""
 mode: corrected
+pathvars: {shared: no_results}  # in a clone, results/ may have records of the absent weights below
 image_size: [64, 128]
 datasets:
   street: {layout: synthetic, scene: driving, splits: {train: 8, validation: 4, test: 4}}
