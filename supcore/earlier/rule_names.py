@@ -61,7 +61,7 @@ def set_resources(workflow: Invocation, names_by_earlier: Mapping[str, Sequence[
     Returns:
         A line for each earlier name.
     """
-    # Profiles of 0.7.0 have a site's options for GPU jobs, but not for the rules that have had a GPU only since.
+    # A profile of 0.7.0 does not name the new GPU rules. They take the site's GPU options from evaluate_clean.
     for name in _NEW_GPU_RULES.intersection(workflow.rule_names()) - workflow.rules_with_options():
         workflow.apply_options("evaluate_clean", name)
 

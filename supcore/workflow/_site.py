@@ -71,9 +71,9 @@ class Site:
         """The default resources that would keep a job from running as it should."""
         unfit = set(_OF_SEVERAL_TASKS)
         if not needs_gpu and "gpu" not in self.defaults:
-            unfit.add("gpu_model")  # for which the plugin asks for a GPU
+            unfit.add("gpu_model")  # with a model, the plugin would request a GPU for a CPU job
         if needs_gpu and "gpu" in self._text("gres"):
-            unfit.add("gres")  # which the plugin rejects beside `gpu`
+            unfit.add("gres")  # the plugin rejects a job that has both `gres` and `gpu`
 
         # The plugin consults a list of partitions only for jobs that name none.
         if self.our_partition_file in (None, self.partition_file) or "slurm_partition" not in self.defaults:

@@ -272,7 +272,7 @@ class Invocation:
         return None if limit is None else int(limit)
 
     def has_gpu(self, is_on_this_machine: Callable[[], bool]) -> bool:
-        """Whether jobs could have a GPU. SLURM answers for a cluster, and the given function for a local run."""
+        """Whether a GPU is available to the jobs. Local runs call ``is_on_this_machine``; others ask SLURM."""
         return is_on_this_machine() if self._workflow.local_exec else bool(lists_gpus())
 
     # Paths and rules.

@@ -511,7 +511,7 @@ def options_of_each(networks: Sequence[tuple[str, str | None]], options: tuple[s
 
 
 def _tell_of_unused_gpu(*, is_onnx: bool) -> None:
-    """Say so if this machine has a GPU: once in a command for its ONNX files, and once for its other networks."""
+    """Tell the user that a GPU stays idle. ONNX files have another remedy, and a command prints each remedy once."""
     from supcore.workflow.jobs.gpu_slots import has_gpu
 
     context = click.get_current_context(silent=True)
