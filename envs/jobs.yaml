@@ -3,7 +3,7 @@
 channels: [conda-forge]
 dependencies:
   - python >=3.11,<3.14
-  - pytorch >=2.10 cpu*  # older ones read no released checkpoints
+  - pytorch >=2.10 cpu*
   - torchvision >=0.19 cpu*
   - pip
   - pip:

@@ -35,7 +35,7 @@ class NoGradientError(SupError):
 
 
 class OldPyTorchError(SupError):
-    """This version of PyTorch cannot read a file safely. Nothing is wrong with the file."""
+    """No longer raised, since files of every kind are read with every version of PyTorch."""
 
 
 @contextmanager

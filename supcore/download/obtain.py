@@ -23,7 +23,7 @@ from supcore.download.copies import files_below
 from supcore.download.registry import Checkpoint, DriveSource, HubSource, Origin, PypiSource, RemoteFile, Source
 from supcore.earlier.adapters import earlier_members
 from supcore.earlier.calls import earlier_call
-from supcore.errors import OldPyTorchError, SupError, file_errors, sanitized, without_password
+from supcore.errors import SupError, file_errors, sanitized, without_password
 from supcore.files import atomic_path, is_sha256, read_json, require_regular, sha256, write_json
 from supcore.files.package_files import resolve_path
 
@@ -340,8 +340,6 @@ def try_sources(
     for attempt in attempts:
         try:
             attempt()
-        except OldPyTorchError:
-            raise  # no other copy would help
         except SupError as error:
             problems.append(error)
             if attempt is not attempts[-1]:
@@ -370,8 +368,6 @@ def take_checkpoint(
         return
     try:
         read(target)
-    except OldPyTorchError as error:
-        raise OldPyTorchError(str(error).replace(str(target), str(file))) from None
     except SupError as error:
         reason = str(error).replace(str(target), str(file))
         raise SupError(f"{reason}; replace or delete it") from None

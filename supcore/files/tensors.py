@@ -1,70 +1,30 @@
 """Read and write tensor files safely: only tensors and plain values are ever unpickled."""
 
-import argparse
 import json
-import pickle
 import re
 import struct
 import zipfile
 from collections.abc import Iterator, Mapping
-from pathlib import Path, PurePosixPath
+from pathlib import Path
 from typing import Any
 
-import numpy as np
 import torch
 from safetensors import SafetensorError, safe_open
 from safetensors.torch import save
 from torch import Tensor
 
-from supcore.errors import OldPyTorchError, SupError, file_errors, sanitized
+from supcore.errors import SupError, file_errors, sanitized
 from supcore.files import atomic_path
+from supcore.files._pickles import ForbiddenError
+from supcore.files._saved_objects import UnusualTensorError
+from supcore.files._torch_formats import read_archive, read_pickles
 
-
-class _NumberType:
-    """Replaces ``numpy.dtype`` in pickles.
-
-    With a damaged pickle, NumPy's own class may crash Python, or allocate as much memory as the pickle claims to need.
-    """
-
-    def __init__(self, name: str, *_: Any) -> None:
-        if not re.fullmatch("b1|[fiu][1248]", name):
-            raise ValueError(f"unknown type of numbers {name!r}")
-        self.type = np.dtype(name)
-
-    def __setstate__(self, state: Any) -> None:
-        if state[1] not in ("<", ">", "|"):
-            raise ValueError(f"unknown byte order {state[1]!r}")
-        self.type = self.type.newbyteorder(state[1])
-
-
-def _scalar(number_type: _NumberType, content: bytes | str) -> Any:
-    """A NumPy scalar from its bytes, or from the text of Python 2."""
-    if isinstance(content, str):
-        content = content.encode("latin-1")
-    return np.frombuffer(content, number_type.type)[0]
-
-
-class _Settings(dict[str, Any]):
-    """Replaces the dictionaries in which PyTorch Lightning saves the settings of a training."""
-
-
-# Objects that training scripts save beside the weights: settings, paths, and losses as NumPy scalars. The module of
-# NumPy's scalars has two names, an old and a new one.
-_HARMLESS: list[Any] = [
-    argparse.Namespace,
-    (PurePosixPath, "pathlib.PosixPath"),
-    (PurePosixPath, "pathlib.WindowsPath"),
-    (_Settings, "lightning_fabric.utilities.data.AttributeDict"),
-    (_Settings, "pytorch_lightning.utilities.parsing.AttributeDict"),
-    (_NumberType, "numpy.dtype"),
-    (_scalar, "numpy.core.multiarray.scalar"),
-    (_scalar, "numpy._core.multiarray.scalar"),
-]
 _DTYPES = {torch.float64, torch.float32, torch.float16, torch.bfloat16, torch.int64, torch.int32, torch.int16}
 _DTYPES |= {torch.int8, torch.uint8, torch.bool}
 _KEY = "supcore"
 _LFS_POINTER = b"version https://git-lfs.github.com/spec/"  # what a clone has without Git LFS
-SAFE_PYTORCH = "2.10"  # older ones can be made to run code by a file of tensors (CVE-2026-24747)
+_ZIP = b"PK\x03\x04"
+SAFE_PYTORCH = "2.10"  # the first version whose own safe reader runs no code (CVE-2026-24747); ours needs none
 
 
 def write_tensors(path: str | Path, tensors: Mapping[str, Tensor], metadata: Mapping[str, Any]) -> None:
@@ -101,51 +61,49 @@ def read_tensors(path: str | Path, *, only_header: bool = False) -> tuple[dict[s
 def read_torch(path: str | Path) -> Any:
     """The content of a file that ``torch.save`` wrote, if it has only tensors and plain values.
 
+    Both of PyTorch's formats are read with every version of PyTorch, and all tensors are on the CPU.
+
     Raises:
-        SupError: the file is missing or damaged, has other objects, which could run code, or tensors of unusual types;
-            or this version of PyTorch has no safe reader.
+        SupError: the file is missing or damaged, has other objects, which could run code, or tensors of unusual types.
     """
     path = existing(path)
-    if torch.__version__ < SAFE_PYTORCH:
-        raise OldPyTorchError(
-            f"{path}: PyTorch {torch.__version__} reads safetensors only; {SAFE_PYTORCH} or newer converts it by "
-            "save_weights(load_pretrained(NETWORK, WEIGHTS), FILE), or a SUP by StereoPerturbation.load(SUP).save(FILE)"
-        )
+    with path.open("rb") as stream:
+        begin = stream.read(512)
+    if not re.match(re.escape(_ZIP) + rb"|\x80[\x02-\x05]", begin):
+        raise _foreign(path, begin)
     try:
         refuse_zip_bomb(path)
-        with torch.serialization.safe_globals(_HARMLESS):
-            content = torch.load(path, map_location="cpu", weights_only=True)
+        if begin.startswith(_ZIP) and _is_other_zip(path):
+            raise _foreign(path, begin)
+        content = read_archive(path) if begin.startswith(_ZIP) else read_pickles(path)
     except SupError:
         raise
+    except ForbiddenError as error:
+        culprit = f"{first_line(error)} in it" if str(error) else "its content"
+        raise SupError(
+            f"{path}: refused, {culprit} could run code; save the tensors alone, as "
+            "torch.save(network.state_dict(), FILE) does"
+        ) from error
+    except UnusualTensorError as error:
+        raise _unusual(path, str(error)) from error
     except Exception as error:  # damaged bytes surface as almost any exception
-        raise _unreadable(path, error) from error
+        raise SupError(f"{path}: damaged or not a PyTorch file ({first_line(error)}); download it again") from error
     check_tensors(path, content)
     return content
 
 
-def _unreadable(path: Path, error: Exception) -> SupError:
-    """The error for a file that PyTorch does not read: another kind of file, one with code in it, or a damaged one."""
-    with path.open("rb") as stream:
-        begin = stream.read(512)
-    is_zip_or_pickle = re.match(rb"PK\x03\x04|\x80[\x02-\x05]", begin) is not None
-    # PyTorch raises a RuntimeError for files of its earliest versions, which are tar archives.
-    is_foreign = not is_zip_or_pickle and not (isinstance(error, RuntimeError) and b"ustar" in begin)
-    if is_foreign and re.fullmatch(rb"[\t\n\r -~]*|\0*", begin):  # text or nothing, as a failed download leaves
+def _foreign(path: Path, begin: bytes) -> SupError:
+    """The error for another kind of file, by its first bytes."""
+    if re.fullmatch(rb"[\t\n\r -~]*|\0*", begin):  # text or nothing, as a failed download leaves
         return SupError(f"{path}: is neither a PyTorch nor a safetensors file; choose another, or download it again")
-    if is_foreign or (isinstance(error, RuntimeError) and _is_other_zip(path)):
-        return SupError(
-            f"{path}: is neither a PyTorch nor a safetensors file; choose another, or convert it. Weights in another "
-            "format, such as NumPy's or raw numbers: load them into the network, and call save_weights"
-        )
+    return SupError(
+        f"{path}: is neither a PyTorch nor a safetensors file; choose another, or convert it. Weights in another "
+        "format, such as NumPy's or raw numbers: load them into the network, and call save_weights"
+    )
 
-    if isinstance(error, pickle.UnpicklingError) and re.search("Unsupported|GLOBAL", str(error)):
-        named = re.search(r"GLOBAL ([\w.]+)", str(error))
-        culprit = f"{named[1]} in it" if named else "its content"
-        return SupError(
-            f"{path}: refused, {culprit} could run code; save the tensors alone, as "
-            "torch.save(network.state_dict(), FILE) does"
-        )
-    return SupError(f"{path}: damaged or not a PyTorch file ({first_line(error)}); download it again")
+
+def _unusual(path: Path, kind: str) -> SupError:
+    return SupError(f"{path}: refused, it contains a tensor of an unusual kind ({kind}); save plain numbers")
 
 
 def _is_other_zip(path: Path) -> bool:
@@ -163,10 +121,10 @@ def read_either(path: str | Path) -> Any:
 
 
 def refuse_zip_bomb(path: Path) -> None:
-    """Raise for a compressed zip. PyTorch writes none, but it would read one that unpacks to more than the memory."""
+    """Raise for a compressed zip. PyTorch writes none, and one may unpack to more than the memory."""
     size = path.stat().st_size
     with path.open("rb") as stream:
-        if stream.read(4) != b"PK\x03\x04":
+        if stream.read(4) != _ZIP:
             return
         stream.seek(max(size - 98, 0))
         if not _is_plain_zip_end(stream.read(), size):
@@ -216,8 +174,7 @@ def check_tensors(path: Path, content: Any) -> None:
         if is_plain and tensor.numel() * tensor.element_size() <= tensor.untyped_storage().nbytes():
             continue
         shape = "nested" if tensor.is_nested else tuple(tensor.shape)  # a nested tensor has no shape
-        kind = f"{tensor.dtype}, {tensor.layout}, {shape}"
-        raise SupError(f"{path}: refused, it contains a tensor of an unusual kind ({kind}); save plain numbers")
+        raise _unusual(path, f"{tensor.dtype}, {tensor.layout}, {shape}")
 
 
 def _tensors(content: Any) -> Iterator[Tensor]:

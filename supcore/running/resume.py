@@ -231,7 +231,7 @@ def read_state(path: Path) -> Any:
     """The content of a checkpoint, also of one by ``torch.save``.
 
     Raises:
-        SupError: it has other values, or needs a newer PyTorch.
+        SupError: it has other values.
         Exception: of almost any kind, if the file is damaged.
     """
     refuse_zip_bomb(path)

@@ -1,7 +1,6 @@
 """Find the weights in a file: one of ours, of the authors of a network, or of a training program."""
 
 from collections.abc import Mapping
-from contextlib import nullcontext
 from pathlib import Path
 from typing import Any
 
@@ -15,44 +14,6 @@ from supcore.files.tensors import is_safetensors, read_tensors, read_torch
 
 # The entry of a PyTorch file that usually has the weights; "model" is that of GwcNet's files.
 _USUAL_KEYS = ("state_dict", "model")
-
-# Some authors save a configuration of OmegaConf beside the weights. These are its classes, and the types that it states
-# for its values.
-_CONFIGURATION_CLASSES = (
-    "omegaconf.base.ContainerMetadata",
-    "omegaconf.base.Metadata",
-    "omegaconf.base.UnionNode",
-    "omegaconf.dictconfig.DictConfig",
-    "omegaconf.listconfig.ListConfig",
-    "omegaconf.nodes.AnyNode",
-    "omegaconf.nodes.BooleanNode",
-    "omegaconf.nodes.BytesNode",
-    "omegaconf.nodes.EnumNode",
-    "omegaconf.nodes.FloatNode",
-    "omegaconf.nodes.IntegerNode",
-    "omegaconf.nodes.PathNode",
-    "omegaconf.nodes.StringNode",
-    "typing.Any",
-    "collections.defaultdict",
-    "builtins.bool",
-    "builtins.bytes",
-    "builtins.dict",
-    "builtins.float",
-    "builtins.int",
-    "builtins.list",
-    "builtins.str",
-    "builtins.tuple",
-)
-
-
-class _Setting:
-    """Replaces every class of a configuration, so that opening a file runs no code of these classes.
-
-    Ordinary dictionaries and lists of the file stay as they are, because pickle names no class for them.
-    """
-
-    def __init__(self, *_: Any) -> None:
-        pass
 
 
 def read_state_dict(path: str | Path, key: str | None = None) -> dict[str, Tensor]:
@@ -71,7 +32,7 @@ def read_state_dict(path: str | Path, key: str | None = None) -> dict[str, Tenso
     elif is_tensorrt_weights(path):
         tensors = read_tensorrt_weights(path)
     else:
-        tensors = _find_state_dict(path, _read_checkpoint(path), key)
+        tensors = _find_state_dict(path, read_torch(path), key)
 
     state: dict[str, Tensor] = {}
     for name, value in tensors.items():
@@ -82,15 +43,6 @@ def read_state_dict(path: str | Path, key: str | None = None) -> dict[str, Tenso
             )
         state[short] = value
     return state
-
-
-def _read_checkpoint(path: str | Path) -> Any:
-    """The content of a PyTorch file, in which a configuration of OmegaConf is replaced by objects without code."""
-    # Older versions of PyTorch lack this function. For them, read_torch raises an error that says what to do.
-    safe_globals = getattr(torch.serialization, "safe_globals", nullcontext)
-    replacements = [(_Setting, name) for name in _CONFIGURATION_CLASSES]
-    with safe_globals(replacements):
-        return read_torch(path)
 
 
 def _find_state_dict(path: str | Path, content: Any, key: str | None) -> Mapping[str, Tensor]:

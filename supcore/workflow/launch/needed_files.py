@@ -11,7 +11,7 @@ from pathlib import Path
 from supcore.download.datasets import OPEN_DATASETS, obtain_dataset
 from supcore.download.obtain import DownloadError, checked_file, retry_of, take_checkpoint, try_sources
 from supcore.download.registry import Checkpoint, Origin, Registry, WeightsEntry
-from supcore.errors import OldPyTorchError, SupError, file_errors
+from supcore.errors import SupError, file_errors
 from supcore.files.package_files import resolve_path
 from supcore.workflow.planning.plan import Plan
 
@@ -137,10 +137,7 @@ def _problem(checkpoint: Checkpoint, downloads: Path, failures: dict[str, Downlo
             raise
         check(file, origin.member)
 
-    try:
-        errors = try_sources(checkpoint, downloads, check, download)
-    except OldPyTorchError:
-        return None  # the file is there; its job says what else is needed
+    errors = try_sources(checkpoint, downloads, check, download)
     problems = [error.summary if isinstance(error, DownloadError) else str(error) for error in errors]
     if problems and isinstance(checkpoint, WeightsEntry) and checkpoint.tensors:
         problems[-1] += f"; {checkpoint.tensors.remedy(downloads)}"

@@ -14,7 +14,6 @@ import pytest
 import requests
 import torch
 from huggingface_hub import constants
-from torch.torch_version import TorchVersion
 
 from supcore.download import Origin, RemoteFile, Retry, extract_member, fetch, unpack
 from supcore.download.registry import DriveSource, HubSource, PypiSource
@@ -323,10 +322,3 @@ def test_a_copy_with_the_right_hash_is_found_under_any_name(server, downloads, o
     (downloads / place).unlink()
     assert obtain(wanted, "two").read_bytes() == CHECKPOINT
     assert server.requests != []
-
-
-def test_an_old_pytorch_does_not_blame_the_download(server, obtain, monkeypatch):
-    monkeypatch.setattr(torch, "__version__", TorchVersion("2.4.1"))
-    with pytest.raises(SupError, match=r"PyTorch 2\.4\.1 reads safetensors only") as caught:
-        obtain(served(server), read=read_state_dict)
-    assert "delete" not in str(caught.value)

@@ -36,6 +36,7 @@ from tests.conftest import build_small
 from tests.refusal import check_line, check_refusal
 from tests.rehearsal.trees import write_kitti
 from tests.unit.download.test_obtain import make_tar, make_zip
+from tests.unit.files.test_torch_files import old_file, tensor
 
 LEGACY = {"_use_new_zipfile_serialization": False}
 NETWORK = build_small()
@@ -118,6 +119,38 @@ def with_pickle(content):
 LARGE_TYPE = b"\x80\x02cnumpy.core.multiarray\nscalar\ncnumpy\ndtype\nX\x0b\x00\x00\x00V2000000000\x85R\x85R."
 SHORT_STATE = b"\x80\x02cnumpy\ndtype\nX\x02\x00\x00\x00f8\x89\x88\x87R("
 SHORT_STATE += b"K\x03X\x01\x00\x00\x00<NJ\xff\xff\xff\xffJ\xff\xff\xff\xffK\x00tb."
+
+
+def old(content):
+    """A file of the old format with these instructions, and a storage of four numbers."""
+    return raw(old_file(content, a=[1, 2, 3, 4]))
+
+
+def flipped(path):
+    torch.save(STATE, path)
+    content = bytearray(path.read_bytes())
+    content[content.index(WEIGHT.numpy().tobytes())] ^= 1
+    path.write_bytes(content)
+
+
+HUGE = b"\x8a\x06\0\0\0\0\0\x01"  # 2 ** 40
+LONG_LIST = b"](" + b"".join(b"M" + struct.pack("<H", number) for number in range(20_000)) + b"eq\0"
+# The instructions of a pickle, and why it is damaged.
+HOSTILE = {
+    "storage of terabytes": (tensor(count=HUGE), "its tensors are larger than the file"),
+    "storage of another size": (tensor(count=b"K\x03"), "a storage has another size"),
+    "storage without a tensor": (b"N", "its storages are not those of its tensors"),
+    "part beyond a storage": (tensor(part=b"U\x01bK\x02K\x03\x87"), "a storage reaches beyond its end"),
+    "one element too many": (tensor(size=b"K\x04"), "a tensor reaches beyond its storage"),
+    "stride of terabytes": (tensor(stride=HUGE), "a tensor reaches beyond its storage"),
+    "offset of terabytes": (tensor(offset=HUGE), "a tensor reaches beyond its storage"),
+    "negative stride": (tensor(stride=b"J\xff\xff\xff\xff"), "a size, stride or offset is no whole number"),
+    "text of gigabytes": (b"X\xff\xff\xff\x7fa", "expected 2147483647 bytes"),
+    "array of terabytes": (b"c__builtin__\nbytearray\n" + HUGE + b"\x85R", "wrong values for bytearray"),
+    "key that doubles": (b"})" + b"q\0h\0\x86" * 99 + b"Ns", "a key is too large"),
+    "many copies": (LONG_LIST + b"c__builtin__\nset\nq\x01" + b"h\x01h\0\x85R" * 9999, "it would unpack to far more"),
+    "path that doubles": (b"cpathlib\nPosixPath\nq\0h\0U\x01a\x85Rq\x01h\x01\x86R", "wrong values for"),
+}
 
 
 def safetensors(metadata):
@@ -206,6 +239,11 @@ REFUSED = [
     (weights, "two lists.tar", two_lists, "damaged or not a PyTorch file (its list of content is not at its end); "),
     (weights, "scalar of two gigabytes.tar", with_pickle(LARGE_TYPE), "damaged … unknown type of numbers …"),
     (weights, "short state.tar", with_pickle(SHORT_STATE), NO_STATE),
+    (weights, "flipped bit.tar", flipped, "damaged or not a PyTorch file (Bad CRC-32 …); download it again"),
+    *((weights, name, old(content), f"damaged … ({why}…") for name, (content, why) in HOSTILE.items()),
+    (weights, "changes a class.tar", old(b"cargparse\nNamespace\nN}U\x01aNs\x86b"), CODE),
+    (weights, "calls an object.tar", old(tensor() + b")R"), CODE),
+    (weights, "memo of gigabytes.tar", old(tensor() + b"r\xff\xff\xff\x7f"), NO_STATE),
     (weights, "web page.safetensors", raw(WEB_PAGE), DAMAGED_TENSORS.format("")),
     (weights, "cut.safetensors", cut(ours(), -1), DAMAGED_TENSORS.format("")),
     (weights, "deep header.safetensors", safetensors("[" * 100_000), DAMAGED_TENSORS.format("maximum recursion")),
@@ -360,6 +398,7 @@ def places():
             (folder / name).write_text("x")
             (folder / name).chmod(0)
     unpack(make_zip(folder / "good.zip", {"a": b"content"}), folder / "unpacked")  # imports what is closed to others
+    load_registry(Path(__file__).parents[3] / "config/weights.yaml")  # likewise
     (folder / "closed folder").mkdir(mode=0)
     (folder / "closed images/training/image_2").chmod(0)
     for path in (folder / "read only", *(folder / "read only").rglob("*"), folder):

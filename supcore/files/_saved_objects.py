@@ -1,0 +1,341 @@
+"""The names that a file of ``torch.save`` may use, and what stands for each: tensors, plain values and settings.
+
+Every function here checks its arguments, which a file chooses. None of them allocates more than it receives.
+"""
+
+import argparse
+import re
+from collections import Counter, OrderedDict
+from dataclasses import dataclass
+from functools import partial
+from pathlib import PurePosixPath
+from typing import Any, NoReturn
+
+import numpy as np
+import torch
+from torch import Tensor, nn
+
+from supcore.files._pickles import ForbiddenError, checked_key
+
+_MOST_DIMENSIONS = 64
+
+# The types of numbers, by the first word of their classes of storages and tensors.
+_KINDS = {
+    "Double": torch.float64,
+    "Float": torch.float32,
+    "Half": torch.float16,
+    "BFloat16": torch.bfloat16,
+    "Long": torch.int64,
+    "Int": torch.int32,
+    "Short": torch.int16,
+    "Char": torch.int8,
+    "Byte": torch.uint8,
+    "Bool": torch.bool,
+    "ComplexDouble": torch.complex128,
+    "ComplexFloat": torch.complex64,
+}
+
+
+class UnusualTensorError(Exception):
+    """A file has a tensor that is no plain array of numbers. The message is its kind."""
+
+
+# ---- tensors ---------------------------------------------------------------------------------------------------------
+@dataclass(frozen=True, eq=False)
+class Storage:
+    """The memory that tensors share.
+
+    Attributes:
+        dtype: the type of its numbers.
+        content: its bytes, uint8 with one dimension. They may be filled after the tensors are made.
+    """
+
+    dtype: torch.dtype
+    content: Tensor
+
+
+def whole_numbers(values: Any) -> tuple[int, ...]:
+    """Sizes, strides or offsets from a file, if there are few and none is negative or has more than 63 bits."""
+    if not isinstance(values, tuple | list) or len(values) > _MOST_DIMENSIONS:
+        raise ValueError("a size is no short list")
+    if not all(isinstance(value, int) and 0 <= value < 2**63 for value in values):
+        raise ValueError("a size, stride or offset is no whole number")
+    return tuple(values)
+
+
+def _view(storage: Storage, offset: Any, shape: Any, strides: Any, dtype: torch.dtype | None = None) -> Tensor:
+    """A tensor in a storage, which must have all of its elements."""
+    if not isinstance(storage, Storage):
+        raise ValueError("a tensor has no storage")
+    dtype = dtype or storage.dtype
+    (offset,) = whole_numbers([offset])
+    shape = whole_numbers(shape)
+    strides = whole_numbers(strides)
+    last = offset + sum((size - 1) * stride for size, stride in zip(shape, strides, strict=True))
+    if 0 not in shape and (last + 1) * dtype.itemsize > len(storage.content):
+        raise ValueError("a tensor reaches beyond its storage")
+    return torch.empty(0, dtype=dtype, device="cpu").set_(storage.content.untyped_storage(), offset, shape, strides)
+
+
+def _tensor_v2(
+    storage: Storage, offset: Any, shape: Any, strides: Any, requires_grad: bool, _hooks: Any, flags: Any = None
+) -> Tensor:
+    return _tensor_v3(storage, offset, shape, strides, requires_grad, _hooks, None, flags)
+
+
+def _tensor_v3(
+    storage: Storage,
+    offset: Any,
+    shape: Any,
+    strides: Any,
+    requires_grad: bool,
+    _hooks: Any,
+    dtype: torch.dtype | None,
+    flags: Any = None,
+) -> Tensor:
+    tensor = _view(storage, offset, shape, strides, dtype)
+    if flags and flags.get("conj"):
+        tensor = tensor.conj()
+    if flags and flags.get("neg"):
+        tensor = torch._neg_view(tensor)
+    return tensor.requires_grad_(requires_grad is True)
+
+
+def _checked(tensor: Any) -> Tensor:
+    if not isinstance(tensor, Tensor):
+        raise ValueError("a tensor is missing")
+    return tensor
+
+
+def _parameter(tensor: Any = None, requires_grad: bool = True, _hooks: Any = None, state: Any = None) -> nn.Parameter:
+    parameter = nn.Parameter(None if tensor is None else _checked(tensor), requires_grad is True)
+    _set_attributes(parameter, state)
+    return parameter
+
+
+def _tensor_with_attributes(allowed: dict[str, Any], make: Any, kind: Any, arguments: Any, state: Any) -> Tensor:
+    """A tensor that has attributes, or a class of the user's."""
+    if not any(make is allowed[name] for name in allowed if name.startswith("torch._utils.")):
+        raise ForbiddenError
+    tensor = _checked(make(*arguments[:9]))
+    if kind is not _empty_tensor:
+        tensor = tensor.as_subclass(kind)
+    _set_attributes(tensor, state)
+    return tensor
+
+
+def _empty_tensor(dtype: torch.dtype = torch.float32) -> Tensor:
+    """Before PyTorch 0.2, a tensor was made empty, and then got its storage as a state."""
+    return torch.empty(0, dtype=dtype, device="cpu")
+
+
+def _unusual(kind: str, *_: Any) -> NoReturn:
+    raise UnusualTensorError(kind)
+
+
+# ---- plain values ----------------------------------------------------------------------------------------------------
+def _dictionary(kind: type[dict[Any, Any]], entries: Any = ()) -> dict[Any, Any]:
+    dictionary = kind()
+    for key, value in entries.items() if isinstance(entries, dict) else _listed(entries):
+        dictionary[checked_key(key)] = value
+    return dictionary
+
+
+def _listed(values: Any) -> Any:
+    """A list from a file. A tensor in its place could have any length without being stored."""
+    if not isinstance(values, list | tuple):
+        raise ValueError("a list is missing")
+    return values
+
+
+def _set(members: Any = ()) -> set[Any]:
+    return set(map(checked_key, _listed(members)))
+
+
+def _simple(kind: Any, types: tuple[type, ...], *arguments: Any) -> Any:
+    """An instance of a class that only gets arguments of some types."""
+    if not all(isinstance(argument, types) for argument in arguments):
+        raise ValueError(f"wrong values for {kind.__name__}")
+    return kind(*arguments)
+
+
+def _encoded(text: str, encoding: str) -> bytes:
+    """How protocol 2 writes bytes. Looking up another encoding would import its module."""
+    if not isinstance(text, str) or encoding not in ("latin1", "latin-1"):
+        raise ForbiddenError("_codecs.encode")
+    return text.encode("latin-1")
+
+
+def _bytearray(content: Any = b"", encoding: str | None = None) -> bytearray:
+    return _simple(bytearray, (bytes,), content if encoding is None else _encoded(content, encoding))  # type: ignore[no-any-return]
+
+
+def _layout(name: str) -> torch.layout:
+    if name != "torch.strided":
+        raise UnusualTensorError("sparse")
+    return torch.strided
+
+
+# ---- what training scripts save beside the weights -------------------------------------------------------------------
+class _NumberType:
+    """Replaces ``numpy.dtype``.
+
+    With a damaged pickle, NumPy's own class may crash Python, or allocate as much memory as the pickle claims to need.
+    """
+
+    def __init__(self, name: str, *_: Any) -> None:
+        if not re.fullmatch("b1|[fiu][1248]", name):
+            raise ValueError(f"unknown type of numbers {name!r}")
+        self.type = np.dtype(name)
+
+    def __setstate__(self, state: Any) -> None:
+        if not isinstance(state[1], str) or state[1] not in ("<", ">", "|"):
+            raise ValueError("unknown byte order")
+        self.type = self.type.newbyteorder(state[1])
+
+
+def _scalar(number_type: _NumberType | np.dtype[Any], content: bytes | str) -> Any:
+    """A NumPy scalar from its bytes, or from the text of Python 2."""
+    if isinstance(content, str):
+        content = content.encode("utf-8", "surrogateescape")
+    if not isinstance(number_type, _NumberType | np.dtype):
+        raise ValueError("a number has no type")
+    return np.frombuffer(content, number_type.type)[0]
+
+
+class _Settings(dict[str, Any]):
+    """Replaces the dictionaries in which PyTorch Lightning saves the settings of a training."""
+
+    def __init__(self, *_: Any) -> None:
+        pass
+
+
+class _Setting:
+    """Replaces every class of a configuration of OmegaConf, and the types that it states for its values.
+
+    Ordinary dictionaries and lists of the file stay as they are, because pickle names no class for them.
+    """
+
+    def __init__(self, *_: Any) -> None:
+        pass
+
+
+_OMEGACONF = {
+    "omegaconf.base": "ContainerMetadata Metadata UnionNode",
+    "omegaconf.dictconfig": "DictConfig",
+    "omegaconf.listconfig": "ListConfig",
+    "omegaconf.nodes": "AnyNode BooleanNode BytesNode EnumNode FloatNode IntegerNode PathNode StringNode",
+    "typing": "Any",
+    "collections": "defaultdict",
+    "builtins": "bool bytes dict float int list str tuple",
+}
+
+
+def _settings() -> dict[str, Any]:
+    """Settings, paths, and losses as NumPy scalars. The modules of paths and scalars have an old and a new name."""
+    names: dict[str, Any] = {
+        "argparse.Namespace": argparse.Namespace,
+        "lightning_fabric.utilities.data.AttributeDict": _Settings,
+        "pytorch_lightning.utilities.parsing.AttributeDict": _Settings,
+        "numpy.dtype": _NumberType,
+        "numpy.core.multiarray.scalar": _scalar,
+        "numpy._core.multiarray.scalar": _scalar,
+    }
+    for module in ("pathlib", "pathlib._local"):
+        for name in ("PosixPath", "WindowsPath"):
+            names[f"{module}.{name}"] = partial(_simple, PurePosixPath, (str,))
+    for module, classes in _OMEGACONF.items():
+        for name in classes.split():
+            names[f"{module}.{name}"] = _Setting
+    return names
+
+
+# ---- all names, and the states of their objects ----------------------------------------------------------------------
+def _of_pytorch() -> dict[str, Any]:
+    """The names that PyTorch's safe reader knows. A class of storages stands for the type of its numbers."""
+    names: dict[str, Any] = {
+        "collections.OrderedDict": partial(_dictionary, OrderedDict),
+        "collections.Counter": partial(_dictionary, Counter),
+        "builtins.set": _set,
+        "builtins.complex": partial(_simple, complex, (float, int)),
+        "builtins.bytearray": _bytearray,
+        "_codecs.encode": _encoded,
+        "torch.Size": lambda sizes: torch.Size(_simple_sizes(sizes)),
+        "torch.device": partial(_simple, torch.device, (str, int)),
+        "torch.serialization._get_layout": _layout,
+        "torch.Tensor": _empty_tensor,
+        "torch.storage.UntypedStorage": torch.uint8,
+        "torch.nn.parameter.Parameter": _parameter,
+        "torch._utils._rebuild_parameter": _parameter,
+        "torch._utils._rebuild_parameter_with_state": _parameter,
+        "torch._utils._rebuild_tensor": _view,
+        "torch._utils._rebuild_tensor_v2": _tensor_v2,
+        "torch._utils._rebuild_tensor_v3": _tensor_v3,
+        "torch._utils._rebuild_device_tensor_from_cpu_tensor": lambda tensor, *_: _checked(tensor),
+        "torch._utils._rebuild_sparse_tensor": partial(_unusual, "sparse"),
+        "torch._utils._rebuild_nested_tensor": partial(_unusual, "nested"),
+        "torch._utils._rebuild_meta_tensor_no_storage": partial(_unusual, "without content"),
+        "torch._utils._rebuild_qtensor": partial(_unusual, "quantized"),
+        "torch._utils._rebuild_wrapper_subclass": partial(_unusual, "a wrapper"),
+    }
+    names["torch._tensor._rebuild_from_type_v2"] = partial(_tensor_with_attributes, dict(names))
+    for value in list(vars(torch).values()):
+        if type(value) in (torch.dtype, torch.qscheme):
+            names[str(value)] = value
+    for module in ("torch", "torch.cuda"):
+        for kind, dtype in _KINDS.items():
+            names[f"{module}.{kind}Storage"] = dtype
+            names[f"{module}.{kind}Tensor"] = partial(_empty_tensor, dtype)
+    for kind in ("QInt8", "QUInt8", "QInt32", "QUInt4x2", "QUInt2x4"):
+        names[f"torch.{kind}Storage"] = partial(_unusual, "quantized")
+    return names
+
+
+def _simple_sizes(sizes: Any) -> list[int]:
+    if not all(isinstance(size, int) for size in _listed(sizes)):
+        raise ValueError("a size is no whole number")
+    return list(sizes)
+
+
+def allowed_names() -> dict[str, Any]:
+    """What stands for each name, with the classes that the user has allowed by ``add_safe_globals`` of PyTorch."""
+    names = _settings()
+    for entry in getattr(torch.serialization, "get_safe_globals", list)():
+        value, name = entry if isinstance(entry, tuple) else (entry, f"{entry.__module__}.{entry.__qualname__}")
+        names[name] = value
+    return names | _of_pytorch()
+
+
+def set_state(classes: set[type], target: Any, state: Any) -> None:
+    """Give an object the state that a file has for it.
+
+    Args:
+        classes: the allowed classes, whose instances may have a state.
+        target: an object that the file has made.
+        state: its attributes, or for the earliest tensors and parameters their contents.
+    """
+    kind = type(target)
+    if kind is Tensor:
+        target.data = _view(*state[:4])
+    elif kind is nn.Parameter:  # before PyTorch 0.4
+        target.requires_grad_(False)
+        target.data = _checked(state[0])
+        target.requires_grad_(state[3] is True)
+    elif kind not in classes and kind is not OrderedDict:
+        raise ForbiddenError
+    elif hasattr(kind, "__setstate__"):
+        kind.__setstate__(target, state)  # type: ignore[attr-defined]
+    else:
+        _set_attributes(target, state)
+
+
+def _set_attributes(target: Any, state: Any) -> None:
+    """Set the attributes in a dictionary, or in a pair of them if there are slots. None of them hides a method."""
+    attributes, slots = state if isinstance(state, tuple) else (state, None)
+    for name, value in (attributes or {}).items():
+        if not (isinstance(name, str) and callable(getattr(type(target), name, None))):
+            vars(target)[name] = value
+    for name, value in (slots or {}).items():
+        if name not in getattr(type(target), "__slots__", ()) and hasattr(type(target), name):
+            raise ForbiddenError
+        setattr(target, name, value)

@@ -1,0 +1,142 @@
+"""The two formats of ``torch.save``: a zip archive since PyTorch 1.6, and a row of pickles before.
+
+We read both ourselves. The safe reader of PyTorch 2.16 refuses the old format, in which many stereo networks were
+released, and that of versions before 2.10 can be made to run code (CVE-2026-24747).
+"""
+
+import sys
+import zipfile
+from collections.abc import Callable
+from functools import partial
+from io import BytesIO
+from pathlib import Path
+from typing import IO, Any
+
+import torch
+
+from supcore.files._pickles import unpickle
+from supcore.files._saved_objects import Storage, allowed_names, set_state, whole_numbers
+
+_MAGIC_NUMBER = 0x1950A86A20F9469CFC6C
+_VERSION = 1001
+_PIECE = 1 << 20  # bytes
+
+
+def read_archive(path: Path) -> Any:
+    """The content of a file of today's format: ``data.pkl``, and a member in ``data/`` for each storage."""
+    with zipfile.ZipFile(path) as archive:
+        folder = archive.namelist()[0].split("/")[0]
+        storages = _Storages(path.stat().st_size)
+        with _opened(archive, f"{folder}/data.pkl") as member:
+            content = _reader(BytesIO(member.read()), storages)()
+
+        byte_order = "little"
+        if f"{folder}/byteorder" in archive.namelist():
+            with _opened(archive, f"{folder}/byteorder") as member:
+                byte_order = member.read(16).decode()
+        for key, storage in storages.by_key.items():
+            with _opened(archive, f"{folder}/data/{key}") as member:
+                _fill(storage, member, byte_order)
+                if member.read(1):
+                    raise ValueError("a storage is longer than its tensors say")
+    return content
+
+
+def read_pickles(path: Path) -> Any:
+    """The content of a file of the old format.
+
+    It has five pickles: a magic number, a version, the sizes of C's types, the content, and the keys of the storages.
+    Each storage follows, as the number of its elements in eight bytes and then the elements, all little-endian.
+    """
+    stream = BytesIO(path.read_bytes())
+    storages = _Storages(path.stat().st_size)
+    next_pickle = _reader(stream, storages)
+    for expected in (_MAGIC_NUMBER, _VERSION):
+        number = next_pickle()
+        if not isinstance(number, int) or number != expected:
+            raise ValueError("it does not begin like one")
+    next_pickle()
+    content = next_pickle()
+
+    keys = next_pickle()
+    is_list_of_names = isinstance(keys, list) and all(isinstance(key, str) for key in keys)
+    if not is_list_of_names or len(keys) != len(storages.by_key) or set(keys) != set(storages.by_key):
+        raise ValueError("its storages are not those of its tensors")
+    for key in keys:
+        storage = storages.by_key[key]
+        count = int.from_bytes(stream.read(8), "little")
+        if count * storage.dtype.itemsize != len(storage.content):
+            raise ValueError("a storage has another size than its tensors say")
+        _fill(storage, stream, "little")
+    return content
+
+
+class _Storages:
+    """The storages that the tensors of a file refer to. Together they are never larger than the file.
+
+    Attributes:
+        by_key: the storages, which still have to be filled.
+    """
+
+    def __init__(self, file_size: int) -> None:
+        self.by_key: dict[str, Storage] = {}
+        self._bytes_left = file_size
+
+    def __call__(self, reference: Any) -> Storage:
+        """The storage for a reference: ``storage``, the type, a key, a device, a length, and perhaps a part of it."""
+        if not isinstance(reference, tuple) or reference[0] != "storage" or not isinstance(reference[2], str):
+            raise ValueError("it refers to something that is no storage")
+        _, dtype, key, _, count, part = (*reference, None)[:6]
+        if isinstance(dtype, partial):
+            dtype()  # raises for the kinds that are refused by name
+        if not isinstance(dtype, torch.dtype):
+            raise ValueError("a storage has no type")
+
+        if key not in self.by_key:
+            size = whole_numbers([count])[0] * dtype.itemsize
+            self._bytes_left -= size
+            if self._bytes_left < 0:
+                raise ValueError("its tensors are larger than the file")
+            self.by_key[key] = Storage(dtype, torch.empty(size, dtype=torch.uint8, device="cpu"))
+        whole = self.by_key[key].content
+        if part is None:
+            return Storage(dtype, whole)
+
+        # Before PyTorch 0.4, a storage could be a part of another.
+        first, length = (number * dtype.itemsize for number in whole_numbers(part[1:]))
+        if first + length > len(whole):
+            raise ValueError("a storage reaches beyond its end")
+        return Storage(dtype, torch.from_numpy(whole.numpy()[first : first + length]))
+
+
+def _reader(stream: BytesIO, storages: _Storages) -> Callable[[], Any]:
+    """A function that reads the next pickle of a stream."""
+    allowed = allowed_names()
+    classes = {value for value in allowed.values() if isinstance(value, type)}
+    return partial(unpickle, stream, allowed, storages, partial(set_state, classes))
+
+
+def _opened(archive: zipfile.ZipFile, name: str) -> IO[bytes]:
+    """A member of an archive, whose checksum is tested when it has been read."""
+    member = archive.getinfo(name)
+    if member.compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED):  # others unpack without a limit
+        raise ValueError("it is compressed")
+    if member.CRC == 0:  # PyTorch can be told to write no checksums
+        member.CRC = None  # type: ignore[assignment]
+    return archive.open(member)
+
+
+def _fill(storage: Storage, stream: IO[bytes], byte_order: str) -> None:
+    """Read the bytes of a storage in pieces, so that they are in memory only once."""
+    if byte_order not in ("little", "big"):
+        raise ValueError("unknown byte order")
+    content = storage.content.numpy()
+    for first in range(0, len(content), _PIECE):
+        piece = content[first : first + _PIECE].data
+        read = stream.read(len(piece))
+        if len(read) != len(piece):
+            raise ValueError("it ends within a tensor")
+        piece[:] = read
+    if byte_order != sys.byteorder:
+        width = storage.dtype.itemsize // (2 if storage.dtype.is_complex else 1)
+        content.view(f"u{width}").byteswap(inplace=True)
