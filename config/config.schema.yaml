@@ -134,7 +134,7 @@ properties:
         description: "`{dataset, split}` for the optimization"
         $ref: "#/$defs/split_reference"
       validation:
-        description: "`{dataset, split}` for the errors in `history.csv`"
+        description: "`{dataset, split}` for the errors in `history.csv`, and to choose between two starts"
         $ref: "#/$defs/split_reference"
       weights:
         description: names of weights in order of preference; the first one that a network has is attacked
@@ -169,6 +169,19 @@ properties:
                 Works on any network, also on one that is `target_only`
               type: integer
               minimum: 1
+            pattern:
+              description: >-
+                fixed plain stripes, a control that needs no network and no pairs. `{period: 8, offset: 0}` are horizontal
+                and opposite in the two views; slanted ones have `rows`, `columns`, `shift` and `phase`
+              type: object
+              additionalProperties: false
+              properties:
+                period: {description: "in pixels; the nearest period that fits into the tile is drawn", type: number, minimum: 2}
+                offset: {description: pixels by which they are moved up, type: integer, minimum: 0}
+                rows: {description: periods from the top to the bottom of a tile, type: integer}
+                columns: {description: periods from its left to its right, type: integer, minimum: 1}
+                shift: {description: "the right view's shift, as a share of the period", type: number}
+                phase: {description: "where the stripes begin, as a share of the period", type: number}
             target:
               description: >-
                 lead predictions to a target disparity instead of away from the clean prediction. The target is the
@@ -206,6 +219,7 @@ properties:
             store_clean: {$ref: "#/properties/sups/properties/store_clean"}
             checkpoint_every: {$ref: "#/properties/sups/properties/checkpoint_every"}
             selection: {$ref: "#/properties/sups/properties/selection"}
+            second_start: {$ref: "#/properties/sups/properties/second_start"}
             snapshots: {$ref: "#/properties/sups/properties/snapshots"}
       sizes:
         description: "`tile64`, `tile32x64` (height × width) or `full`. The last tiles of an image are cut off"
@@ -296,6 +310,11 @@ properties:
           success). By default, `best` in mode `as_published`, where validation frames are the reported ones, as in the
           release, and `last` in mode `corrected`
         registry: selections
+      second_start:
+        description: >-
+          also start each SUP from the strongest plain stripes, and let the validation pairs choose the result. This takes
+          up to twice the time of 64 steps. Reported pairs may choose only in mode `as_published`
+        type: boolean
       snapshots:
         description: >-
           steps whose tiles are also stored, for the study of sampling efficiency. If a run ends before some of them,

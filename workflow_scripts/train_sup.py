@@ -3,7 +3,7 @@
 import pandas as pd
 
 from supcore.attack.options import Goal, SupOptions
-from supcore.attack.sup.optimization import optimize_sup, ordered_batches
+from supcore.attack.sup.optimization import choice_note, optimize_sup, ordered_batches
 from supcore.attack.sup.seen_pairs import seen_pairs
 from supcore.attack.sup.snapshots import save_snapshots
 from supcore.files import atomic_path, sha256
@@ -102,11 +102,14 @@ with job(snakemake) as running:
         )
 
     # The results.
-    sup.train_step = (sup.train_step or 0) + earlier_steps
+    if "stripes" not in result.header.get("start", ""):
+        sup.train_step = (sup.train_step or 0) + earlier_steps
+    if result.header:
+        running.log.info("%s: %s", name, choice_note(result.header))
     header = {"source": source, "weights": snakemake.wildcards.weights}
     if target:
         header["target"] = target
-    header |= seen_pairs(training.samples, options, files.start or None)
+    header |= seen_pairs(training.samples, options, files.start or None, validation.samples) | result.header
     sup.to("cpu").save(snakemake.output.sup, header)
     save_snapshots(snakemake.output.snapshots, result.snapshots)
     with atomic_path(snakemake.output.history) as temporary:

@@ -95,6 +95,9 @@ class SupOptions:
         workers: threads that decode images ahead; 0 for none.
         crop_size: (h, w) of the random crop that a step takes of each pair; None takes whole pairs. The validation
             always does.
+        second_start: also start from the strongest plain stripes, which about 60 predictions on training pairs choose,
+            and take up to 16 steps from them. The validation pairs then choose the result: the SUP of the first start,
+            the plain stripes, or the refined ones. So these pairs must not be those that are reported.
     """
 
     alpha: float | None = None
@@ -109,6 +112,7 @@ class SupOptions:
     target: Goal | None = None
     workers: int = 0
     crop_size: tuple[int, int] | None = None
+    second_start: bool = False
 
     def length(self, count: int) -> int:
         """Number of steps with ``count`` training pairs."""
@@ -119,6 +123,10 @@ class SupOptions:
 
 # The number of pairs on which patterns of stripes are tried. With more pairs, there would be time for fewer patterns.
 SEARCHED_PAIRS = 8
+
+# Of a second start: how many patterns each pair after the first one tries, and the most steps from the strongest.
+STRIPE_ROUNDS = (8, 5, 3, 2)
+REFINING_STEPS = 16
 
 
 # The length of all 40 steps of PGD (Madry et al., ICLR 2018) and of one of them, as shares of epsilon.

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, get_args
 import click
 from click.core import ParameterSource
 
-from supcore.attack.options import RULES_WITHOUT_ALPHA, Goal, StepRule, SupOptions
+from supcore.attack.options import RULES_WITHOUT_ALPHA, SEARCHED_PAIRS, Goal, StepRule, SupOptions
 from supcore.cli.common.chosen_pairs import take_pair_options
 from supcore.cli.common.doubts import doubts_option, recorded_doubts
 from supcore.cli.common.options import (
@@ -38,7 +38,7 @@ if TYPE_CHECKING:  # PyTorch, which --help can do without
 STRIPE_PREDICTIONS = 400
 TWO_STAGE_STEPS = 40
 # Options that say how to follow gradients, by the names of their arguments.
-GRADIENT_OPTIONS = ("steps", "step_rule", "alpha", "batch", "shift", "scale")
+GRADIENT_OPTIONS = ("steps", "step_rule", "alpha", "batch", "shift", "scale", "second_start")
 
 
 @click.command(
@@ -84,6 +84,11 @@ GRADIENT_OPTIONS = ("steps", "step_rule", "alpha", "batch", "shift", "scale")
     help="Step size of all rules but spectral and two_stage. [epsilon / 5]",
 )
 @click.option(
+    "--second-start",
+    is_flag=True,
+    help="Also start from the strongest plain stripes, and keep the result that is strongest on eight of the pairs.",
+)
+@click.option(
     "--stripes",
     type=click.IntRange(1),
     metavar="N",
@@ -108,6 +113,7 @@ def attack(
     shift: float | None,
     scale: float | None,
     seed: int,
+    second_start: bool = False,
     **network_arguments: Any,
 ) -> None:
     """Optimize a SUP on stereo pairs, without ground truth.
@@ -194,6 +200,7 @@ def attack(
         checkpoint_every=max(1, min(steps, 10)),
         target=goal,
         crop_size=crop_size,
+        second_start=second_start,
     )
     if has_default_rule:
         options = continued_options(options, sup, unfinished_work(output))
@@ -240,7 +247,8 @@ def attack_by_gradients(
     header: dict[str, Any],
 ) -> None:
     """Optimize the SUP, and write it."""
-    from supcore.attack.sup.optimization import optimize_sup
+    from supcore.attack.predictions import spread
+    from supcore.attack.sup.optimization import choice_note, optimize_sup
     from supcore.attack.sup.seen_pairs import seen_pairs
     from supcore.data.dataset import StereoDataset
     from supcore.running.progress import StepProgress
@@ -259,12 +267,17 @@ def attack_by_gradients(
         progress(step, note)
 
     checkpoint = unfinished_work(output)
-    validation = StereoDataset(pairs.samples[:4], sup.image_size)
+    validated = pairs.samples[:4]
+    if options.second_start:  # they choose the result, so they should not all show one scene
+        validated = [pairs.samples[index] for index in spread(range(len(pairs)), SEARCHED_PAIRS)]
+    validation = StereoDataset(validated, sup.image_size)
     with continuable(checkpoint):
-        optimize_sup(model, sup, pairs, validation, options, checkpoint=checkpoint, progress=report)
+        result = optimize_sup(model, sup, pairs, validation, options, checkpoint=checkpoint, progress=report)
+    if result.header:
+        log_line(choice_note(result.header))
 
-    header |= {"pairs": len(pairs)}
-    header |= seen_pairs(pairs.samples, options)
+    header |= {"pairs": len(pairs)} | result.header
+    header |= seen_pairs(pairs.samples, options, validation=validated)
     header |= recorded_doubts()
     header |= {"seed": options.seed, "step_rule": options.step_rule}
     if options.alpha is not None:

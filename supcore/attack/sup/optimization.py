@@ -1,8 +1,10 @@
 """Optimize a SUP over the training images, step by step, so that an interrupted run can go on."""
 
+import logging
 import math
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -11,8 +13,10 @@ import torch
 from torch import Tensor
 
 from supcore.attack.attacked_networks import as_networks, describe
-from supcore.attack.options import SupOptions
+from supcore.attack.options import REFINING_STEPS, SupOptions
 from supcore.attack.predictions import compare_with_search
+from supcore.attack.stripe.plain_stripes import draw_pattern
+from supcore.attack.sup._second_start import SecondStart, choose_stripes, with_tiles
 from supcore.attack.sup.optimization_state import OptimizationState, Row
 from supcore.attack.sup.two_stages import TwoStageAttack
 from supcore.attack.sup.universal import UniversalAttack
@@ -23,8 +27,10 @@ from supcore.networks import StereoNetwork
 from supcore.networks.modes import evaluation_mode
 from supcore.perturbation import StereoPerturbation
 from supcore.running.resume import network_identity
-from supcore.running.seeding import numpy_generator, torch_generator
+from supcore.running.seeding import derived_seed, numpy_generator, torch_generator
 from supcore.running.stage_versions import versions_of
+
+logger = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True)
@@ -34,10 +40,16 @@ class SupResult:
     Attributes:
         history: one row per ``checkpoint_every`` steps.
         snapshots: the SUP after each of ``snapshot_steps``, by the number of the step, on the CPU.
+        header: entries for the SUP's file, see :meth:`~supcore.perturbation.StereoPerturbation.save`; none without a
+            second start. ``start`` is the candidate that has won: ``zero`` (or ``given``, if the tiles were not zero),
+            ``stripes`` or ``refined stripes``. ``candidates`` has the score of each in percent, ``chosen_by`` the
+            column of the history that it belongs to, and ``pattern`` the stripes. History and snapshots are always
+            those of the first start.
     """
 
     history: list[Row]
     snapshots: dict[int, StereoPerturbation]
+    header: dict[str, Any] = field(default_factory=dict)
 
 
 def optimize_sup(
@@ -62,7 +74,8 @@ def optimize_sup(
         network: the network to attack, or several to attack together. The validation averages over them.
         perturbation: zero, or a SUP to start from.
         training: pairs; their ground truth is not used.
-        validation: pairs with ground truth, for the history and for ``selection="best"``.
+        validation: pairs with ground truth, for the history and for ``selection="best"``. They also choose among the
+            candidates of a second start, without ground truth by the clean predictions.
         options: see :class:`~supcore.attack.options.SupOptions`.
         checkpoint: file for unfinished work.
         clean: each network's clean predictions of all training pairs, float32 N×1×H×W; None predicts in every step.
@@ -76,6 +89,9 @@ def optimize_sup(
     networks = as_networks(network)
     if not len(training):
         raise SupError("no training pairs for the SUP; choose another split in sups.training")
+    if options.second_start and not len(validation):
+        raise SupError("a second start needs validation pairs to choose by; choose another split in sups.validation")
+    first_start = "given" if perturbation.left.any() or perturbation.right.any() else "zero"
     batches = ordered_batches(len(training), options)
     step_count = len(batches)
 
@@ -124,16 +140,43 @@ def optimize_sup(
         if progress:
             progress(step, state.history[-1] if state.history else {})
 
-    # The result. If the tiles are still zero, all gradients were zero.
-    if not torch.stack((perturbation.left, perturbation.right)).any():
-        raise SupError(
-            f"{' and '.join(map(describe, networks))}: the gradient is zero everywhere, and so is the SUP; attack a "
-            "differentiable substitute, or search among stripes, which need no gradient"
-        )
-    perturbation.train_step = step_count
+    # The SUP of the first start. If the tiles are still zero, all gradients were zero.
+    tiles = torch.stack((perturbation.left, perturbation.right))
+    if not tiles.any():
+        problem = f"{' and '.join(map(describe, networks))}: the gradient is zero everywhere"
+        if not options.second_start:
+            raise SupError(
+                f"{problem}, and so is the SUP; attack a differentiable substitute, or search among stripes, which "
+                "need no gradient"
+            )
+        logger.warning("%s, so only plain stripes attack it; it may be less robust than it looks", problem)
+    kept_step = step_count
     if options.selection == "best":
-        perturbation.left, perturbation.right = state.best["tiles"]
-        perturbation.train_step = state.best["step"]
+        tiles = state.best["tiles"]
+        kept_step = state.best["step"]
+
+    # The second start, and the choice among all candidates. The first of equal ones wins.
+    header = {}
+    if state._second is not None:
+        column = state.score_column if options.target is not None or validator.has_ground_truth else "d1_clean"
+        scores = state._second.scores
+        scores[first_start] = next(row[column] for row in state.history if row["step"] == kept_step)
+        save = partial(state.save, checkpoint, step_count)
+        pattern, candidates = _start_from_stripes(networks, perturbation, training, options, state._second, save)
+        for name, (candidate, _) in candidates.items():
+            if name not in scores:
+                with evaluation_mode(*networks):
+                    scores[name] = validator(with_tiles(perturbation, candidate))[column]
+                save()
+        candidates = {first_start: (tiles, kept_step), **candidates}
+        winner = max(candidates, key=scores.__getitem__)
+        tiles, kept_step = candidates[winner]
+        rounded = {name: round(scores[name], 3) for name in candidates}
+        header = {"start": winner, "candidates": rounded, "chosen_by": column, "pattern": pattern}
+
+    # The result.
+    perturbation.left, perturbation.right = tiles.to(perturbation.left.device)
+    perturbation.train_step = kept_step
     for network in networks:
         if network._foreign.search_options and len(validation):
             compare_with_search(network, *perturbation(*validation[0].views(device)))
@@ -142,7 +185,53 @@ def optimize_sup(
         snapshot = StereoPerturbation.from_tiles(left, right, perturbation.image_size, perturbation.epsilon)
         snapshot.train_step = step
         snapshots[step] = snapshot
-    return SupResult(state.history, snapshots)
+    return SupResult(state.history, snapshots, header)
+
+
+def _start_from_stripes(
+    networks: Sequence[StereoNetwork],
+    sup: StereoPerturbation,
+    training: StereoDataset,
+    options: SupOptions,
+    done: SecondStart,
+    save: Callable[[], None],
+) -> tuple[dict[str, Any], dict[str, tuple[Tensor, int]]]:
+    """Choose plain stripes and refine them, going on from what is ``done``. ``sup`` stays as it is.
+
+    Both take the first pairs of the first start, so that the SUP has seen no further training pairs.
+
+    Returns:
+        The pattern, and the two candidates by name, each as 2×3×h×w tiles with the number of its steps.
+    """
+    batches = ordered_batches(len(training), options)[:REFINING_STEPS]
+    indices = [index for batch in batches for index in batch]
+    pattern = choose_stripes(networks, sup, training, indices, options, done.errors, save)
+    stripes = draw_pattern(pattern, sup.size, sup.epsilon)
+
+    refined = with_tiles(sup, stripes)
+    attack = _attack(networks, refined, options, len(batches))
+    if done.tiles is not None and done.velocity is not None:
+        refined.left, refined.right = done.tiles.to(sup.left.device)
+        attack.velocity = done.velocity
+    if isinstance(attack, TwoStageAttack):
+        attack.finished_steps = done.steps
+    seed = derived_seed(options.seed, "second start")
+    for pairs in load_batches(training, batches[done.steps :], workers=options.workers):
+        done.steps += 1
+        take_step(attack, seed, done.steps, *pairs.views(networks[0].device), None)
+        done.tiles = torch.stack((refined.left, refined.right)).cpu()
+        done.velocity = attack.velocity.cpu()
+        save()
+    return pattern, {
+        "stripes": (stripes, 0),
+        "refined stripes": (torch.stack((refined.left, refined.right)), done.steps),
+    }
+
+
+def choice_note(header: Mapping[str, Any]) -> str:
+    """The choice of a second start in words, for a log, from :attr:`SupResult.header`."""
+    scores = ", ".join(f"{name} {score:.1f} %" for name, score in header["candidates"].items())
+    return f"the start that has won is {header['start']}; {header['chosen_by']} on the validation pairs: {scores}"
 
 
 def _attack(

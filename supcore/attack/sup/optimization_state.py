@@ -9,6 +9,7 @@ import torch
 from torch import Tensor
 
 from supcore.attack.options import SupOptions, step_settings
+from supcore.attack.sup._second_start import SecondStart
 from supcore.attack.sup.universal import UniversalAttack
 from supcore.perturbation import StereoPerturbation
 from supcore.running.resume import load_checkpoint, read_state, save_checkpoint
@@ -43,6 +44,7 @@ class OptimizationState:
         self.history: list[Row] = []
         self.snapshots: dict[int, Tensor] = {}
         self.best: dict[str, Any] = {"score": -1.0}
+        self._second = SecondStart() if options.second_start else None
         # Both have a value for each step since the last row of the history.
         self._losses: list[float] = []
         self._clipped_fractions: list[float] = []
@@ -83,6 +85,8 @@ class OptimizationState:
             "snapshots": self.snapshots,
             "best": self.best,
         }
+        if self._second is not None:
+            state["second_start"] = vars(self._second)
         save_checkpoint(checkpoint, state)
 
     def resume(self, checkpoint: str | Path) -> int:
@@ -95,6 +99,8 @@ class OptimizationState:
         self.best = state["best"]
         self.perturbation.left, self.perturbation.right = state["tiles"]
         self.attack.velocity = state["velocity"]
+        if self._second is not None:
+            self._second = SecondStart(**state["second_start"])
         return int(state["step"])
 
     def _tiles(self) -> Tensor:
@@ -124,6 +130,8 @@ def _settings(sup: StereoPerturbation, options: SupOptions) -> dict[str, Any]:
     settings = asdict(options)
     settings["step_rule"], settings["momentum"] = step_settings(options.alpha, options.step_rule, options.momentum)
     del settings["workers"]  # their number changes no result
+    if not options.second_start:
+        del settings["second_start"]
     del settings["crop_size"]
     if options.crop_size is not None:
         settings["crop_size"] = list(options.crop_size)

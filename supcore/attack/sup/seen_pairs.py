@@ -27,7 +27,10 @@ MOST = 1000  # the largest number of hashes in a file, where they take 16 KB
 
 
 def seen_pairs(
-    samples: Sequence[StereoSample], options: SupOptions, start: str | Path | None = None
+    samples: Sequence[StereoSample],
+    options: SupOptions,
+    start: str | Path | None = None,
+    validation: Sequence[StereoSample] = (),
 ) -> dict[str, list[str]]:
     """The entry for the header of an optimized SUP: hashes of the first thousand pairs that it was made on.
 
@@ -35,12 +38,15 @@ def seen_pairs(
         samples: all pairs of the optimization, which may have drawn only some of them.
         options: the options of the optimization.
         start: the file of the SUP that the optimization started from. The pairs of that SUP come first.
+        validation: the validation pairs. They count with a second start, whose result they choose.
     """
     drawn: list[int] = []
     for batch in ordered_batches(len(samples), options):
         drawn += batch
     first_drawn = list(dict.fromkeys(drawn))[:MOST]  # each pair once, in the order of the optimization
     hashes = [pair_hash(samples[index]) for index in first_drawn]
+    if options.second_start:
+        hashes = [*map(pair_hash, validation[:MOST]), *hashes]
     if start:
         _, start_header = read_tensors(start)
         hashes = [*start_header.get(HEADER, []), *hashes]

@@ -150,6 +150,8 @@ def _remove_sources(config: dict[str, Any], removed: Removed) -> None:
 
     unattacked = removed.networks | _without_weights(config, removed, config["sups"]["weights"])
     for name, own_keys in list(entries.items()):
+        if "pattern" in own_keys:  # which needs no network and no pairs
+            continue
         settings = config["sups"] | own_keys
         is_kept = unattacked.isdisjoint(source_networks(name, own_keys))
         if is_kept and "released" not in own_keys:

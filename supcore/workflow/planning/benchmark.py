@@ -49,7 +49,7 @@ def _conditions(plan: Plan, dataset: str, network: str) -> Conditions:
         for sup in source.grid:
             condition = f"SUP {source.name} {sup.size} {sup.epsilon} seed {sup.seed}"
             options = source.options(float(sup.epsilon))
-            recipe = [*sup, _frames(plan, **source.training), options]
+            recipe = [*sup, _frames(plan, **source.training) if source.networks else None, options]
             if network in source.networks:
                 # Other networks need not have been evaluated under this SUP. They have SUPs of their own, which must be
                 # made by the same recipes. Two sources may have the same recipe, which counts once.
@@ -59,6 +59,8 @@ def _conditions(plan: Plan, dataset: str, network: str) -> Conditions:
             elif source.released:
                 released = plan.released_sup(source, sup.size, float(sup.epsilon))
                 conditions[condition] = file_content(released.path) or released.label
+            elif source.pattern:
+                conditions[condition] = options
             else:
                 conditions[condition] = recipe
     conditions["own SUPs"] = own_recipes

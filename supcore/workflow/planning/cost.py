@@ -8,7 +8,7 @@ from dataclasses import astuple, dataclass, fields, replace
 from pathlib import Path
 from typing import Any
 
-from supcore.attack.options import SEARCHED_PAIRS
+from supcore.attack.options import REFINING_STEPS, SEARCHED_PAIRS
 from supcore.data.indexing import index_pairs
 from supcore.data.layouts import find_layout
 from supcore.earlier.adapters import renamed_arguments
@@ -26,6 +26,8 @@ STEP_PAIRS = 2
 STEP_SIZE = (256, 640)
 # The timed step has two forward passes (clean prediction and loss) and a backward pass. Each counts as a third of it.
 PASSES = 3
+# About so many predictions choose the stripes of a second start.
+_CHOOSING_PREDICTIONS = 65
 # A stored disparity is a float32.
 BYTES_PER_PIXEL = 4
 # The stages that make weights, by the kind of the weights in the configuration.
@@ -139,6 +141,9 @@ class CostEstimate:
                 all_steps += steps
                 # A SUP is validated at its start and at each checkpoint.
                 validations += 1 + math.ceil(steps / source.settings["checkpoint_every"])
+                if source.second_start:
+                    all_steps += min(steps, REFINING_STEPS)
+                    validations += 2
             validated_pairs = validations * self.pairs(**source.validation)
 
             # Stored clean predictions save one of the passes of a step.
@@ -148,6 +153,9 @@ class CostEstimate:
             for network in source.networks:
                 yield self._cost("optimizing SUPs", network, jobs, all_steps, share, self._cropped_size(source))
                 yield self._predictions("validating SUPs", network, 0, validated_pairs, self.plan.source_size(name))
+                if source.second_start:
+                    predictions = len(source.grid) * _CHOOSING_PREDICTIONS
+                    yield self._predictions("searching stripes", network, 0, predictions, self._cropped_size(source))
                 jobs = 0
 
     def _stripes(self) -> Iterator[Cost]:

@@ -4,10 +4,11 @@ import math
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 
+from supcore.attack.options import REFINING_STEPS
 from supcore.errors import SupError
 from supcore.files.package_files import shipped_file
 from supcore.files.tables import read_rows
-from supcore.workflow.planning.cost import STEP_SIZE, CostEstimate
+from supcore.workflow.planning.cost import _CHOOSING_PREDICTIONS, STEP_SIZE, CostEstimate
 from supcore.workflow.planning.planned_studies import PlannedStudies
 
 # Seconds of one core for a prediction and for a step of a SUP, on one pair of STEP_SIZE; tests/benchmarks/cpu_times.py.
@@ -97,8 +98,14 @@ class Duration:
 
         steps = options["steps"] or math.ceil(self.pairs(**source.training) / options["batch"])
         validations = 2 + math.ceil(steps / source.settings["checkpoint_every"])  # with clean pairs and step 0
+        predictions = 0
+        if source.second_start:
+            steps += min(steps, REFINING_STEPS)
+            validations += 2
+            predictions = _CHOOSING_PREDICTIONS
         seconds = 0.0
         for network in source.networks:
+            seconds += predictions * self._time(network, "prediction", crop)
             seconds += steps * options["batch"] * self._time(network, "step", crop)
             seconds += validations * self.pairs(**source.validation) * self._time(network, "prediction", size)
         return seconds

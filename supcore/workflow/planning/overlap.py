@@ -16,9 +16,9 @@ def used_pairs(plan: Plan) -> dict[str, str]:
     uses = []
     for name in plan.sources:
         source = plan.source(name)
-        if source.made_by != "release":
+        if source.sees_pairs:
             uses.append((optimizing, source.training))
-        if source.made_by == "gradients" and source.selection == "best":
+        if source.made_by == "gradients" and (source.selection == "best" or source.second_start):
             uses.append(("selecting SUPs", source.validation))
     for name in used_recipes(plan, "training"):
         for split in config["training"][name]["datasets"]:

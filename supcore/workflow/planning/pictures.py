@@ -9,6 +9,8 @@ def scenes(plan: Plan) -> list[Row]:
     rows = []
     for dataset in plan.transfer_datasets:
         for source in plan.attacking(dataset):
+            if plan.source(source).pattern:
+                continue
             network = plan.source(source).networks[0]
             if network not in plan.targets(dataset):
                 continue

@@ -362,6 +362,7 @@ class Plan:
                 goal=own_keys.get("target"),
                 stripes=own_keys.get("stripes"),
                 transfer=own_keys.get("transfer", True),
+                pattern=own_keys.get("pattern"),
             )
         return sources
 
@@ -376,7 +377,7 @@ class Plan:
 
     def source_size(self, source: str) -> list[int]:
         """Height and width of the pairs that the SUPs of a source are made on."""
-        if self.source(source).made_by == "release":
+        if not self.source(source).sees_pairs:
             return list(self.config["image_size"])
         return self.image_size(self.source(source).training["dataset"])
 
@@ -531,14 +532,14 @@ class Plan:
             names = [name for name in names if name.seed in entry["seeds"]]
         if network is None or not self.config["evaluation"].get("paired_seeds"):
             return names
-        if source not in CONTROLS and (self.source(source).released or network in self.source(source).networks):
+        if source not in CONTROLS and (not self.source(source).sees_pairs or network in self.source(source).networks):
             return names
         seed = self.config["networks"][network]["weights"][self.evaluation_weights(dataset, network)].get("seed")
         return [name for name in names if seed in (None, name.seed)]
 
     def _is_held_back(self, source: Source, dataset: str) -> bool:
         """Whether ``evaluation.held_out`` keeps the SUPs of a source from the split that they were made on."""
-        if not self.config["evaluation"].get("held_out") or source.made_by == "release":
+        if not self.config["evaluation"].get("held_out") or not source.sees_pairs:
             return False
         split = self.config["evaluation"]["datasets"][dataset]["split"]
         return source.training == {"dataset": dataset, "split": split}

@@ -28,7 +28,7 @@ from supcore.sup_names import SupName, epsilon_text
 CONTROLS = (NOISE,)  # names in tables and paths that are no source
 
 # How the SUPs of a source are made.
-WAYS = ("gradients", "stripes", "release")
+WAYS = ("gradients", "stripes", "release", "pattern")
 
 # An entry whose name begins with this stands for one source per network.
 EACH_NETWORK = "each_network"
@@ -46,6 +46,7 @@ GRADIENT_KEYS = (
     "store_clean",
     "checkpoint_every",
     "selection",
+    "second_start",
 )
 
 # Keys of `sups` that a source may set for itself.
@@ -100,7 +101,7 @@ def named_sources(
 
 def _stands_for_each(name: str, own_keys: Mapping[str, Any]) -> bool:
     """Whether an entry stands for one source per network. One that names its networks is a single source."""
-    names_networks = "network" in own_keys or "networks" in own_keys
+    names_networks = "network" in own_keys or "networks" in own_keys or "pattern" in own_keys
     return name == EACH_NETWORK or (name.startswith(EACH_NETWORK) and not names_networks)
 
 
@@ -108,11 +109,15 @@ def _stands_for_each(name: str, own_keys: Mapping[str, Any]) -> bool:
 def source_networks(name: str, own_keys: Mapping[str, Any]) -> tuple[str, ...]:
     """The networks of a source: ``networks``, ``network``, or the network that the source is called after.
 
+    A fixed pattern has none.
+
     Raises:
         SupError: both keys are given.
     """
     if "network" in own_keys and "networks" in own_keys:
         raise SupError(f"config key sups.sources.{name}: give network or networks, not both")
+    if "pattern" in own_keys:
+        return ()
     if own_keys.get("networks"):
         return tuple(own_keys["networks"])
     return (own_keys.get("network", name),)
@@ -144,11 +149,11 @@ def source_settings(sups: Mapping[str, Any], own_keys: Mapping[str, Any]) -> dic
 # ---- the SUPs of a source --------------------------------------------------------------------------------------------
 @dataclass(frozen=True)
 class Source:
-    """One source of SUPs, which are optimized by gradients, searched among stripes, or released by others.
+    """One source of SUPs, which are optimized by gradients, searched among stripes, released by others, or fixed.
 
     Attributes:
         name: the name as it is in tables and paths.
-        networks: the networks that are attacked together; usually one.
+        networks: the networks that are attacked together; usually one, and none for a fixed pattern.
         weights: the weights of each of the networks.
         released: name of the collection in ``weights.yaml`` from which its SUPs are downloaded; None to make them here.
         stripes: how many predictions the search for the most harmful pattern of stripes may make; None to optimize by
@@ -157,6 +162,7 @@ class Source:
         settings: the keys of ``sups``, with the source's own in place of the common ones.
         default_selection: which SUP of a run is kept unless the settings say otherwise.
         goal: shift or scale that its SUPs shall give the disparity; None if they lead away from the clean disparity.
+        pattern: the plain stripes that are its SUPs, see :mod:`supcore.attack.stripe.plain_stripes`; None for others.
     """
 
     name: str
@@ -168,18 +174,26 @@ class Source:
     goal: Mapping[str, float] | None = None
     stripes: int | None = None
     transfer: bool = True
+    pattern: Mapping[str, float] | None = None
 
     @property
     def made_by(self) -> str:
         """How its SUPs are made: one of :data:`WAYS`."""
         if self.released:
             return "release"
+        if self.pattern:
+            return "pattern"
         return "stripes" if self.stripes else "gradients"
 
     @property
+    def sees_pairs(self) -> bool:
+        """Whether its SUPs are made here on training pairs."""
+        return self.made_by in ("gradients", "stripes")
+
+    @property
     def folder(self) -> str:
-        """The name of the weights in paths: ``kitti15``, or ``kitti15-demo`` if the networks have different weights."""
-        return "-".join(dict.fromkeys(self.weights))
+        """The name of the weights in paths: ``kitti15``, ``kitti15-demo`` for networks that differ, or ``fixed``."""
+        return "-".join(dict.fromkeys(self.weights)) or "fixed"
 
     @property
     def training(self) -> dict[str, str]:
@@ -209,8 +223,8 @@ class Source:
 
     def seeds(self, epsilon: float) -> list[int]:
         """Seeds of the SUPs with this epsilon."""
-        if self.released:
-            return [0]  # a released SUP has no seed
+        if not self.sees_pairs:
+            return [0]  # a released SUP and a fixed pattern have no seed
         by_epsilon = {float(key): seeds for key, seeds in self.settings.get("epsilon_seeds", {}).items()}
         seeds: list[int] = by_epsilon.get(float(epsilon), self.settings["seeds"])
         return seeds
@@ -220,8 +234,11 @@ class Source:
 
         The order of the keys must stay. Snakemake compares the options as text, and makes SUPs again if that differs.
 
-        A source of stripes has the number of predictions instead, and the size of its crops.
+        A source of stripes has the number of predictions instead, and the size of its crops. A fixed pattern has only
+        its numbers.
         """
+        if self.pattern:
+            return dict(sorted(self.pattern.items()))
         options: dict[str, Any] = {"stripes": self.stripes}
         if self.made_by != "stripes":
             options = self._gradient_options(epsilon)
@@ -239,6 +256,8 @@ class Source:
         options["snapshot_steps"] = self.snapshots
         if self.start(epsilon) is not None:
             options["steps"] = self.settings["further_steps"]
+        if self.second_start:
+            options["second_start"] = True
         return options
 
     @property
@@ -293,7 +312,7 @@ class Source:
 
         With ``further_steps``, only SUPs with the first epsilon start from zero. All others start from them.
         """
-        if self.settings.get("further_steps") is None or self.made_by == "stripes":
+        if self.settings.get("further_steps") is None or self.made_by in ("stripes", "pattern"):
             return None
         first = epsilon_text(self.settings["epsilons"][0])
         if epsilon_text(epsilon) == first:
@@ -312,8 +331,15 @@ class Source:
         return str(self.settings.get("selection", self.default_selection))
 
     @property
+    def second_start(self) -> bool:
+        """Whether its SUPs also start from plain stripes, so that the validation pairs choose among candidates."""
+        return self.made_by == "gradients" and bool(self.settings.get("second_start"))
+
+    @property
     def snapshots(self) -> list[int]:
         """Steps after which the tiles are kept beside the final ones."""
+        if self.pattern:
+            return []
         return list(self.settings.get("snapshots", []))
 
     @property
