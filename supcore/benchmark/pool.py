@@ -12,6 +12,7 @@ from typing import Any
 import torch
 from torch import Tensor
 
+from supcore.attack.stripe.plain_stripes import draw_pattern
 from supcore.attack.sup.seen_pairs import HEADER, recorded_hashes
 from supcore.benchmark.attacks import EPSILON, FIXED
 from supcore.compact_sups import FORMAT, unpacked
@@ -23,6 +24,9 @@ from supcore.perturbation import StereoPerturbation
 POOL = "pool"  # as the source of a perturbation
 # The bundled SUPs, and the proofs of the stored rows.
 FOLDERS = ("resources/benchmark_sups", "resources/kitti2015_sups", "reference_results/benchmark/rows/proofs")
+# Horizontal stripes, which the benchmark's own searches never try: period and offset in pixels. The phase of short
+# periods can decide their effect.
+_HORIZONTAL = ((4, 0), (4, 1), (8, 1), (8, 3), (12, 0), (16, 0), (32, 0))
 
 
 @dataclass(frozen=True, eq=False)
@@ -124,6 +128,11 @@ def shipped_entries() -> list[Entry]:
     for folder in FOLDERS:
         for file in sorted((SHIPPED / folder).glob("*.safetensors")):
             entries.append(read_entry(file, sources.get(file.stem, POOL)))
+    for period, offset in _HORIZONTAL:
+        pattern = {"period": period, "offset": offset}
+        left, right = draw_pattern(pattern, (period, period), EPSILON)
+        header = {"epsilon": EPSILON, "image_size": [period, period], "pattern": pattern, HEADER: []}
+        entries.append(Entry(f"horizontal_stripes_{period}_{offset}", POOL, {"left": left, "right": right}, header))
     return entries
 
 
