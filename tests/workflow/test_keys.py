@@ -41,6 +41,8 @@ SOURCES = {
     "target": ({"shift": 5}, {"shift": 4}, True),
     "network": ("psmnet", "aanet", True),
     "stripes": (8, 4, True),
+    "second_start": (False, True, True),
+    "pattern": ({"period": 8}, {"period": 8, "offset": 1}, True),
     "store_clean": (False, True, True),  # in float32, whatever the precision of the optimization
     "checkpoint_every": (2, 1, False),
     "transfer": (True, False, False),
@@ -95,6 +97,8 @@ NEEDED = {
     "further_steps": {"epsilons": [0.01, 0.02]},
     "steps": {"epochs": None},
     "learning_rate": {"schedule": "one_cycle", "learning_rates": None, "change_at": None},
+    "pattern": {"network": None},
+    "second_start": {"validation": {"dataset": "others", "split": "all"}},
     "sups": {"stripes": None},
     "universal": {"stripes": None},
 }
@@ -125,6 +129,8 @@ def configuration(position, keys):
     config["evaluation"]["datasets"]["streets"] |= {"networks": ["psmnet"], "sources": ["steps", "stripes"]}
     splits = {"all": ":", "some": ":2"}
     config["datasets"] = {"streets": {"layout": "pairs", "root": "streets", "splits": splits}}
+    if "second_start" in of_sources:  # which reported pairs may not choose
+        config["datasets"]["others"] = {"layout": "synthetic", "scene": "things", "splits": {"all": 1}}
     psmnet = config["networks"]["psmnet"]
     psmnet["weights"]["other"] = psmnet["weights"]["demo"].copy()
 
@@ -146,6 +152,11 @@ def configuration(position, keys):
         config["finetuning"][key] = with_key(finetuning, key, FINETUNINGS[key][position])
         config["networks"][f"tuned_{key}"] = network | {"weights": {"tuned": {"finetune": key}}}
     return config
+
+
+def result(path, key):
+    """The file that a key's source or recipe makes. A fixed pattern has no weights."""
+    return path.format(key).replace("pattern/demo", "pattern/fixed")
 
 
 def with_key(section, key, value):
@@ -183,7 +194,7 @@ class Finished:
         self.config = config = configuration(0, keys)
         self.targets = [TABLE]
         for path, names in zip((SUP, WEIGHTS, FINETUNED), keys, strict=True):
-            self.targets += [path.format(name) for name in names]
+            self.targets += [result(path, name) for name in names]
         shutil.copytree(REPOSITORY / "resources/streets", workspace.folder / "streets")
         self.list_pairs(config["datasets"]["streets"])
         self.mark(config)
@@ -234,7 +245,7 @@ def test_each_key_of_a_source_and_of_a_recipe(workspace):
     made = finished.outputs(configuration(1, EVERY))
     for path, table in ((SUP, SOURCES), (WEIGHTS, RECIPES), (FINETUNED, FINETUNINGS)):
         expected = {key for key, (_, _, is_made_again) in table.items() if is_made_again}
-        assert {key for key in table if path.format(key) in made} == expected
+        assert {key for key in table if result(path, key) in made} == expected
 
 
 # Changes of the other keys, and the rules whose jobs then run.

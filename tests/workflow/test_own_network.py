@@ -59,7 +59,11 @@ def run(tmp_path_factory):
         },
         training={"short": TRAINING},
         finetuning={"short": FINETUNING | {"start": {"network": "tiny", "weights": "trained"}, "sups": seen}},
-        sups__sources={"tiny": {}, "stripes": {"network": "matching", "stripes": 12}},
+        sups__sources={
+            "tiny": {"second_start": True},
+            "stripes": {"network": "matching", "stripes": 12},
+            "lines": {"pattern": {"period": 8}},
+        },
         sups__weights=["trained", "fixed"],
         sups__steps=1,
         studies={
@@ -113,6 +117,15 @@ def test_a_matcher_without_gradients_is_attacked_by_stripes(run):
     assert (header["source"], len(header["stripes"])) == ("stripes", 1)
     assert header["predictions"] >= 12
     assert len(rows(run, STRIPES.replace("sup.safetensors", "history.csv"))) == header["patterns"]
+
+
+def test_a_sup_names_its_start_and_a_fixed_pattern_needs_no_network(run):
+    sup, lines = (STRIPES.replace("stripes/fixed", folder) for folder in ("tiny/trained", "lines/fixed"))
+    run.make(sup, lines, config=run.config)
+    _, header = read_tensors(run.folder / sup)
+    assert header["candidates"][header["start"]] == max(header["candidates"].values())
+    tiles, _ = read_tensors(run.folder / lines)
+    assert tiles["left"][0, :8, 0].sign().tolist() == [1] * 4 + [-1] * 4
 
 
 def test_a_layout_lists_its_pairs(run):

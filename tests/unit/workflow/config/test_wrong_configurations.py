@@ -95,6 +95,13 @@ WRONG_VALUES = [
     ("sups.sources", {"psmnet": THEIRS | {"snapshots": [1]}}, ".psmnet: … no snapshots; set snapshots: []"),
     ("sups.sources", {"psmnet": THEIRS | {"stripes": 9}}, ".psmnet: … are finished; leave out stripes"),
     ("sups.sources", {"psmnet": {"stripes": 9, "target": {"shift": 5}}}, ".psmnet: stripes have no target disparity; "),
+    ("sups.sources", {"lines": {"pattern": {"period": 8}, "network": "wide"}}, ".lines.network: a fixed pattern has"),
+    ("sups.sources", {"lines": {"pattern": {"period": 8, "rows": 1}}}, ".lines.pattern: give period and offset, or"),
+    (
+        "sups.sources",
+        {"psmnet": {"second_start": True, "validation": {"dataset": "street", "split": "test"}}},
+        ".psmnet.validation: with second_start these pairs choose the SUP, but street/test reports on them; ",
+    ),
     ("sups.sources", {"psmnet": {"stripes": 9, "steps": 5}}, ".psmnet.steps: … stripes need none; leave it out"),
     ("sups.sources", {"psmnet": {"stripes": 9, "snapshots": [1]}}, ".psmnet: … has no snapshots; set snapshots: []"),
     (
