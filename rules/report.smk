@@ -140,6 +140,7 @@ rule landing_page:
         attacked=PLAN.names,
         miniatures=MINIATURES,
         resists=list(RESISTING.values()),
+        transfer=settings_of("transfer")[0],
         tables=[f"tables/{name}.csv" for name in [*TABLES, "overlap"]],
         figures=[f"figures/{name}.png" for name in FIGURES],
         mode=config["mode"],

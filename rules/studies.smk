@@ -119,6 +119,7 @@ rule study_table:
         other_weights=lambda wc: other_weights(PLAN),
         miniatures=MINIATURES,
         sequences=sequence_datasets(PLAN),
+        places=lambda wc, output: {"stored": stored_table(wc.study)},
         seed=config["seed"],
         study=lambda wc: dict(STUDIES.by_name[wc.study].settings),
         study_reads=lambda wc: settings_of(*STUDIES.by_name[wc.study].reads),
@@ -285,6 +286,7 @@ rule paper_figures:
     params:
         versions=versions("figures"),
         plots=PLOTS,
+        names=PLAN.names,
         claims=CLAIMED_RUN,
         miniatures=MINIATURES,
         published=PUBLISHED,

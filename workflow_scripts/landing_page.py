@@ -13,6 +13,7 @@ from supcore.reporting.tabular.stored_tables import read_csv, read_records
 from supcore.reproduction.claims import CLAIM_COLUMNS, DETAIL_COLUMNS, FURTHER_COLUMNS
 from supcore.reproduction.comparison import COLUMNS
 from supcore.running.provenance import code_version
+from supcore.studies import make_study
 from supcore.workflow.jobs.job import job
 
 with job(snakemake):
@@ -43,14 +44,16 @@ with job(snakemake):
         resists.append((study, caption, picture))
 
     left_out = {"Left out, since files could not be downloaded": ", ".join(params.left_out)} if params.left_out else {}
+    transfer = read_table(files.transfer)
     page = landing_page(
-        leaderboard(read_table(files.transfer), params.attacked),
+        leaderboard(transfer, params.attacked),
         read_csv(files.comparison, COLUMNS),
         read_csv(files.claims, [*CLAIM_COLUMNS, *FURTHER_COLUMNS, *DETAIL_COLUMNS]),
         featured=featured,
         scenes=scenes,
         pictures=pictures,
         resists=resists,
+        failed_attacks=make_study(*params.transfer).failed_attacks(transfer),
         tables=params.tables,
         figures=params.figures,
         folder=str(folder),

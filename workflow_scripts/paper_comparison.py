@@ -40,7 +40,7 @@ with job(snakemake) as running:
         released=params.released,
         against_stripes=params.against_stripes,
         other_weights=params.other_weights,
-        distilled=params.claims["students"],
+        distilled=[*params.claims["students"], *dict(params.studies)["transfer"].get("stand_ins", {}).values()],
     )
     with atomic_path(snakemake.output.table) as temporary:
         table.to_csv(temporary, index=False, float_format="%.4f", lineterminator="\n")

@@ -1,5 +1,6 @@
 """Draw the paper's plots with our numbers on top, and its main result beside ours."""
 
+from supcore.evaluation.labels import print_run
 from supcore.reporting.plots.style import save_figure
 from supcore.reporting.statistics.summary import read_table
 from supcore.reporting.tabular.stored_tables import read_csv
@@ -11,6 +12,7 @@ from supcore.workflow.jobs.job import job
 from supcore.workflow.jobs.tables import published_numbers
 
 with job(snakemake):
+    print_run(snakemake.params.names)
     files = snakemake.input
     outputs = snakemake.output
     comparison = read_csv(files.comparison, COLUMNS)

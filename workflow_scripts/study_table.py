@@ -13,6 +13,7 @@ from supcore.workflow.jobs.tables import (
     mark_other_weights,
     note_backends,
     note_overlap,
+    note_stored_errors,
     published_numbers,
     read_tables,
     remove_intervals,
@@ -37,6 +38,10 @@ with job(snakemake) as running:
     # Warnings of the jobs that made the records, to print below the table.
     running.repeat_warnings([Path(file).with_suffix(".json") for file in files.records])
     warn_of_precisions(running, files.records)
+    if study.name == "transfer":
+        running.settings["failed_attacks"] = study.failed_attacks(table)
+        for warning in running.settings["failed_attacks"]:
+            running.warn(warning)
     warnings = ""
     for warning in running.settings.get("warnings", []):
         warnings += f"\nWarning: {warning}.\n"
@@ -44,7 +49,9 @@ with job(snakemake) as running:
     # The printed tables, one for each attack or data set.
     matrices = []
     if len(table):
-        matrices = list(study.matrices(study.shown(table, other_tables, published)))
+        matrices = list(study.all_matrices(study.shown(table, other_tables, published)))
+    stored_note = note_stored_errors(running, outputs.table, params.places["stored"])
+    matrices = [matrix.with_note(stored_note) for matrix in matrices]
     write_text(outputs.markdown, document(matrices, to_markdown) + warnings)
     write_text(outputs.latex, document(matrices, to_latex))
 

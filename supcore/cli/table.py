@@ -66,7 +66,7 @@ def print_tables(
     from supcore.reporting.tabular.selection import only_named
 
     # The rows that the user asks for. Clean images and noise stay, since errors under SUPs say little without them.
-    study, rows = _read_study(file)
+    study, rows, note = _read_study(file)
     if networks:
         rows = only_named(rows, "target", networks)
     if sources:
@@ -82,7 +82,7 @@ def print_tables(
     print_names(own_names)
 
     # The tables, which are matrices of text.
-    matrices = [matrix for matrix in study.matrices(rows) if label is None or label in matrix.label]
+    matrices = [matrix.with_note(note) for matrix in study.all_matrices(rows) if label is None or label in matrix.label]
     if not matrices:
         raise SupError(f"--label {label}: no table of {file} has it; see them by --list")
     if listed:
@@ -102,8 +102,8 @@ def print_tables(
         say_written(f"Wrote {counted(len(matrices), 'table')} to {output}")
 
 
-def _read_study(file: Path) -> "tuple[Study, pd.DataFrame]":
-    """The study that made a table, and the rows that it prints.
+def _read_study(file: Path) -> "tuple[Study, pd.DataFrame, str]":
+    """The study that made a table, the rows that it prints, and a note for their captions.
 
     The provenance beside the table has the settings of the study and the names of the run. The tables that the study
     reads are beside it, too.
@@ -116,10 +116,13 @@ def _read_study(file: Path) -> "tuple[Study, pd.DataFrame]":
     from supcore.workflow.jobs.tables import read_table
 
     settings = {}
+    note = ""
     provenance = file.with_suffix(".json")
     if provenance.is_file():
         make_own_code_importable()
-        params = read_provenance(provenance)["settings"]["params"]
+        recorded = read_provenance(provenance)["settings"]
+        params = recorded["params"]
+        note = recorded.get("caption_note", "")
         settings = params["study"]
         print_run(params["names"])
         print_miniatures(params.get("miniatures", {}))
@@ -132,4 +135,4 @@ def _read_study(file: Path) -> "tuple[Study, pd.DataFrame]":
     for name in study.reads:
         other_tables[name] = read_table(make_study(name, {}), file.with_name(f"{name}.csv"))
     published = load_published(shipped_file("resources/published"))
-    return study, study.shown(read_table(study, file), other_tables, published)
+    return study, study.shown(read_table(study, file), other_tables, published), note

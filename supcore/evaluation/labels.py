@@ -68,7 +68,13 @@ _WORDS = {
     "finetuned_original": "fine-tuned, original SUP",
     "finetuned_new": "fine-tuned, new SUP",
 }
-_PRINTED = {CLEAN: "none (clean)", NOISE: "random noise", **_NAMES, **_WORDS}
+_PRINTED = {
+    CLEAN: "none (clean)",
+    NOISE: "random noise",
+    "horizontal_stripes": "horizontal stripes",
+    **_NAMES,
+    **_WORDS,
+}
 
 # The order of rows, columns and legends. Names that are not here follow alphabetically.
 _ORDER = [*_PRINTED, *REFERENCES]
@@ -160,6 +166,8 @@ def source_label(source: str) -> str:
         return "clean"
     if source == NOISE:
         return "random noise"
+    if not attacked_by(source):
+        return label(source)
     return f"SUP from {label(source)}"
 
 
@@ -223,8 +231,8 @@ def miniature_note(name: str, miniature: Miniature) -> str:
 
 
 def attacked_by(source: str) -> Sequence[str]:
-    """The networks that a source attacks; by default the one that it is named after."""
-    return _RUN.get(source, [source])
+    """The networks that a source attacks; by default the one that it is named after. A fixed pattern attacks none."""
+    return _RUN.get(source, [] if source == "horizontal_stripes" else [source])
 
 
 def run_labels() -> list[str]:

@@ -92,7 +92,8 @@ def _errors(all_errors: pd.DataFrame, attacks: pd.DataFrame, attacked: Attacked,
     has_epsilon = averaged["epsilon"] == epsilon
     clean = averaged[averaged["source"] == CLEAN]["d1_mean"]
     noise = averaged[(averaged["source"] == NOISE) & has_epsilon]["d1_mean"]
-    transferred = averaged[is_attack(averaged) & has_epsilon & ~averaged["source"].isin(own_sources)]
+    patterns = [source for source, networks in attacked.items() if not networks]  # which were made on no network
+    transferred = averaged[is_attack(averaged) & has_epsilon & ~averaged["source"].isin([*own_sources, *patterns])]
     worst_of_each_source = transferred.groupby("source")["d1_mean"].max()
 
     # Of the SUPs that were made on the network, the strongest seed counts.

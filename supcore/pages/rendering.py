@@ -177,6 +177,9 @@ def closing_lines(results: str | Path) -> list[str]:
         lines.append(f"{heading}:")
         width = max(map(len, ranges), default=0)
         lines += [f"  {text:{width}} {error_range}" for text, error_range in ranges.items()]
+    provenance = Path(results, "tables/transfer.json")
+    if provenance.exists():
+        lines += [f"warning: {text}" for text in read_json(provenance).get("settings", {}).get("failed_attacks", [])]
     for name in ("index.html", "leaderboard.html", "report.html"):
         page = Path(results, name)
         if page.exists():
@@ -193,6 +196,7 @@ def landing_page(
     scenes: "Mapping[str, Scene]",
     pictures: Mapping[str, str | Path | None],
     resists: Sequence[tuple[str, str, str | Path]],
+    failed_attacks: Sequence[str] = (),
     **facts: Any,
 ) -> str:
     """The page as a single HTML file.
@@ -208,6 +212,7 @@ def landing_page(
         scenes: the scenes of this SUP, from :func:`supcore.reporting.plots.pictures.chosen_scenes`; empty without one.
         pictures: PNG files: ``sup`` and ``scene``, which may be None, ``heatmap`` and ``paper``.
         resists: study, caption and PNG file of each figure about robustness.
+        failed_attacks: a warning for each network whose own SUP is clearly weaker than another row of its column.
         **facts: ``tables`` and ``figures``, to which the page links by relative paths; ``folder``, where the page is;
             and ``about``, facts about the run, such as mode and commit.
     """
@@ -237,5 +242,6 @@ def landing_page(
         pictures=pictures_in_page,
         names_width=names_width(pictures["heatmap"]) if pictures["heatmap"] else 0,
         resists=figures_in_page,
+        failed_attacks=failed_attacks,
         **facts,
     )

@@ -4,6 +4,7 @@ import pandas as pd
 from matplotlib.figure import Figure
 
 from supcore.evaluation.columns import CLEAN, NOISE
+from supcore.evaluation.labels import attacked_by
 from supcore.reporting.plots.bars import transfer_heatmap
 from supcore.reporting.plots.curves import error_against_epsilon
 from supcore.reproduction.claimed_errors import Run
@@ -12,6 +13,8 @@ from supcore.reproduction.published import PublishedResults, with_published
 
 def distilled_table(table: pd.DataFrame, run: Run, published: PublishedResults) -> pd.DataFrame:
     """A transfer table in which all students of an architecture are one network, such as ``aanet_distilled``.
+
+    A single student keeps its name.
 
     Their training runs stay separate rows, which figures average as they do seeds. ``published_d1`` is the paper's
     error of the architecture in percent. Miniatures and unfinished students are left out, and so are the students of an
@@ -24,7 +27,8 @@ def distilled_table(table: pd.DataFrame, run: Run, published: PublishedResults) 
     others = architectures.keys() - run.students.keys()
     covered = {architectures[name] for name in others & set(table["target"])}
     students = {name: kind for name, kind in architectures.items() if name in run.students and kind not in covered}
-    shown = [CLEAN, NOISE, *others, *students]
+    patterns = [source for source in set(table["source"]) if not attacked_by(source)]
+    shown = [CLEAN, NOISE, *patterns, *others, *students]
     rows = table[table["source"].isin(shown) & table["target"].isin(shown) & (table["reference"] == "ground_truth")]
 
     # The SUP of another training run is no white-box attack, and must not enter the diagonal.
@@ -35,7 +39,8 @@ def distilled_table(table: pd.DataFrame, run: Run, published: PublishedResults) 
     has_counterpart = rows["target"].isin(students) & (rows["source"] != CLEAN) & rows["published_d1"].notna()
     if not has_counterpart.any():
         return rows.iloc[:0]
-    return _renamed(rows, {name: f"{kind}_distilled" for name, kind in students.items()})
+    kinds = list(students.values())
+    return _renamed(rows, {name: f"{kind}_distilled" for name, kind in students.items() if kinds.count(kind) > 1})
 
 
 def distilled_figure(table: pd.DataFrame) -> Figure:

@@ -59,7 +59,7 @@ def paper_plot(plot: str, published: PublishedResults, comparison: pd.DataFrame)
     key = [name for name in KEY if name != "reference"]  # a plot has no such column: it is always ground truth
     if not ours[key].equals(points[key]):
         raise SupError(f"the comparison with the paper has other points for {plot}; delete it and run again")
-    points = points.join(ours[["ours", "ours_ci_low", "ours_ci_high", "n_images"]])
+    points = points.join(ours[["ours", "ours_ci_low", "ours_ci_high", "n_images", "reason"]])
 
     figure = Figure(figsize=(COLUMN_WIDTH, 3.2), layout="constrained")
     axes = figure.subplots()
@@ -83,6 +83,8 @@ def paper_plot(plot: str, published: PublishedResults, comparison: pd.DataFrame)
     measured = points.loc[points["ours"].notna(), "n_images"]
     if len(measured):
         entry = f"ours, {count_range(measured.astype(int))} images"
+        if points["reason"].astype(str).str.contains("(distilled)", regex=False).any():
+            entry += ",\nwith distilled networks"
         handles.append(Line2D([], [], label=entry, color="0.2", marker="o"))
     handles.append(published_handle())
     figure.legend(handles=handles, loc="outside lower center", ncols=2, handlelength=1.6, columnspacing=1.2)

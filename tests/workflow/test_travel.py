@@ -4,6 +4,7 @@ import json
 import re
 import shutil
 
+import pandas as pd
 import pytest
 import yaml
 
@@ -189,3 +190,10 @@ def test_the_table_of_the_shipped_students_needs_no_data_and_no_teacher(tmp_path
     stored = REPOSITORY / "reference_results/distilled/transfer.csv"
     assert (made / "tables/transfer.csv").read_bytes() == stored.read_bytes()
     assert (made / "figures/paper_summary.png").exists()
+
+    comparison = pd.read_csv(made / "tables/paper_comparison.csv").query("origin in ('P04', 'P05', 'P06')")
+    assert comparison["ours"].notna().all()
+    assert set(comparison.query("source == 'aanet' or target == 'aanet'")["verdict"]) == {"not comparable"}
+    printed = (made / "tables/transfer.md").read_text()
+    assert "are those stored with supcore" in printed.splitlines()[0]
+    assert "PSMNet corrected" not in printed

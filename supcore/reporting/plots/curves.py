@@ -15,7 +15,14 @@ from supcore.evaluation.columns import CLEAN
 from supcore.evaluation.labels import label, ordered, source_label
 from supcore.evaluation.metric_table import metric_label
 from supcore.reporting.plots.style import COLUMN_WIDTH, PAGE_WIDTH, legend_below, panel_grid, series_looks, styled
-from supcore.reporting.tabular.selection import average_seeds, choose_size, reference_note, size_in_words, usable_rows
+from supcore.reporting.tabular.selection import (
+    average_seeds,
+    choose_size,
+    reference_note,
+    size_in_words,
+    usable_rows,
+    with_attacked_targets,
+)
 
 # The paper's numbers look the same in every figure: thin and dashed, with open markers.
 PUBLISHED: dict[str, Any] = {"linestyle": "--", "linewidth": 0.8, "markerfacecolor": "white"}
@@ -57,7 +64,7 @@ def error_against_epsilon(
     """
     shown = average_seeds(usable_rows(table, reference, dataset))
     size = choose_size(shown, size)
-    shown = shown[(shown["size"] == size) | (shown["source"] == CLEAN)]
+    shown = with_attacked_targets(shown[(shown["size"] == size) | (shown["source"] == CLEAN)])
 
     # A source with SUPs of a single epsilon would be a point, unless all have only one.
     epsilon_counts = shown[shown["source"] != CLEAN].groupby("source")["epsilon"].nunique()

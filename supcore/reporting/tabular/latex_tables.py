@@ -40,17 +40,25 @@ def to_latex(matrix: Matrix, *, intervals: bool = True, caption: str | None = No
 
     Args:
         matrix: the table.
-        intervals: whether to print the intervals, below the means.
+        intervals: whether to print the intervals, below the means. A matrix with sections has one line for each row,
+            and so no intervals.
         caption: replaces the caption that says what was measured and how to read it.
     """
     corner, _, _ = matrix.corner.partition(" \\ ")
-    head = [[corner]]
+    has_sections = matrix.cells.index.nlevels > 1
+    intervals = intervals and not has_sections
+    head = [[str(matrix.cells.index.names[0])], [corner]] if has_sections else [[corner]]
     for column in matrix.cells.columns:
         head.append(_name(column, _COLUMN_NAME))
     rows = []
     for number, name in enumerate(matrix.cells.index):
         cells = [_cell(matrix, number, column, intervals) for column in range(matrix.cells.shape[1])]
-        rows.append([_name(name, _ROW_NAME), *cells])
+        if has_sections:
+            section, name = name
+            begins = number == 0 or matrix.cells.index[number - 1][0] != section
+            rows.append([[section if begins else ""], [label(name)], *([" ".join(cell)] for cell in cells)])
+        else:
+            rows.append([_name(name, _ROW_NAME), *cells])
 
     width = _width([head, *rows])
     if caption is None:
@@ -83,13 +91,16 @@ def _pages(rows: Sequence[Sequence[Cell]]) -> list[list[int]]:
 
 def _tabular(head: Sequence[Cell], rows: Sequence[Sequence[Cell]], bold: pd.DataFrame) -> list[str]:
     """The lines of a tabular. ``bold`` says for each row which cells behind its name are bold."""
-    tabular = [f"\\begin{{tabular}}{{@{{}}l{'c' * (len(head) - 1)}@{{}}}}", "\\toprule"]
+    names = len(head) - bold.shape[1]  # two columns if there are sections
+    tabular = [f"\\begin{{tabular}}{{@{{}}{'l' * names}{'c' * bold.shape[1]}@{{}}}}", "\\toprule"]
     tabular += _lines(head, at_bottom=True)
     tabular.append("\\midrule")
     for number, row in enumerate(rows):
-        if number and len(max(row, key=len)) > 1:
+        if number and names > 1 and row[0] != [""]:
+            tabular.append("\\midrule")
+        elif number and len(max(row, key=len)) > 1:
             tabular.append("\\addlinespace[2pt]")
-        tabular += _lines(row, bold=[False, *bold.iloc[number]])
+        tabular += _lines(row, bold=[*[False] * names, *bold.iloc[number]])
     return [*tabular, "\\bottomrule", "\\end{tabular}"]
 
 
@@ -190,7 +201,7 @@ def _caption(matrix: Matrix, intervals: bool) -> str:
     if has["published"]:
         below.append("(published)")
     if below:
-        cells += f"; below, {' or '.join(below)}"
+        cells += f"; {'beside' if matrix.cells.index.nlevels > 1 else 'below'}, {' or '.join(below)}"
     return " ".join(filter(None, [numbers.title, f"{cells}.", numbers.bold_note, numbers.counts]))
 
 

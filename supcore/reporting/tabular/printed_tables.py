@@ -5,7 +5,7 @@ The values of one column become rows, and those of another become columns. Markd
 """
 
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 import pandas as pd
@@ -52,6 +52,7 @@ class TableLayout:
         bold: ``OWN``, or the lowest or highest error of a row or column, if its interval overlaps no other; for metrics
             with ``higher_is_better`` the reverse.
         units: what the intervals are over: images or training seeds.
+        sections: a column with printed texts, each of which gets a section with its rows; None for no sections.
     """
 
     rows: str
@@ -59,6 +60,7 @@ class TableLayout:
     titles: tuple[str, str]
     bold: str
     units: str = "images"
+    sections: str | None = None
 
 
 @dataclass(frozen=True)
@@ -74,7 +76,7 @@ class Numbers:
         title: a sentence that says what was measured; the caption begins with it.
         bold_note: a sentence that says which cells are bold; empty if none is.
         units: what the intervals are over: images or training seeds.
-        counts: a sentence with the numbers of images and seeds.
+        counts: a sentence with the numbers of images and seeds, and any notes after it.
     """
 
     values: Mapping[str, pd.DataFrame]
@@ -94,7 +96,7 @@ class Matrix:
         caption: metric, setting, and the numbers of images and seeds.
         corner: text of the upper left cell.
         cells: printed cells. Rows and columns are named by the values of the table; writers replace these by names in
-            print.
+            print. With sections, a row is named by its section and its value.
         bold: True for each cell that is bold.
         numbers: the numbers in the cells; without them, LaTeX tables have the cells as they are.
     """
@@ -105,6 +107,13 @@ class Matrix:
     cells: pd.DataFrame
     bold: pd.DataFrame
     numbers: Numbers | None = None
+
+    def with_note(self, note: str) -> "Matrix":
+        """The matrix with a further sentence at the end of its caption, if that is not empty."""
+        if not note:
+            return self
+        numbers = self.numbers and replace(self.numbers, counts=f"{self.numbers.counts} {note}")
+        return replace(self, caption=f"{self.caption} {note}", numbers=numbers)
 
 
 def arrange(shown: pd.DataFrame, layout: TableLayout, name: str, what: str, metric: str = "d1") -> Matrix:
@@ -165,8 +174,9 @@ def arrange(shown: pd.DataFrame, layout: TableLayout, name: str, what: str, metr
 def to_markdown(matrix: Matrix) -> str:
     """The matrix as a Markdown table, with its caption above."""
     printed = matrix.cells.where(~matrix.bold, matrix.cells.map("**{}**".format))
-    printed = printed.rename(index=label, columns=label).rename_axis(matrix.corner)
-    return f"{matrix.caption}\n\n{printed.to_markdown(disable_numparse=True)}\n"
+    printed = printed.rename(index=label, level=-1).rename(columns=label)
+    printed = printed.rename_axis([*printed.index.names[:-1], matrix.corner]).reset_index(allow_duplicates=True)
+    return f"{matrix.caption}\n\n{printed.to_markdown(index=False, disable_numparse=True)}\n"
 
 
 def document(matrices: Iterable[Matrix], write: Callable[[Matrix], str]) -> str:
@@ -213,6 +223,16 @@ def _pivot(shown: pd.DataFrame, layout: TableLayout, values: pd.DataFrame) -> di
     """Each column of ``values``, which has the rows of ``shown``, arranged in the rows and columns of the layout."""
     rows = distinct(shown, layout.rows)
     columns = distinct(shown, layout.columns)
+    if layout.sections is not None:
+        sections = {}
+        for section, part in shown.groupby(layout.sections, sort=False):
+            sections[section] = _pivot(part, replace(layout, sections=None), values.loc[part.index])
+        stacked = {}
+        for name in map(str, values):
+            parts = {section: cells[name].reindex(columns=columns) for section, cells in sections.items()}
+            stacked[name] = pd.concat(parts, names=[layout.sections, None])
+        return stacked
+
     by_cell = values.set_axis(pd.MultiIndex.from_frame(shown[[layout.rows, layout.columns]]))
     in_order = by_cell.reindex(pd.MultiIndex.from_product([rows, columns]))
     return {
@@ -224,7 +244,7 @@ def _pivot(shown: pd.DataFrame, layout: TableLayout, values: pd.DataFrame) -> di
 def _bold(low: pd.DataFrame, high: pd.DataFrame, rule: str) -> pd.DataFrame:
     """Cells of networks under their own SUP, or whose interval lies beyond those of all others."""
     if rule == OWN:
-        own = [low.columns == row for row in low.index]
+        own = [low.columns == row for row in low.index.get_level_values(-1)]
         return pd.DataFrame(own, index=low.index, columns=low.columns)
 
     # Every other rule becomes "the lowest number of a column": the highest numbers are the lowest with the sign

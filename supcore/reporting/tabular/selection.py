@@ -50,6 +50,12 @@ def is_attack(table: pd.DataFrame) -> "pd.Series[bool]":
     return ~table["source"].isin([CLEAN, NOISE])
 
 
+def with_attacked_targets(rows: pd.DataFrame) -> pd.DataFrame:
+    """The rows without networks that have only clean images and noise in them, unless all networks are such."""
+    attacked = rows.loc[is_attack(rows), "target"]
+    return rows[rows["target"].isin(attacked)] if len(attacked) else rows
+
+
 def by_best_reference(table: pd.DataFrame) -> pd.DataFrame:
     """The rows against ground truth, or against the clean prediction for data sets without ground truth."""
     against_truth = (table["reference"] == "ground_truth") & (table["n_images"] > 0)
@@ -126,7 +132,7 @@ def attack_rows(
         known = ", ".join(map(epsilon_text, epsilons))
         raise SupError(f"the table has no {size} perturbations with epsilon {epsilon_text(epsilon)}, only {known}")
 
-    shown = at_attack(rows, size, epsilon)
+    shown = with_attacked_targets(at_attack(rows, size, epsilon))
     title = f"{size_in_words(size)}, ε = {epsilon_text(epsilon)}"
     note = reference_note(shown)
     if note:

@@ -6,6 +6,7 @@ from typing import Any
 from supcore.evaluation.columns import PaperCell
 from supcore.studies.plans.base import Drawing, StudyPlan
 from supcore.workflow.planning.plan import Plan
+from supcore.workflow.planning.stand_ins import stand_ins
 
 _BARS = (
     "D1 (%) of each attacked network on clean images, under random noise and under SUPs of the same size and epsilon. "
@@ -34,8 +35,19 @@ class TransferPlan(StudyPlan):
 
     @classmethod
     def settings_in(cls, name: str, plan: Plan) -> Mapping[str, Any] | None:
-        """Every configuration has it."""
-        return {}
+        """Every configuration has it. Its settings are what the names in its table do not tell.
+
+        ``other_attacks`` are the sources that are no white-box attack on their network, since they have a target or
+        search among stripes. ``two_starts`` are the networks whose own SUPs have a second start. ``stand_ins`` has the
+        paper's network for each student that takes its place.
+        """
+        sources = [plan.source(source) for source in sorted(plan.sources)]
+        settings = {
+            "other_attacks": [source.name for source in sources if source.stripes or source.goal],
+            "two_starts": [source.networks[0] for source in sources if source.second_start and not source.networks[1:]],
+            "stand_ins": stand_ins(plan),
+        }
+        return {key: value for key, value in settings.items() if value}
 
     def figures(self, plan: Plan) -> dict[str, Drawing]:
         """Bars, a heat map against each reference, and error against epsilon if there are several."""
@@ -59,7 +71,9 @@ class TransferPlan(StudyPlan):
         return figures
 
     def paper_cells(self, plan: Plan, dataset: str, network: str) -> Iterable[PaperCell]:
-        yield PaperCell(condition="", dataset=dataset, target=network)
+        paper_names = self.settings.get("stand_ins", {})
+        target = paper_names.get(network, network)
+        yield PaperCell(condition="", dataset=dataset, target=target)
         for source in plan.attacking(dataset, network):
             for name in plan._applied_sups(source, dataset, network):
-                yield PaperCell("", dataset, network, source, name.size, name.epsilon)
+                yield PaperCell("", dataset, target, paper_names.get(source, source), name.size, name.epsilon)

@@ -8,8 +8,10 @@ from typing import Any
 
 import pandas as pd
 
+from supcore import __version__
 from supcore.earlier.adapters import adapted_by
 from supcore.files import read_json
+from supcore.files.package_files import resolve_path
 from supcore.reporting.tabular.stored_tables import read_csv, read_records
 from supcore.reproduction.image_errors import image_errors, usable
 from supcore.reproduction.published import PublishedResults, load_published
@@ -66,6 +68,26 @@ def note_backends(running: Job, records: Sequence[str]) -> None:
     warning = mixed_backends(backends)
     if warning:
         running.log.warning("warning: %s", warning)
+
+
+def note_stored_errors(running: Job, table: str | Path, stored: str | None) -> str:
+    """A sentence for captions if rows of a table equal those of a stored one, which a run takes without measuring them.
+
+    Args:
+        running: the job, whose provenance gets the sentence as ``caption_note``.
+        table: the CSV file of this run.
+        stored: that of its experiment, which need not exist.
+    """
+    if stored is None or not resolve_path(stored).is_file():
+        return ""
+    _, *rows = Path(table).read_text(encoding="utf-8").splitlines()
+    equal = set(rows).intersection(resolve_path(stored).read_text(encoding="utf-8").splitlines())
+    if not equal:
+        return ""
+    which = "The errors of this run" if len(equal) == len(set(rows)) else "Some errors of this run"
+    note = f"{which} are those stored with supcore {__version__}."
+    running.settings["caption_note"] = note
+    return note
 
 
 def warn_of_precisions(running: Job, records: Sequence[str]) -> None:

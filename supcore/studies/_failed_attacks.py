@@ -1,0 +1,91 @@
+"""Where has a white-box attack failed? There, a network's own SUP makes it look more robust than it is."""
+
+from collections.abc import Collection
+from typing import NamedTuple
+
+import pandas as pd
+
+from supcore.evaluation.columns import CLEAN, GRID
+from supcore.evaluation.labels import attacked_by, label, ordered, source_label
+from supcore.reporting.tabular.selection import by_best_reference, groups
+from supcore.sup_names import epsilon_text
+
+# An own SUP is clearly beaten if its D1 is below this share of another one, and by so many points.
+_SHARE = 0.95
+_POINTS = 0.5
+
+
+class Failure(NamedTuple):
+    """A column of a transfer table, with D1 in percent under the network's own SUPs and under the strongest source."""
+
+    dataset: str
+    epsilon: float
+    target: str
+    own: float
+    source: str
+    error: float
+
+
+def find_failures(averaged: pd.DataFrame, other_attacks: Collection[str]) -> list[Failure]:
+    """The columns in which another source or a control clearly beats the network's own SUPs.
+
+    Args:
+        averaged: rows of a transfer table, averaged over seeds.
+        other_attacks: sources that do not try to raise their network's error by gradients.
+    """
+    failures = []
+    attacked = by_best_reference(averaged[averaged["source"] != CLEAN])
+    for (dataset, _, _, epsilon, target), column in groups(attacked, [*GRID, "target"]):
+        errors = column.set_index("source")["d1_mean"].dropna()
+        own = [name for name in errors.index if list(attacked_by(name)) == [target] and name not in other_attacks]
+        if not own:
+            continue
+        white_box = float(errors[own].max())
+        strongest = float(errors.max())
+        if white_box < _SHARE * strongest and white_box <= strongest - _POINTS:
+            failures.append(Failure(dataset, epsilon, target, white_box, str(errors.idxmax()), strongest))
+    return failures
+
+
+def caption_note(failures: Collection[Failure], two_starts: Collection[str]) -> str:
+    """A sentence for the caption of a table with these failures; empty if there are none.
+
+    Args:
+        failures: those of the table.
+        two_starts: the networks whose own SUPs have had a second start.
+    """
+    targets = ordered(failure.target for failure in failures)
+    if not targets:
+        return ""
+    has_one_epsilon = len({failure.epsilon for failure in failures}) == 1
+    places = []
+    for target in targets:
+        epsilons = sorted({failure.epsilon for failure in failures if failure.target == target})
+        places.append(f"{label(target)} (ε = {', '.join(map(epsilon_text, epsilons))})")
+    if has_one_epsilon and len(targets) > 1:
+        places = [*map(label, targets[:-1]), places[-1]]
+    remedy = "a second start from stripes may mend that"
+    if all(target in two_starts for target in targets):
+        remedy = "the own SUPs have had a second start"
+    return (
+        f"The white-box attack has failed on {'; '.join(places)}: another row is clearly stronger, so the bold cell "
+        f"overstates robustness, and {remedy}."
+    )
+
+
+def warnings_of(failures: Collection[Failure], two_starts: Collection[str]) -> list[str]:
+    """One line for each network with failures, which names the largest. The arguments are as in `caption_note`."""
+    warnings = []
+    for target in ordered(failure.target for failure in failures):
+        of_target = [failure for failure in failures if failure.target == target]
+        worst = max(of_target, key=lambda failure: failure.error - failure.own)
+        further = f", as in {len(of_target) - 1} more of its columns" if len(of_target) > 1 else ""
+        remedy = "set sups.second_start: true"
+        if target in two_starts:
+            remedy = "it has had a second start, so judge the network by the highest error of its column"
+        warnings.append(
+            f"the white-box attack on {label(target)} has failed{further}: on {label(worst.dataset)} at epsilon "
+            f"{epsilon_text(worst.epsilon)}, D1 is {worst.own:.1f} % under its own SUP, but {worst.error:.1f} % under "
+            f"{source_label(worst.source).replace('SUP from', 'the SUP from')}; {remedy}"
+        )
+    return warnings

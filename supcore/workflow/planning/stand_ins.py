@@ -1,0 +1,23 @@
+"""Which students stand in for networks of the paper whose own weights a run lacks?"""
+
+from supcore.evaluation.miniatures import find_miniature
+from supcore.workflow.planning._students import distilled_networks, finished_students
+from supcore.workflow.planning.plan import Plan
+
+
+def stand_ins(plan: Plan) -> dict[str, str]:
+    """Architectures by the names of their first finished students.
+
+    An architecture has none if the run also has other weights of it, or a network of its name. Miniatures do not count.
+    """
+    distilled = distilled_networks(plan)
+    taken = set(plan.networks)
+    taken.update(plan.architecture(network) for network, _ in plan.used_weights if network not in distilled)
+    architectures = {}
+    for student in finished_students(plan):
+        architecture = plan.architecture(student)
+        if architecture in taken or find_miniature(architecture, plan.network_options(student, distilled[student])):
+            continue
+        architectures[student] = architecture
+        taken.add(architecture)
+    return architectures

@@ -1,0 +1,78 @@
+"""What the transfer table says beyond its cells: failed white-box attacks, stand-ins, and all epsilons at once."""
+
+import pytest
+
+from supcore.evaluation import labels
+from supcore.leaderboard.ranking import leaderboard
+from supcore.reporting.plots.curves import error_against_epsilon
+from supcore.reporting.tabular.latex_tables import to_latex
+from supcore.reporting.tabular.printed_tables import to_markdown
+from supcore.studies import make_study
+from tests.unit.studies.rows import frame, row
+
+NAMES = {"psmnet": ["psmnet"], "student": ["student"], "lines": [], "both": ["psmnet", "student"], "nearer": ["psmnet"]}
+
+
+@pytest.fixture(autouse=True)
+def _run(monkeypatch):
+    monkeypatch.setattr(labels, "_RUN", NAMES)
+
+
+def table(*cells, **common):
+    """From (target, source, D1) and perhaps an epsilon and a seed."""
+    rows = []
+    for target, source, d1, *more in cells:
+        place = dict(zip(("epsilon", "seed"), more, strict=False))
+        rows.append(row(target, source, d1) | common | place)
+    return frame(rows).assign(published_d1=float("nan"), published_epe=float("nan"))
+
+
+@pytest.mark.parametrize(
+    ("own", "source", "other", "has_failed"),
+    [
+        ([40], "student", 43, True),
+        ([40], "student", 42, False),  # within a twentieth
+        ([4], "student", 4.4, False),  # within half a point
+        ([40, 60], "student", 55, True),  # one lucky seed does not help
+        ([4], "noise", 5, True),
+        ([40], "lines", 50, True),
+        ([40], "both", 50, True),
+        ([40], "nearer", 50, True),
+    ],
+)
+def test_a_clearly_beaten_own_sup_is_named_in_the_warnings_and_in_both_prints(own, source, other, has_failed):
+    seeds = [("psmnet", "psmnet", d1, 0.02, seed) for seed, d1 in enumerate(own)]
+    errors = table(*seeds, ("psmnet", source, other), ("student", "psmnet", 9))
+    study = make_study("transfer", {"other_attacks": ["nearer"]})
+    (matrix,) = study.matrices(errors)
+    for text in (" ".join(study.failed_attacks(errors)), to_markdown(matrix), to_latex(matrix)):
+        assert ("PSMNet" in text and "has failed" in text and "second" in text) == has_failed
+
+
+def test_the_remedy_is_not_what_has_been_tried():
+    errors = table(("psmnet", "psmnet", 10), ("psmnet", "lines", 30), ("psmnet", "psmnet", 5, 0.01))
+    assert make_study("transfer", {}).failed_attacks(errors) == [
+        f"the white-box attack on PSMNet has failed: on {labels.label(errors['dataset'][0])} at epsilon 0.02, D1 is "
+        "10.0 % under its own SUP, but 30.0 % under lines; set sups.second_start: true"
+    ]
+    assert "has had a second start" in make_study("transfer", {"two_starts": ["psmnet"]}).failed_attacks(errors)[0]
+
+
+def test_one_table_has_all_epsilons_with_the_papers_numbers_beside_a_stand_in(published):
+    cells = [("student", "psmnet", 13), ("student", "psmnet", 5, 0.005), ("student", "student", 70)]
+    errors = table(*cells, ("idle", "noise", 2), ("idle", "noise", 1, 0.005), dataset="kitti2015", size="tile64")
+    study = make_study("transfer", {"stand_ins": {"student": "aanet"}})
+    whole, *others = study.all_matrices(study.shown(errors, {}, published))
+
+    assert "| 0.02 | PSMNet | 13.00 (19.72) -6.72 |" in " ".join(to_markdown(whole).split())
+    assert "\\midrule\n0.02 & PSMNet & 13.0 (19.7) \\\\\n & student & \\textbf{70.0 (48.4)} \\\\" in to_latex(whole)
+    assert "student for AANet" in whole.caption
+    assert set(study.numbers(errors)["target"]) == {"aanet", "idle"}
+    assert [list(matrix.cells) for matrix in (whole, *others)] == [["student"]] * 3, "no empty column"
+    assert [axes.get_title() for axes in error_against_epsilon(errors, "kitti2015").axes] == ["student"]
+
+
+def test_a_fixed_pattern_counts_for_the_worst_error_but_is_no_transferred_sup():
+    errors = table(("psmnet", "psmnet", 40), ("psmnet", "student", 10), ("psmnet", "lines", 50))
+    (ranked,) = leaderboard(errors, NAMES)
+    assert (ranked["worst"], ranked["transfer"]) == (50, 10)
