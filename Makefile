@@ -3,6 +3,7 @@
 PYTHON ?= python3
 VENV ?= .venv
 BIN := $(VENV)/bin
+UV := $(VENV)-tools/bin/uv
 RUN := $(BIN)/supcore run
 # Tests reuse the memory that they have freed, in large pages; the large volumes of the parity tests fault less often.
 PYTEST := GLIBC_TUNABLES=glibc.malloc.mmap_max=0:glibc.malloc.trim_threshold=4000000000:glibc.malloc.hugetlb=1 \
@@ -15,7 +16,7 @@ unexport PYTHONDONTWRITEBYTECODE
 export REAL_FRAMES WEIGHTS
 OWN_FILES = $(BIN)/python -m supcore.workflow.launch.own_files $@ "$$REAL_FRAMES" "$$WEIGHTS"
 
-.PHONY: demo real released paper studies smoke rehearsal quick test test-all test-cpus bench check docs keys names result-tables audit lock clean
+.PHONY: demo real released paper studies smoke rehearsal quick test test-newest test-oldest test-all test-cpus bench check docs keys names result-tables audit lock clean
 
 demo:
 	@echo "The demo attacks six miniature networks. It downloads no data, and takes 3 to 7 minutes on two cores."
@@ -53,6 +54,21 @@ quick: $(VENV)/ready
 # All tests that need nothing but Python and take seconds each.
 test: $(VENV)/ready
 	@$(PYTEST) -q -rfE --disable-warnings -m "not (equipment or gpu or promise or real or slow or slurm)"
+
+# The same tests beside the newest and the oldest versions that pyproject.toml allows, which users get in place of the
+# lock. Each run resolves them anew, into .venv-newest or .venv-oldest, and prints them. SLURM's plugin comes last
+# and alone, since it asks for a new NumPy and pandas, which users without a cluster need not have.
+RESOLUTION_newest := highest
+RESOLUTION_oldest := lowest-direct
+AT_THAT_END = --python $(VENV)-$* --resolution $(RESOLUTION_$*)
+
+test-newest test-oldest: test-%: $(VENV)-tools/ready
+	$(UV) venv --quiet --clear --seed --python $(PYTHON) $(VENV)-$*
+	$(UV) pip install $(AT_THAT_END) --editable '.[workflow,onnx,dev]'
+	$(UV) pip compile $(AT_THAT_END) --quiet --extra workflow --extra cluster pyproject.toml | grep '^snakemake-executor' \
+		| $(UV) pip install $(AT_THAT_END) --no-deps --requirement -
+	@touch $(VENV)-$*/ready
+	@$(MAKE) --no-print-directory test VENV=$(VENV)-$*
 
 # All tests, or a part of them: make test-all PART="-m slow tests/docs"
 test-all: $(VENV)/ready
@@ -135,7 +151,7 @@ $(VENV)-docs/ready $(VENV)-tools/ready: $(VENV)-%/ready: envs/build.lock envs/%.
 # Pin the version ranges of pyproject.toml for every system, from the oldest supported Python on. Versions stay while
 # their range allows them; `make lock LOCK=--upgrade` takes the newest of all packages,
 # LOCK="--upgrade-package torch" of one.
-PIN = $(VENV)-tools/bin/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-annotate --custom-compile-command "make lock" $(LOCK)
+PIN = $(UV) pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-annotate --custom-compile-command "make lock" $(LOCK)
 
 lock: $(VENV)-tools/ready
 	$(PIN) --extra workflow --extra onnx --extra cluster --extra dev pyproject.toml --output-file envs/requirements.lock

@@ -52,6 +52,30 @@ jobs:
           path: sbom.json
           if-no-files-found: error
 
+  # Users do not install the lock.
+  versions:
+    name: make test-${{ matrix.end }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - {end: newest, python: "3.11"}
+          - {end: newest, python: "3.14"}
+          - {end: oldest, python: "3.11"}
+    env:
+      CI: ""  # as in ci.yml
+      END: ${{ matrix.end }}
+    steps:
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8  # v5.0.0
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@e797f83bcb11b83ae66e0230d6156d7c80228e7c  # v6.0.0
+        with:
+          python-version: ${{ matrix.python }}
+      - run: make "test-$END" PYTHON=python
+
   image:
     name: envs/Dockerfile
     runs-on: ubuntu-latest
