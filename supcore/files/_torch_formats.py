@@ -28,7 +28,9 @@ def read_archive(path: Path) -> Any:
         folder = archive.namelist()[0].split("/")[0]
         storages = _Storages(path.stat().st_size)
         with _opened(archive, f"{folder}/data.pkl") as member:
-            content = _reader(BytesIO(member.read()), storages)()
+            # Without a length, as much would be allocated as the archive claims to have packed.
+            pickled = member.read(archive.getinfo(member.name).file_size + 1)
+        content = _reader(BytesIO(pickled), storages)()
 
         byte_order = "little"
         if f"{folder}/byteorder" in archive.namelist():

@@ -1,4 +1,4 @@
-"""Our reader of PyTorch's files gives back what ``torch.save`` was given. ``test_refused_files.py`` has its refusals."""
+"""Our reader gives back what ``torch.save`` was given. ``test_refused_files.py`` has its refusals."""
 
 import argparse
 import io
