@@ -12,7 +12,7 @@ dependencies:
       - pillow>=11.1
       - scipy>=1.11
       - pandas>=2.2
-      - safetensors>=0.4.3
+      - safetensors>=0.4.4
       - pytorch-optimizer>=4.1
       - tqdm>=4.66
       - click>=8.1

@@ -22,9 +22,10 @@ def fix_arithmetic(threads: int, *, deterministic: bool = False) -> None:
     """
     torch.set_num_threads(threads)
     use_full_float32()
-    # torch.use_deterministic_algorithms does the same, but imports PyTorch's compiler, which takes 1.7 s of every job.
-    torch.set_deterministic_debug_mode("warn" if deterministic else "default")
-    # Both also fill every new tensor, a thousand times a step, in case that it is read before it is written.
+    # Since PyTorch 2.16, setting the mode imports the compiler, which would take 1.7 s of every job.
+    if deterministic or torch.are_deterministic_algorithms_enabled():
+        torch.set_deterministic_debug_mode("warn" if deterministic else "default")
+    # That mode also fills every new tensor, a thousand times a step, in case that it is read before it is written.
     torch.utils.deterministic.fill_uninitialized_memory = False  # type: ignore[attr-defined]
     if deterministic:
         os.environ.setdefault("CUBLAS_WORKSPACE_CONFIG", ":4096:8")

@@ -61,6 +61,8 @@ def weighted_sum(image):
 
 @pytest.mark.parametrize("name", STORED)
 def test_every_severity_gives_the_stored_result(name):
+    if name == "imagenet_c_elastic_transform" and int(cv2.__version__.split(".")[0]) < 5:
+        pytest.skip("the stored result has the affine warp of OpenCV 5, which earlier versions round otherwise")
     image = make_image(65, 97)
     severities = range(1, 1 + len(CORRUPTIONS[name].severities)) if name in CORRUPTIONS else [1]
     found = [weighted_sum(corrupt(image, name, severity, generator=seeded())) for severity in severities]

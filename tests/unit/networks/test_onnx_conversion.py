@@ -32,11 +32,16 @@ LINEAR = 'Resize<mode="linear"'
     ],
 )
 def test_a_form_of_an_operator_is_converted(opset, shape, constant, node, tmp_path):
+    if opset > onnx.defs.onnx_opset_version():
+        pytest.skip("this version of onnx does not know the operator set")
     last = "z2" if "z2" in node else "z"
     graph = f"g (float{shape} x) => (float[] y) <{constant}> {{z = {node} y = Neg({last})}}"
-    onnx.save(onnx.parser.parse_model(f'<ir_version: 10, opset_import: ["": {opset}]> {graph}'), tmp_path / "a.onnx")
+    text = f'<ir_version: 10, opset_import: ["": {opset}]> {graph}'
+    onnx.save(onnx.parser.parse_model(text), tmp_path / "a.onnx")
+    # ONNX Runtime 1.23 and earlier crash on a negative axis of Resize.
+    onnx.save(onnx.parser.parse_model(text.replace("axes=[-1]", "axes=[3]")), tmp_path / "reference.onnx")
     values = np.random.default_rng(0).random(shape, np.float32)
-    (expected,) = new_session(str(tmp_path / "a.onnx"), 1).run(None, {"x": values})
+    (expected,) = new_session(str(tmp_path / "reference.onnx"), 1).run(None, {"x": values})
     file = SimpleNamespace(path=tmp_path / "a.onnx", inputs=[SimpleNamespace(name="x", kind="float32")])
     (output,) = TorchGraph(file, [shape])([torch.tensor(values, requires_grad=True)])
     assert output.requires_grad

@@ -16,12 +16,18 @@ def arithmetic_as_before():
     fix_arithmetic(threads)
 
 
-@pytest.mark.parametrize("deterministic", [True, False])
-def test_sums_in_a_fixed_order_are_asked_for_without_the_compiler(arithmetic_as_before, monkeypatch, deterministic):
-    """The import of PyTorch's compiler, which fails here, takes a job longer than many a job computes."""
-    monkeypatch.delenv("CUBLAS_WORKSPACE_CONFIG", raising=False)
+def test_an_ordinary_job_does_not_import_the_compiler(arithmetic_as_before, monkeypatch):
+    """The import, which fails here, takes longer than many a job computes."""
     monkeypatch.setitem(sys.modules, "torch._inductor", None)
     monkeypatch.delitem(sys.modules, "torch._inductor.config", raising=False)
+    fix_arithmetic(1)
+    assert "torch._inductor.config" not in sys.modules
+
+
+@pytest.mark.parametrize("deterministic", [True, False])
+def test_sums_in_a_fixed_order_are_switched_on_and_off(arithmetic_as_before, monkeypatch, deterministic):
+    monkeypatch.delenv("CUBLAS_WORKSPACE_CONFIG", raising=False)
+    fix_arithmetic(1, deterministic=not deterministic)
     fix_arithmetic(1, deterministic=deterministic)
     assert torch.are_deterministic_algorithms_enabled() is deterministic
     assert torch.is_deterministic_algorithms_warn_only_enabled() is deterministic

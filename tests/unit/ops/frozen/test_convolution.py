@@ -98,7 +98,8 @@ def test_elu_is_exact_to_the_last_digits(instructions):
     identity = FrozenConvolution(torch.ones(1, 1, 1, 1), None, (1, 1), (0, 0), (1, 1), False, instructions)
     values = torch.cat((-torch.logspace(-20, 3, 2000), torch.tensor([-1e30, 0, 5, 1e30]))).view(1, 1, 1, -1)
     found = identity(values, values.shape[2:], None, ELU)
-    torch.testing.assert_close(found.double(), F.elu(values.double()), rtol=3e-7, atol=0)
+    exact = torch.where(values > 0, values, values.double().expm1())  # the ELU of PyTorch 2.4 loses digits near 0
+    torch.testing.assert_close(found.double(), exact, rtol=3e-7, atol=0)
 
 
 @pytest.mark.parametrize("activation", [None, RELU, ELU, Activation("leaky_relu", 0.1)])

@@ -61,6 +61,12 @@ def test_maps_that_do_not_fit_are_refused(instructions):
 
 
 def test_second_derivatives_agree_with_a_finite_difference(instructions):
+    grid = torch.zeros(1, 1, 1, 2, requires_grad=True)
+    sampled = torch.nn.functional.grid_sample(torch.ones(1, 1, 2, 2), grid, align_corners=True)
+    try:
+        torch.autograd.grad(sampled, grid, create_graph=True)[0].sum().backward()
+    except RuntimeError:
+        pytest.skip("this PyTorch has no second derivative of grid_sample")
     plain, *tensors = random_case(1, instructions)
     directions = [torch.randn_like(tensor) for tensor in tensors]
     settings = (plain.weight.double(), plain.bias.double(), plain.stride, plain.padding, plain.dilation)
