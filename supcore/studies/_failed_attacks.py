@@ -57,13 +57,10 @@ def caption_note(failures: Collection[Failure], two_starts: Collection[str]) -> 
     targets = ordered(failure.target for failure in failures)
     if not targets:
         return ""
-    has_one_epsilon = len({failure.epsilon for failure in failures}) == 1
     places = []
     for target in targets:
         epsilons = sorted({failure.epsilon for failure in failures if failure.target == target})
         places.append(f"{label(target)} (ε = {', '.join(map(epsilon_text, epsilons))})")
-    if has_one_epsilon and len(targets) > 1:
-        places = [*map(label, targets[:-1]), places[-1]]
     remedy = "a second start from stripes may mend that"
     if all(target in two_starts for target in targets):
         remedy = "the own SUPs have had a second start"
@@ -79,7 +76,7 @@ def warnings_of(failures: Collection[Failure], two_starts: Collection[str]) -> l
     for target in ordered(failure.target for failure in failures):
         of_target = [failure for failure in failures if failure.target == target]
         worst = max(of_target, key=lambda failure: failure.error - failure.own)
-        further = f", as in {len(of_target) - 1} more of its columns" if len(of_target) > 1 else ""
+        further = f" in {len(of_target)} columns" if len(of_target) > 1 else ""
         remedy = "set sups.second_start: true"
         if target in two_starts:
             remedy = "it has had a second start, so judge the network by the highest error of its column"

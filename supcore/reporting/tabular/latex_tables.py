@@ -200,8 +200,10 @@ def _caption(matrix: Matrix, intervals: bool) -> str:
         below.append(f"[95 % interval over {numbers.units}]")
     if has["published"]:
         below.append("(published)")
-    if below:
-        cells += f"; {'beside' if matrix.cells.index.nlevels > 1 else 'below'}, {' or '.join(below)}"
+    if below and matrix.cells.index.nlevels > 1:
+        cells += "; published numbers in parentheses"
+    elif below:
+        cells += f"; below, {' or '.join(below)}"
     return " ".join(filter(None, [numbers.title, f"{cells}.", numbers.bold_note, numbers.counts]))
 
 

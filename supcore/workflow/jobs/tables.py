@@ -78,10 +78,10 @@ def note_stored_errors(running: Job, table: str | Path, stored: str | None) -> s
         table: the CSV file of this run.
         stored: that of its experiment, which need not exist.
     """
-    if stored is None or not resolve_path(stored).is_file():
+    if stored is None or not resolve_path(Path(stored)).is_file():
         return ""
     _, *rows = Path(table).read_text(encoding="utf-8").splitlines()
-    equal = set(rows).intersection(resolve_path(stored).read_text(encoding="utf-8").splitlines())
+    equal = set(rows).intersection(resolve_path(Path(stored)).read_text(encoding="utf-8").splitlines())
     if not equal:
         return ""
     which = "The errors of this run" if len(equal) == len(set(rows)) else "Some errors of this run"

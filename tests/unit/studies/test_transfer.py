@@ -66,7 +66,7 @@ def test_one_table_has_all_epsilons_with_the_papers_numbers_beside_a_stand_in(pu
 
     assert "| 0.02 | PSMNet | 13.00 (19.72) -6.72 |" in " ".join(to_markdown(whole).split())
     assert "\\midrule\n0.02 & PSMNet & 13.0 (19.7) \\\\\n & student & \\textbf{70.0 (48.4)} \\\\" in to_latex(whole)
-    assert "student for AANet" in whole.caption
+    assert "student for its AANet" in whole.caption
     assert set(study.numbers(errors)["target"]) == {"aanet", "idle"}
     assert [list(matrix.cells) for matrix in (whole, *others)] == [["student"]] * 3, "no empty column"
     assert [axes.get_title() for axes in error_against_epsilon(errors, "kitti2015").axes] == ["student"]
