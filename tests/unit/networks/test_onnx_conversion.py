@@ -4,6 +4,7 @@ from types import SimpleNamespace
 
 import numpy as np
 import onnx
+import onnxruntime
 import pytest
 import torch
 
@@ -34,14 +35,13 @@ LINEAR = 'Resize<mode="linear"'
 def test_a_form_of_an_operator_is_converted(opset, shape, constant, node, tmp_path):
     if opset > onnx.defs.onnx_opset_version():
         pytest.skip("this version of onnx does not know the operator set")
+    if "axes=[-1]" in node and tuple(map(int, onnxruntime.__version__.split(".")[:2])) < (1, 24):
+        pytest.skip("ONNX Runtime 1.20 to 1.23 crash on it; a user's file then fails its trial in another process")
     last = "z2" if "z2" in node else "z"
     graph = f"g (float{shape} x) => (float[] y) <{constant}> {{z = {node} y = Neg({last})}}"
-    text = f'<ir_version: 10, opset_import: ["": {opset}]> {graph}'
-    onnx.save(onnx.parser.parse_model(text), tmp_path / "a.onnx")
-    # ONNX Runtime 1.23 and earlier crash on a negative axis of Resize.
-    onnx.save(onnx.parser.parse_model(text.replace("axes=[-1]", "axes=[3]")), tmp_path / "reference.onnx")
+    onnx.save(onnx.parser.parse_model(f'<ir_version: 10, opset_import: ["": {opset}]> {graph}'), tmp_path / "a.onnx")
     values = np.random.default_rng(0).random(shape, np.float32)
-    (expected,) = new_session(str(tmp_path / "reference.onnx"), 1).run(None, {"x": values})
+    (expected,) = new_session(str(tmp_path / "a.onnx"), 1).run(None, {"x": values})
     file = SimpleNamespace(path=tmp_path / "a.onnx", inputs=[SimpleNamespace(name="x", kind="float32")])
     (output,) = TorchGraph(file, [shape])([torch.tensor(values, requires_grad=True)])
     assert output.requires_grad
