@@ -47,6 +47,7 @@ def test_what_a_user_has_changed_stays_and_the_optimizer_goes_on(tmp_path, monke
     assert list(map(id, opened.parameters())) == list(map(id, optimizer.param_groups[0]["params"]))
 
 
+@pytest.mark.skipif(torch.__version__ < "2.6", reason="this PyTorch cannot allow a class by another path")
 def test_a_class_that_the_user_allows_is_allowed_by_its_earlier_path_and_no_other(tmp_path, monkeypatch):
     with monkeypatch.context() as earlier:
         earlier.setattr(Doubt, "__module__", "supcore.doubts")
