@@ -2,13 +2,20 @@
 
 - ``<!-- strongest: FOLDER -->`` has each network's error under its own SUPs, beside the strongest SUP of its column.
 - ``<!-- added: FOLDER -->`` has the error that the paper's corruptions add, on average.
+- ``<!-- starts: FOLDER -->`` has the SUPs that had two starts, and those that are the control's stripes at some phase.
 """
 
 import pandas as pd
+import torch
 
 from docs.extensions.stored_runs import STORED
+from supcore.attack.stripe.plain_stripes import draw_pattern
 from supcore.evaluation.columns import CLEAN, NO_CORRUPTION, NOISE
 from supcore.evaluation.labels import label, ordered
+from supcore.files.tensors import read_tensors
+
+PERIOD = 8  # px, of the control
+SAME = 90  # percent of the signs
 
 
 def _errors(folder: str, table: str) -> pd.DataFrame:
@@ -30,6 +37,29 @@ def strongest(folder: str) -> str:
         cells["own SUPs"] = " / ".join(f"{error:.1f}" for error in white_box)
         cells["strongest SUP"] = f"{winner['d1_mean']:.1f}"
         cells["its source"] = label(winner["source"])
+        printed.append(cells)
+    return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))
+
+
+def starts(folder: str) -> str:
+    """The validation D1 of each candidate in percent, and how many signs of the result are those of plain stripes."""
+    printed = []
+    for file in sorted((STORED / folder / "run/sups").glob("*/*/*/*/sup.safetensors")):
+        tiles, header = read_tensors(file)
+        signs = torch.stack((tiles["left"], tiles["right"])).sign()
+        shares = []
+        for offset in range(PERIOD):
+            stripes = draw_pattern({"period": PERIOD, "offset": offset}, signs.shape[2:], 1.0)
+            shares.append(100 * float((signs == stripes).double().mean()))
+        if "weights" not in header or ("start" not in header and max(shares) < SAME):
+            continue
+        cells = {"source": label(header["source"]), "ε": f"{header['epsilon']:g}"}
+        cells["seed"] = file.parent.name.removeprefix("seed")
+        for name in ("zero", "stripes", "refined stripes"):
+            score = f"{header['candidates'][name]:.1f}" if "start" in header else "-"
+            cells[name] = f"**{score}**" if header.get("start") == name else score
+        cells["equal signs (%)"] = f"{max(shares):.1f}"
+        cells["at offset"] = str(shares.index(max(shares)))
         printed.append(cells)
     return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))
 

@@ -25,7 +25,9 @@ def draw(folder: str, dataset: str, picture: str, left_out: tuple[str, ...] = ()
 
 def draw_distilled() -> None:
     """Draw the students' table beside the paper's, as the rule ``paper_figures`` does."""
-    run = Run(**claimed_run(plan_of(*RUNS["distilled"])))
+    plan = plan_of(*RUNS["distilled"])
+    print_run(plan.names)
+    run = Run(**claimed_run(plan))
     published = load_published(REPOSITORY / "resources/published")
     table = distilled_table(read_table(STORED / "distilled/transfer.csv"), run, published)
     save_figure(distilled_figure(table), [REPOSITORY / "docs/images/distilled_transfer.png"])

@@ -131,6 +131,7 @@ MAKERS = {
     "results": table,
     "crops": crops,
     "strongest": distilled_tables.strongest,
+    "starts": distilled_tables.starts,
     "added": distilled_tables.added,
     "weights": weights_table.table,
     "published": paper_tables.table,
