@@ -187,8 +187,9 @@ class Contest:
         return [index for index, reference in enumerate(references) if valid_pixels(reference).any()]
 
     def counts_for_newcomer(self, entry: Entry) -> bool:
-        """Whether a perturbation is of this run, or its header shows that it was optimized on other weights."""
-        if entry.source in (STRIPES, WHITE_BOX):
+        """Whether a perturbation is of this run, or its header shows that it was optimized on other weights or none."""
+        is_fixed = "pattern" in entry.header and "start" not in entry.header
+        if entry.source in (STRIPES, WHITE_BOX) or is_fixed:
             return True
         members = entry.header.get("ensemble")
         return all(map(self._is_other_network, members if isinstance(members, list) else [entry.header]))
