@@ -321,6 +321,8 @@ def set_state(classes: set[type], target: Any, state: Any) -> None:
         target.requires_grad_(False)
         target.data = _checked(state[0])
         target.requires_grad_(state[3] is True)
+    elif kind not in classes and isinstance(target, np.dtype) and state[1] in (target.str[0], "|"):
+        pass  # another library has allowed NumPy's own class, and this number needs no state
     elif kind not in classes and kind is not OrderedDict:
         raise ForbiddenError
     elif hasattr(kind, "__setstate__"):

@@ -176,8 +176,9 @@ class Schedule:
 def test_a_class_is_read_only_while_the_user_allows_it(read):
     schedule = Schedule()
     schedule.rate = 0.1
-    with torch.serialization.safe_globals([Schedule]):
+    with torch.serialization.safe_globals([Schedule, np.dtype]):
         assert read(saved(schedule, False)).rate == 0.1
+        assert read(saved(np.float32(1.5), True)) == 1.5
     with pytest.raises(SupError, match="Schedule in it could run code"):
         read(saved(schedule, False))
 
