@@ -117,7 +117,8 @@ class _Machine:
         elif name == "STACK_GLOBAL":
             stack.append(self._find(*self._take(2)))
         elif name in ("REDUCE", "NEWOBJ"):
-            stack.append(self._call(*self._take(2), is_new=name == "NEWOBJ"))
+            function, arguments = self._take(2)
+            stack.append(self._call(function, arguments, is_new=name == "NEWOBJ"))
         elif name == "BUILD":
             state = stack.pop()
             self._count(state if isinstance(state, tuple) else (state,))
@@ -168,7 +169,7 @@ class _Machine:
             raise ValueError("the arguments of a call are no tuple")
         self._count(arguments)
         if is_new and isinstance(function, type):
-            return function.__new__(function, *arguments)  # type: ignore[call-overload]
+            return function.__new__(function, *arguments)
         return function(*arguments)
 
     def _count(self, arguments: tuple[Any, ...]) -> None:

@@ -108,7 +108,7 @@ def _checked(tensor: Any) -> Tensor:
 
 
 def _parameter(tensor: Any = None, requires_grad: bool = True, _hooks: Any = None, state: Any = None) -> nn.Parameter:
-    parameter = nn.Parameter(None if tensor is None else _checked(tensor), requires_grad is True)
+    parameter = nn.Parameter(_empty_tensor() if tensor is None else _checked(tensor), requires_grad is True)
     _set_attributes(parameter, state)
     return parameter
 
@@ -167,7 +167,7 @@ def _encoded(text: str, encoding: str) -> bytes:
 
 
 def _bytearray(content: Any = b"", encoding: str | None = None) -> bytearray:
-    return _simple(bytearray, (bytes,), content if encoding is None else _encoded(content, encoding))  # type: ignore[no-any-return]
+    return _simple(bytearray, (bytes,), content if encoding is None else _encoded(content, encoding))
 
 
 def _layout(name: str) -> torch.layout:
@@ -189,7 +189,7 @@ class _NumberType:
         self.type = np.dtype(name)
 
     def __setstate__(self, state: Any) -> None:
-        if not isinstance(state[1], str) or state[1] not in ("<", ">", "|"):
+        if state[1] not in ("<", ">", "|"):
             raise ValueError("unknown byte order")
         self.type = self.type.newbyteorder(state[1])
 
@@ -326,7 +326,7 @@ def set_state(classes: set[type], target: Any, state: Any) -> None:
     elif kind not in classes and kind is not OrderedDict:
         raise ForbiddenError
     elif hasattr(kind, "__setstate__"):
-        kind.__setstate__(target, state)  # type: ignore[attr-defined]
+        kind.__setstate__(target, state)
     else:
         _set_attributes(target, state)
 
