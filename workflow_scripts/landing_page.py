@@ -13,7 +13,7 @@ from supcore.reporting.tabular.stored_tables import read_csv, read_records
 from supcore.reproduction.claims import CLAIM_COLUMNS, DETAIL_COLUMNS, FURTHER_COLUMNS
 from supcore.reproduction.comparison import COLUMNS
 from supcore.running.provenance import code_version
-from supcore.studies import make_study
+from supcore.studies.transfer import Transfer
 from supcore.workflow.jobs.job import job
 
 with job(snakemake):
@@ -53,7 +53,7 @@ with job(snakemake):
         scenes=scenes,
         pictures=pictures,
         resists=resists,
-        failed_attacks=make_study(*params.transfer).failed_attacks(transfer),
+        failed_attacks=Transfer(*params.transfer).failed_attacks(transfer),
         tables=params.tables,
         figures=params.figures,
         folder=str(folder),

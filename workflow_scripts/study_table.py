@@ -8,6 +8,7 @@ from supcore.reporting.statistics.summary import write_csv
 from supcore.reporting.tabular.latex_tables import to_latex
 from supcore.reporting.tabular.printed_tables import document, to_markdown
 from supcore.studies import make_study
+from supcore.studies.transfer import Transfer
 from supcore.workflow.jobs.job import job
 from supcore.workflow.jobs.tables import (
     mark_other_weights,
@@ -38,7 +39,7 @@ with job(snakemake) as running:
     # Warnings of the jobs that made the records, to print below the table.
     running.repeat_warnings([Path(file).with_suffix(".json") for file in files.records])
     warn_of_precisions(running, files.records)
-    if study.name == "transfer":
+    if isinstance(study, Transfer):
         running.settings["failed_attacks"] = study.failed_attacks(table)
         for warning in running.settings["failed_attacks"]:
             running.warn(warning)
