@@ -20,6 +20,8 @@ datasets:
     layout_options: {disparity: disp_noc_0}
     splits:
       history: ["000002_10"]  # selects nothing
+      # A third of the frames for choosing, which config/distilled.yaml lists.
+      choosing: ["000001_10", "000009_10", "000015_10", "000021_10", "000027_10", "000035_10", "000151_10", "000157_10"]
       test: [
         "000004_10", "000005_10", "000007_10", "000008_10", "000010_10", "000011_10", "000013_10", "000014_10",
         "000016_10", "000017_10", "000019_10", "000020_10", "000022_10", "000023_10", "000025_10", "000026_10",
@@ -69,9 +71,10 @@ sups:
   sources:
     psmnet: {}
     aanet_distilled: {}
-    deeppruner_distilled: {}
+    deeppruner_distilled: {second_start: true, validation: {dataset: kitti2015, split: choosing}}
     design_distilled: {}
     psmnet_distilled: {epsilons: [0.02]}
+    horizontal_stripes: {pattern: {period: 8, offset: 1}}  # what AANet's SUP at 0.005 has found
 
 evaluation:
   datasets:
