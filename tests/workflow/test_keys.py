@@ -130,7 +130,7 @@ def configuration(position, keys):
     splits = {"all": ":", "some": ":2"}
     config["datasets"] = {"streets": {"layout": "pairs", "root": "streets", "splits": splits}}
     if "second_start" in of_sources:  # which reported pairs may not choose
-        config["datasets"]["others"] = {"layout": "synthetic", "scene": "things", "splits": {"all": 1}}
+        config["datasets"]["others"] = {"layout": "pairs", "root": "others", "splits": {"all": ":"}}
     psmnet = config["networks"]["psmnet"]
     psmnet["weights"]["other"] = psmnet["weights"]["demo"].copy()
 
@@ -195,14 +195,15 @@ class Finished:
         self.targets = [TABLE]
         for path, names in zip((SUP, WEIGHTS, FINETUNED), keys, strict=True):
             self.targets += [result(path, name) for name in names]
-        shutil.copytree(REPOSITORY / "resources/streets", workspace.folder / "streets")
-        self.list_pairs(config["datasets"]["streets"])
+        for name, dataset in config["datasets"].items():
+            shutil.copytree(REPOSITORY / "resources/streets", workspace.folder / name)
+            self.list_pairs(dataset, name)
         self.mark(config)
 
-    def list_pairs(self, dataset):
+    def list_pairs(self, dataset, name="streets"):
         """Do what the rule index_dataset does."""
         for split in dataset["splits"]:
-            path = self.workspace.folder / f"results/manifests/streets/{split}.csv"
+            path = self.workspace.folder / f"results/manifests/{name}/{split}.csv"
             path.parent.mkdir(parents=True, exist_ok=True)
             with contextlib.chdir(self.workspace.folder):
                 write_manifest(path, listed_pairs(dataset, split, {}).rows)
