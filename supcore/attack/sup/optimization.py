@@ -74,8 +74,8 @@ def optimize_sup(
         network: the network to attack, or several to attack together. The validation averages over them.
         perturbation: zero, or a SUP to start from.
         training: pairs; their ground truth is not used.
-        validation: pairs with ground truth, for the history and for ``selection="best"``. They also choose among the
-            candidates of a second start, without ground truth by the clean predictions.
+        validation: pairs with ground truth, for the history and for ``selection="best"``. With a second start, these
+            pairs choose the result; if they have no ground truth, the error against clean predictions counts.
         options: see :class:`~supcore.attack.options.SupOptions`.
         checkpoint: file for unfinished work.
         clean: each network's clean predictions of all training pairs, float32 N×1×H×W; None predicts in every step.
@@ -204,7 +204,9 @@ def _start_from_stripes(
         The pattern, and the two candidates by name, each as 2×3×h×w tiles with the number of its steps.
     """
     batches = ordered_batches(len(training), options)[:REFINING_STEPS]
-    indices = [index for batch in batches for index in batch]
+    indices: list[int] = []
+    for batch in batches:
+        indices += batch
     pattern = choose_stripes(networks, sup, training, indices, options, done.errors, save)
     stripes = draw_pattern(pattern, sup.size, sup.epsilon)
 
