@@ -13,6 +13,7 @@ from supcore.running.seeding import derived_seed
 from supcore.sup_names import tile_size
 from supcore.workflow.jobs.clean_predictions import stored_predictions
 from supcore.workflow.jobs.device import prepare_device
+from supcore.workflow.jobs.first_start import finished_first_start
 from supcore.workflow.jobs.job import job, job_identity
 from supcore.workflow.jobs.networks import load_network
 from supcore.workflow.jobs.pairs import read_pairs
@@ -92,6 +93,7 @@ with job(snakemake) as running:
         clean=clean_predictions or None,
         identity=identity,
         progress=report,
+        finished=finished_first_start(running),
     )
 
     missing_snapshots = sorted(set(options.snapshot_steps) - set(result.snapshots))

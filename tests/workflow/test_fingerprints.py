@@ -174,6 +174,25 @@ def test_an_absent_data_set_keeps_its_hash_unless_other_frames_are_chosen(projec
 
 
 @pytest.mark.promise
+def test_a_second_start_takes_the_finished_sup_as_its_first_and_gives_the_same_bytes(project, tmp_path):
+    def run(each, **keys):
+        each.more = {}
+        config = each.config()
+        config["datasets"]["mine"]["splits"]["choosing"] = "3:"
+        config["sups"] |= {"second_start": True, "validation": {"dataset": "mine", "split": "choosing"}, **keys}
+        each.more = config
+        return optimized(each.make(SUP))
+
+    fresh = Project(tmp_path / "fresh")
+    assert (run(project), run(fresh)) == (set(), {0.02})
+    for name in ("sup.safetensors", "history.csv", "snapshots.safetensors"):
+        file = SUP.replace("sup.safetensors", name)
+        assert project.read(file) == fresh.read(file)
+    assert json.loads(project.read(RECORD))["settings"]["first_start"]["seconds"] > 0
+    assert run(project, steps=2) == {0.02}
+
+
+@pytest.mark.promise
 def test_a_stale_result_from_the_future_is_made_again(project):
     for path in [*(project.folder / SUP).parent.iterdir(), project.folder / WORK[-1]]:
         os.utime(path, (0, time.time() + 10**5))

@@ -63,6 +63,7 @@ def optimize_sup(
     clean: Sequence[np.ndarray] | None = None,
     identity: Mapping[str, Any] | None = None,
     progress: Callable[[int, Row], None] | None = None,
+    finished: tuple[StereoPerturbation, SupResult] | None = None,
 ) -> SupResult:
     """Optimize ``perturbation`` in place and set its ``train_step``.
 
@@ -81,6 +82,8 @@ def optimize_sup(
         clean: each network's clean predictions of all training pairs, float32 N×1×H×W; None predicts in every step.
         identity: plain values that the result also depends on, such as the version of the code.
         progress: called after every step with its number and the latest row of the history.
+        finished: the SUP and the result of the same call without a second start, with ``selection="last"``. Its steps
+            are not taken again; only its last validation is repeated, since the pairs for that may be others.
 
     Raises:
         SupError: there are no training pairs, no validation pair for ``best`` has ground truth, the disparity of
@@ -118,6 +121,14 @@ def optimize_sup(
     snapshot_steps = {min(step, step_count) for step in options.snapshot_steps}
     state = OptimizationState(attack, options, job, snapshot_steps)
     finished_steps = state.resume(checkpoint)
+    if finished is not None and finished_steps < step_count:
+        earlier_sup, earlier = finished
+        perturbation.left = earlier_sup.left
+        perturbation.right = earlier_sup.right
+        with evaluation_mode(*networks):
+            state.history = [*earlier.history[:-1], earlier.history[-1] | validator(perturbation)]
+        state.snapshots = {step: torch.stack((sup.left, sup.right)) for step, sup in earlier.snapshots.items()}
+        finished_steps = step_count
     if isinstance(attack, TwoStageAttack):
         attack.finished_steps = finished_steps
     device = networks[0].device

@@ -1,0 +1,48 @@
+"""Take the first start of a SUP from the finished SUP that it replaces, so that a second start adds only its own work."""
+
+from collections.abc import Mapping
+from typing import Any
+
+import pandas as pd
+
+from supcore.attack.sup.optimization import SupResult
+from supcore.attack.sup.snapshots import load_snapshots
+from supcore.files import read_json, sha256
+from supcore.perturbation import StereoPerturbation
+from supcore.workflow.jobs.job import Job
+
+
+def finished_first_start(running: Job) -> tuple[StereoPerturbation, SupResult] | None:
+    """The replaced SUP of a job of ``train_sup``, if it lacks only the second start; see ``optimize_sup``.
+
+    The provenance of the job then says in ``first_start`` where that SUP was made, and in how many seconds.
+    """
+    assert running._making is not None
+    present = running._making.fingerprint()
+    attack = dict(present["settings"]["attack"])
+    if not attack.pop("second_start", False) or attack["selection"] != "last":
+        return None
+    wanted = present | {"settings": present["settings"] | {"attack": attack}}
+
+    for folder, earlier in running._making.replaced():
+        table = folder / "history.csv"
+        snapshots = folder / "snapshots.safetensors"
+        if _decisive(earlier) != _decisive(wanted) or not (table.is_file() and snapshots.is_file()):
+            continue
+        if [[sha256(table)], [sha256(snapshots)]] != [earlier["outputs"]["history"], earlier["outputs"]["snapshots"]]:
+            continue
+        history = pd.read_csv(table).to_dict("records")
+        # Only the last row can be measured again on other pairs.
+        if len(history) > 1 and earlier["inputs"] != present["inputs"]:
+            continue
+        provenance = read_json(folder / "sup.json")
+        running.settings["first_start"] = {key: provenance.get(key) for key in ("device", "git_commit", "seconds")}
+        running.log.info("the first start is the finished SUP in %s", folder)
+        return StereoPerturbation.load(folder / "sup.safetensors"), SupResult(history, load_snapshots(snapshots))
+    return None
+
+
+def _decisive(fingerprint: Mapping[str, Any]) -> list[Any]:
+    """The part of a fingerprint that decides the tiles after the last step."""
+    inputs = fingerprint["inputs"] | {"validation_manifest": None}
+    return [fingerprint["settings"], inputs, fingerprint.get("opened", {})]
