@@ -28,6 +28,7 @@ SUPS = "results/sups/{}/trained/tile16_eps0.02/seed0"
 SUP, WEIGHTS = f"{SUPS.format('own')}/sup", "results/weights/own/{}.safetensors"
 EVALUATION, TRANSFER = "results/evaluations/things/own/trained", "results/tables/transfer.csv"
 WITH_A_FILE_PER_SOURCE = ["2a12016", "f9c89cd", "f40571a"]
+BEFORE_FINGERPRINTS = ["45200deb", "124fd536", "6019e7b7", "088b2c62", "b26a94f2", "9171a4e5"]
 UNFINISHED_LOGS = ["train_sup/unfinished/trained/tile16_eps0.02_seed0.log", "train_stereo/own/unfinished.log"]
 
 
@@ -46,9 +47,7 @@ def finished_jobs(said):
     return Counter(re.findall(r"^Finished jobid: \d+ \(Rule: (\w+)\)", said, re.MULTILINE))
 
 
-@pytest.fixture(
-    params=[*WITH_A_FILE_PER_SOURCE, "45200deb", "124fd536", "6019e7b7", "088b2c62", "b26a94f2", "9171a4e5", "151dff67"]
-)
+@pytest.fixture(params=[*WITH_A_FILE_PER_SOURCE, *BEFORE_FINGERPRINTS, "151dff67", "c262f344"])
 def release(request, tmp_path, monkeypatch):
     """The name of a release; the working directory is one that it has left."""
     with tarfile.open(STORED / f"{request.param}.tar.xz") as archive:
@@ -125,11 +124,7 @@ def test_runs_go_on(release, tmp_path):
 
 
 @pytest.mark.workflow
-@pytest.mark.parametrize(
-    "release",
-    [*in_ci("45200deb", "124fd536", "6019e7b7", "088b2c62", "b26a94f2", "9171a4e5"), "151dff67"],
-    indirect=True,
-)
+@pytest.mark.parametrize("release", [*in_ci(*BEFORE_FINGERPRINTS, "151dff67"), "c262f344"], indirect=True)
 def test_a_run_with_one_file_for_all_sources_only_finishes_what_it_has_begun(release, tmp_path):
     finished = [f"{SUP}.safetensors", f"{EVALUATION}/clean.csv"]
     workspace = Workspace(tmp_path)
@@ -211,3 +206,12 @@ def test_errors_of_a_release_outlast_their_predictions_and_weights(release, tmp_
     said = workspace.make(f"{EVALUATION}/perturbed.csv", config=["stored.yaml", "more.yaml"])
     assert finished_jobs(said) == {"train_sup": 1, "evaluate_perturbed": 1}
     assert "own: 2 perturbations, 1 of them measured before" in said
+
+
+@pytest.mark.workflow
+@pytest.mark.parametrize("release", in_ci("c262f344"), indirect=True)
+def test_cells_keep_their_names(release, tmp_path):
+    for file in Path(EVALUATION).glob("perturbed.*"):
+        file.unlink()
+    said = Workspace(tmp_path).make(f"{EVALUATION}/perturbed.csv", config="stored.yaml")
+    assert said.count("1 perturbations, 1 of them measured before") == 2
