@@ -16,6 +16,7 @@ conda: "envs/planning.yaml"
 try:
     import supcore.workflow.config.configuration
     from supcore.files.package_files import SHIPPED, resolve_path
+    from supcore.workflow.launch.preparation import Preparation
     from supcore.workflow.snakemake_internals import Invocation, untested_version
 except ModuleNotFoundError as error:
     raise WorkflowError(
@@ -94,12 +95,14 @@ rule all:
 
 
 include: f"{TOP}/rules/earlier.smk"
-include: f"{TOP}/rules/preparation.smk"
 
 
 CALL.apply_site_resources(uses_gpus=bool(GPUS))
-CALL.after_planning(after_planning)
+
+# Beside the jobs: checks, downloads before the first job, and messages.
+PREPARATION = Preparation(CALL, PLANNER, STUDIES, kept_errors, CLASS_MAPS)
+CALL.after_planning(PREPARATION.after_planning)
 
 
 onstart:
-    before_jobs()
+    PREPARATION.before_jobs()

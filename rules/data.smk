@@ -20,6 +20,7 @@ rule render_scenes:
     resources:
         runtime=lambda wc, attempt: 60 * attempt,
     params:
+        result=kind("rendered pairs"),
         versions=versions("images"),
         kind=lambda wc: config["datasets"][wc.dataset].get("scene"),
         split=lambda wc: in_order(rendered_split(wc)),
@@ -47,6 +48,7 @@ rule export_motorcycle:
     conda:
         "../envs/jobs.yaml"
     params:
+        result=kind("rendered pairs"),
         versions=versions("images"),
         # Not a checkpoint, but the place of a lock: only one run at a time makes these images.
         checkpoint=lambda wc, output: f"{SHARED}/checkpoints/export_motorcycle/{wc.dataset}/{wc.split}.pt",
@@ -78,6 +80,7 @@ rule export_oak_d:
     conda:
         "../envs/jobs.yaml"
     params:
+        result=kind("downloaded pairs"),
         versions=versions("images"),
         frames=lambda wc: config["datasets"][wc.dataset]["splits"][wc.split],
         places=lambda wc, output: {"registry": config["weights_registry"]},
@@ -104,6 +107,7 @@ rule download_dataset:
     conda:
         "../envs/jobs.yaml"
     params:
+        result=kind("downloaded data set"),
         layout=lambda wc: config["datasets"][wc.dataset]["layout"],
         places=lambda wc, output: {
             "root": PLAN.named_root(wc.dataset),
@@ -134,6 +138,7 @@ rule index_dataset:
     resources:
         runtime=lambda wc, attempt: 60 * attempt,
     params:
+        result=kind("listed pairs"),
         versions=versions("images"),
         # In place of these two, the fingerprint has the contents of the pairs that they lead to.
         entry=lambda wc, output: PLAN.dataset_entry(wc.dataset),
@@ -154,6 +159,7 @@ rule download_class_maps:
     conda:
         "../envs/jobs.yaml"
     params:
+        result=lambda wc, output: kind("downloaded class maps"),
         places=lambda wc, output: {"registry": config["weights_registry"]},
     script:
         "../workflow_scripts/download_class_maps.py"

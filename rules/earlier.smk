@@ -75,6 +75,7 @@ rule predict_training:
         mem_mb=lambda wc, attempt: 8000 * attempt,
         runtime=lambda wc, attempt: 720 * attempt,
     params:
+        result=kind("predictions"),
         settings=settings("device", "deterministic", "threads", "image_size"),
         networks=lambda wc: [PLAN.built(wc.network, wc.weights)],
         versions=versions("images", "networks"),

@@ -29,6 +29,7 @@ rule benchmark_network:
         mem_mb=lambda wc, attempt: 8000 * attempt,
         runtime=lambda wc, attempt: 120 * attempt,
     params:
+        result=kind("errors"),
         settings=lambda wc: settings(
             "device", "deterministic", "threads", "image_size", dataset=wc.dataset
         ),
@@ -135,6 +136,7 @@ rule landing_page:
     conda:
         "../envs/jobs.yaml"
     params:
+        result=kind("summary"),
         versions=versions("figures"),
         featured=[scene | PLAN.strongest_sup(scene["source"]) for scene in FEATURED],
         attacked=PLAN.names,

@@ -1,7 +1,7 @@
 # Tables and figures of the studies, beside the paper's numbers. PLAN, STUDIES and all functions are in common.smk.
 #
-# The params `versions` and `own_code` are not for the scripts. They change with the code behind a result, and then
-# Snakemake runs its job again.
+# The params `versions` and `own_code` are not for the scripts. A version is raised by hand if a result changes,
+# and `own_code` has hashes of a user's code. Either makes the job run again.
 
 # The pairs that SUPs and networks were made from, by what they were used for, and the pairs that results are reported
 # on.
@@ -48,6 +48,7 @@ rule find_overlap:
     resources:
         runtime=lambda wc, attempt: 60 * attempt,
     params:
+        result=kind("view of pairs"),
         versions=versions("overlap"),
         roles=list(USED_PAIRS),
         reported=REPORTED_PAIRS,
@@ -71,6 +72,7 @@ use rule find_overlap as find_transfer_overlap with:
     benchmark:
         "<benchmarks>/tables/transfer_overlap.tsv"
     params:
+        result=kind("view of pairs"),
         versions=versions("overlap"),
         roles=list(USED_PAIRS),
         reported=TRANSFER_PAIRS,
@@ -113,6 +115,7 @@ rule study_table:
         mem_mb=lambda wc, attempt: 4000 * attempt,
         runtime=lambda wc, attempt: 60 * attempt,
     params:
+        result=kind("table"),
         versions=versions("tables"),
         own_code=lambda wc: STUDIES.own_code(wc.study),
         names=PLAN.names,
@@ -164,6 +167,7 @@ for study, figures in STUDIES.figures.items():
         conda:
             "../envs/jobs.yaml"
         params:
+            result=kind("summary"),
             versions=versions("figures"),
             names=PLAN.names,
             miniatures=MINIATURES,
@@ -211,6 +215,7 @@ rule paper_comparison:
     conda:
         "../envs/jobs.yaml"
     params:
+        result=kind("summary"),
         versions=versions("tables"),
         own_code=STUDIES.own_code(*STUDIES.by_name),
         studies=settings_of(*STUDIES.by_name),
@@ -284,6 +289,7 @@ rule paper_figures:
     conda:
         "../envs/jobs.yaml"
     params:
+        result=kind("summary"),
         versions=versions("figures"),
         plots=PLOTS,
         names=PLAN.names,
@@ -336,6 +342,7 @@ rule training_curves:
     conda:
         "../envs/jobs.yaml"
     params:
+        result=kind("summary"),
         versions=versions("figures"),
         names=PLAN.names,
         miniatures=MINIATURES,

@@ -18,6 +18,7 @@ rule bundled_weights:
     conda:
         "../envs/jobs.yaml"
     params:
+        result=kind("user's weights"),
         versions=versions("networks"),
         network=lambda wc: PLAN.built(wc.network, wc.weights),
         places=lambda wc, output: {"file": weights_entry(wc)["bundled"]},
@@ -49,6 +50,7 @@ rule download_weights:
     conda:
         "../envs/jobs.yaml"
     params:
+        result=kind("downloaded weights"),
         # If the entry in the registry changes, or a user's file that it names, Snakemake downloads again.
         content=lambda wc: released_weights_entry(wc).plain(),
         own_content=own_checkpoint,
@@ -88,6 +90,7 @@ rule released_weights:
     conda:
         "../envs/jobs.yaml"
     params:
+        result=kind("converted weights"),
         versions=versions("networks"),
         network=lambda wc: PLAN.built(wc.network, wc.weights),
         parameters=lambda wc: released_weights_entry(wc).parameters,
@@ -126,6 +129,7 @@ rule train_stereo:
         mem_mb=lambda wc, attempt: 8000 * recipe(wc)["processes"] * attempt,
         runtime=4320,
     params:
+        result=kind("training"),
         settings=settings("device", "deterministic", "threads", "seed"),
         network=lambda wc: PLAN.built(wc.network, wc.weights, trains=True),
         training=training_recipe,
@@ -165,6 +169,7 @@ rule finetune_stereo:
         mem_mb=lambda wc, attempt: 8000 * recipe(wc)["processes"] * attempt,
         runtime=1440,
     params:
+        result=kind("training"),
         settings=lambda wc: settings(
             "device",
             "deterministic",
@@ -216,6 +221,7 @@ rule untrained_weights:
     conda:
         "../envs/jobs.yaml"
     params:
+        result=kind("converted weights"),
         versions=versions("networks"),
         seed=config["seed"],
         network=lambda wc: PLAN.built(wc.network, wc.weights),

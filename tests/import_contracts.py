@@ -22,7 +22,10 @@ class _WithLines(Contract):
 
 
 class PrivateToPackage(_WithLines):
-    """A module or name with an underscore is imported only by files in its own folder, and by ``supcore.earlier``."""
+    """A module or name with an underscore is imported only by files in its own folder, and by ``supcore.earlier``.
+
+    A package with an underscore also serves the packages beside it.
+    """
 
     def violations(self, graph):
         for folder in FOLDERS:
@@ -36,10 +39,12 @@ def foreign_private_paths(file):
     for source, names, module in IMPORT.findall(file.read_text(encoding="utf-8")):
         names = re.findall(r"(\w+)(?: as \w+)?", re.sub("#.*", "", names))
         for path in [module] if module else [f"{source}.{name}" for name in names]:
-            above, underscore, _ = re.sub(r"\.__", ".", path).partition("._")
+            above, underscore, rest = re.sub(r"\.__", ".", path).partition("._")
             place = Path(*above.split("."))
             package = place if place.is_dir() else place.parent
-            if underscore and package != file.parent:
+            private, _, inside = rest.partition(".")
+            is_shared = (package / f"_{private}").is_dir() and file.is_relative_to(package) and "._" not in f".{inside}"
+            if underscore and package != file.parent and not is_shared:
                 yield path
 
 

@@ -4,6 +4,8 @@ The errors under each perturbation are kept in a file of their own, so that a la
 """
 
 from collections import defaultdict
+from functools import cache
+from itertools import zip_longest
 
 from supcore.evaluation.columns import NOISE
 from supcore.evaluation.conditions import Condition, noise, universal
@@ -19,24 +21,31 @@ from supcore.workflow.jobs.job import job
 from supcore.workflow.jobs.kept_records import KeptRecords
 
 
-def load_perturbation(name, file):
-    """The SUP in a file, or random noise, which has none."""
+def load_perturbation(name):
+    """A SUP from its file, or random noise, which has none."""
     source, size, epsilon, seed = name
     if source == NOISE:
         settings = snakemake.params.settings
         return noise(settings["seed"], tuple(settings["image_size"]), size, epsilon, seed)
-    return StereoPerturbation.load(file)
+    return StereoPerturbation.load(files[name])
 
 
-def measure(target, perturbations):
-    """Errors of every image under each perturbation, in one pass over the images."""
+@cache
+def target():
+    """The network and its pairs, which are loaded only if there is something to measure."""
+    return load_target(snakemake, device)
+
+
+def measure(names):
+    """Errors of every image under some perturbations of one source, in one pass over the images."""
     conditions = []
-    for (source, size, epsilon, seed), perturbation in perturbations.items():
-        conditions.append(Condition(source, size, epsilon, str(seed), universal(perturbation)))
-    records = evaluate(target, conditions).groupby(["size", "epsilon", "seed"])
+    for name in names:
+        source, size, epsilon, seed = name
+        conditions.append(Condition(source, size, epsilon, str(seed), universal(load_perturbation(name).to(device))))
+    records = evaluate(target(), conditions).groupby(["size", "epsilon", "seed"])
 
     tables = {}
-    for name in perturbations:
+    for name in names:
         _, size, epsilon, seed = name
         tables[name] = records.get_group((size, epsilon, str(seed)))
     return tables
@@ -45,47 +54,24 @@ def measure(target, perturbations):
 with job(snakemake) as running:
     device = prepare_device(snakemake, running)
     running.settings["sup_precisions"] = sup_precisions(snakemake.input.sups)
-    kept = KeptRecords(snakemake, running)
-    target = None  # the network and its pairs, loaded when there is something to measure
 
     # A perturbation is named by its source, size, epsilon and seed. The files of the SUPs have the same order as their
     # names; noise comes last and has no file.
     names = [tuple(name) for name in snakemake.params.perturbations]
-    files = dict(zip(names, snakemake.input.sups, strict=False))
-    names_by_source = defaultdict(list)
-    for name in names:
-        names_by_source[name[0]].append(name)
-
-    tables = {}  # the errors under each perturbation, as CSV
+    files = dict(zip_longest(names, snakemake.input.sups))
+    files_by_source: dict[str, dict] = defaultdict(dict)
     train_steps = {}
-    for source, names_of_source in names_by_source.items():
-        new = {}
-        for name in names_of_source:
-            _, size, epsilon, seed = name
-            perturbation = load_perturbation(name, files.get(name))
-            train_steps[source, size, float(epsilon), seed] = perturbation.train_step
-            known = kept.read(name, files.get(name))
-            if known is None:
-                new[name] = perturbation.to(device)
-            else:
-                tables[name] = known
+    for name, file in files.items():
+        source, size, epsilon, seed = name
+        files_by_source[source][name] = file
+        train_steps[source, size, float(epsilon), seed] = load_perturbation(name).train_step
 
-        if new:
-            if target is None:
-                target = load_target(snakemake, device)
-            for name, records in measure(target, new).items():
-                tables[name] = kept.write(name, files.get(name), records)
+    # The errors, of which only new ones are measured.
+    kept = KeptRecords(snakemake, running)
+    for files_of_source in files_by_source.values():
+        kept.complete(files_of_source, measure)
+    write_text(snakemake.output.records, kept.table(names))
 
-        count = len(names_of_source)
-        running.log.info("%s: %d perturbations, %d of them measured before", source, count, count - len(new))
-
-    # The rows of all tables, below the header that they have in common.
-    header, _, _ = tables[names[0]].partition("\n")
-    text = f"{header}\n"
-    for name in names:
-        _, _, rows = tables[name].partition("\n")
-        text += rows
-    write_text(snakemake.output.records, text)
-
+    # The same in the text format of the paper's code.
     records = read_records([snakemake.output.records])
     write_text(snakemake.output.text, validation_text(records, train_steps))

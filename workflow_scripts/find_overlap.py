@@ -5,9 +5,10 @@ from collections import defaultdict
 import pandas as pd
 
 from supcore.data.manifest import read_manifest
-from supcore.data.overlap import COLUMNS, overlap_row, overlap_table, stated_overlap
+from supcore.data.overlap import COLUMNS, overlap_row, stated_overlap
 from supcore.files import atomic_path
 from supcore.workflow.jobs.job import job
+from supcore.workflow.jobs.overlaps import compared_pairs
 from supcore.workflow.planning.overlap import FOR_OTHER_SPLITS
 
 
@@ -48,7 +49,7 @@ with job(snakemake) as running:
     reported = read_manifests(params.reported, snakemake.input.reported)
 
     # Frames in both, then frames that released weights and SUPs have seen. For those, the release says which.
-    rows = overlap_table(used, reported)
+    rows = compared_pairs(snakemake, running, used, reported)
     rows = [row for row in rows if row["role"] != f"{FOR_OTHER_SPLITS} ({row['reported']})"]
     for role, name, frames in params.stated:
         rows.append(stated_overlap(role, name, reported[name], frames))
@@ -61,7 +62,7 @@ with job(snakemake) as running:
                 "warning: %d frames of %s are also used for %s", row["shared"], row["reported"], row["role"]
             )
 
-    table = pd.DataFrame(rows, columns=COLUMNS)
+    table = pd.DataFrame(rows, columns=COLUMNS).astype({"shared": "Int64", "share": float})
     table["examples"] = [" ".join(row["examples"]) for row in rows]
     with atomic_path(snakemake.output.table) as temporary:
         table.to_csv(temporary, index=False, float_format="%.6f", lineterminator="\n")

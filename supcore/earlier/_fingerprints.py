@@ -1,21 +1,26 @@
 """Read the fingerprint of a result from a record of 0.7.0, or from the provenance of an earlier release."""
 
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from functools import cache
 from pathlib import Path
 from typing import Any
 
-from supcore.files import read_json, sha256
+from supcore._store.contents import SCRATCH, Contents
+from supcore._store.copies import Copy
+from supcore._store.kind import Kind
+from supcore._store.record import Hashes, Record
+from supcore._store.result import Result
+from supcore.files import read_json, sha256, write_json
 from supcore.files.package_files import resolve_path
 from supcore.imports.own_sources import own_sources
 from supcore.networks.registry import is_onnx_file, is_own
 from supcore.running.fingerprint import fingerprint_of
 from supcore.running.provenance import read_provenance
-from supcore.workflow.fingerprints._contents import Contents, is_manifest
-from supcore.workflow.fingerprints._record import Hashes, Record, Result, selection_of
+from supcore.workflow._kinds.networks import networks_of
+from supcore.workflow._kinds.pairs import read_pairs, selection_of
 
 _FORMAT = 3  # or an earlier one
 # What releases that did not record these settings have used.
@@ -25,10 +30,10 @@ _HABITS = re.compile(r"def (train|eval)\(self|loralib|levit|tiny_?vit|\.cuda\(|\
 
 
 def read_earlier_record(
-    todays: Callable[..., Record | None], result: Result, contents: Contents, file: Path | None = None
+    todays: Callable[..., Record | None], kind: Kind, result: Result, contents: Contents, file: Path | None = None
 ) -> Record | None:
-    """Adapts ``Result.recorded``. What an earlier release has not recorded is taken to be as it is today."""
-    record = todays(result, contents, file)
+    """Adapts ``StereoKind.read``. What an earlier release has not recorded is taken to be as it is today."""
+    record = todays(kind, result, contents, file)
     if record is not None:
         return _of_format_5(result, record) if record.format == 5 else record
     if not result.has_provenance:
@@ -40,15 +45,36 @@ def read_earlier_record(
         return None
 
 
+def offer_earlier_download(
+    todays: Callable[..., Iterator[Copy]], kind: Kind, result: Result, present: Record, *others: Any, **options: Any
+) -> Iterator[Copy]:
+    """Adapts ``StereoKind.further_copies``. Up to 0.7.0, the checkpoint behind fine-tuned weights had their name."""
+    yield from todays(kind, result, present, *others, **options)
+    folder = Path(result.name).parent
+    earlier = Path(f"{folder}.checkpoint")
+    if Path(result.name).name != "pretrained.checkpoint" or not earlier.is_file():
+        return
+    digest = sha256(earlier)
+    if digest.startswith(_expected_hash(result)):
+        record = SCRATCH / "earlier" / f"{digest}.json"
+        write_json(record, {"fingerprint": replace(present, outputs={"files": [digest]}).stored_form()})
+        yield Copy(earlier.parent, {str(result.record_file): str(record), result.name: str(earlier)}, is_foreign=True)
+
+
+def _expected_hash(download: Result) -> str:
+    """How the hash of a download begins, as far as that is known."""
+    return str(download.params.get("own_content") or download.places.get("places", {}).get("sha256") or "")
+
+
 def _of_format_5(result: Result, record: Record) -> Record:
     """Clean predictions were an input then, and the overlap of frames belonged to the stage of tables."""
     if "predictions" in record.inputs and "predictions" not in result.inputs:
-        for errors, digest in zip(result.clean_errors, record.inputs.pop("predictions"), strict=False):
+        for errors, digest in zip(result.followed, record.inputs.pop("predictions"), strict=False):
             with suppress(OSError, ValueError, LookupError):
                 clean = read_json(Path(errors).with_suffix(".json"))["fingerprint"]
                 if clean["outputs"]["predictions"] != [digest]:
                     record.settings["clean predictions"] = digest
-        record.opened = result.opened_hashes() | record.opened
+        record.opened = result.kind.opened(result) | record.opened
     if result.rule.endswith("overlap") and record.settings.get("versions", {}).get("tables") == 8:
         record.settings["versions"] = {}
     return record
@@ -56,8 +82,7 @@ def _of_format_5(result: Result, record: Record) -> Record:
 
 def _of_download(result: Result, contents: Contents) -> Record | None:
     """Downloads had no record, and their address may be dead by now. One is kept unless its hash is known to differ."""
-    expected = result.params.get("own_content") or result.places.get("sha256") or ""
-    if result.unfinished_mark.exists() or not (contents.of(result.name) or "").startswith(expected):
+    if result.unfinished_mark.exists() or not (contents.of(result.name) or "").startswith(_expected_hash(result)):
         return None
     return replace(result.present(contents), format=_FORMAT)
 
@@ -78,7 +103,7 @@ def _of_provenance(result: Result, provenance: Mapping[str, Any], contents: Cont
     shorter, longer = sorted([provenance["settings"]["rule"], result.rule], key=len)
     if shorter not in longer and result.outputs.keys() & {"weights", "sup", "manifest"}:
         record.settings["rule"] = provenance["settings"]["rule"]
-    if result.lists_pairs:
+    if result.kind.is_listing:
         record.settings["pairs"] = contents.of(result.name)
         if "entry" in params:
             record.selection = selection_of(params["entry"], params["layout_options"], result.wildcards["split"])
@@ -141,7 +166,7 @@ def _inputs(result: Result, provenance: Mapping[str, Any], present: Hashes, cont
             continue
         inputs[name] = [file.get("sha256") for file in stored[name]]
         for number, (file, path) in enumerate(zip(stored[name], result.inputs[name], strict=False)):
-            if is_manifest(path):
+            if contents.readers.get(path) is read_pairs:
                 inputs[name][number] = _pairs(file, path, changed_pairs, contents)
                 pairs.append(inputs[name][number] or "")
             elif path.endswith(".safetensors"):
@@ -181,7 +206,7 @@ def _mark_corrections(result: Result, record: Record, release: str) -> None:
 
     Their errors are measured again. SUPs and weights take hours and were right for most networks, so they get a doubt.
     """
-    names = [network["architecture"] for network in result.networks]
+    names = [network["architecture"] for network in networks_of(result)]
     corrected = [name for name in names if _was_corrected(name, release)]
     if corrected and result.outputs.keys() & {"weights", "sup"}:
         record.doubt = f"was made by version {release}, which ran some networks like {corrected[0]} wrongly"

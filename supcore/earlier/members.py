@@ -1,9 +1,13 @@
-"""Methods and attributes that classes had in 0.2.0, for the decorator ``earlier_members``."""
+"""Methods and attributes that classes had in earlier releases, for the decorator ``earlier_members``."""
 
 import time
 from collections.abc import Iterator
 from functools import cached_property
+from pathlib import Path
 from typing import Any
+
+from supcore._store.shelf import duplicate
+from supcore.files.package_files import resolve_path
 
 _LONGEST_WAIT = 30  # seconds
 
@@ -33,3 +37,21 @@ class EarlierValidator:
         import torch
 
         return [list(torch.tensor(target.clean_predictions, device=self.device).split(1)) for target in self.targets]
+
+
+class EarlierStoredRun:
+    """Up to 0.8.1, a run began with a copy of the stored one."""
+
+    folder: Path
+    _places: dict[str, Path]
+
+    def start(self) -> bool:
+        """Copy the stored files among the results; False if none are stored, or if a run has begun there."""
+        stored = resolve_path(self.folder)
+        has_begun = any((self._places[name] / name).exists() for name in ("evaluations", "sups"))
+        if has_begun or not stored.is_dir():
+            return False
+        for name, place in self._places.items():
+            if not (place / name).exists():
+                duplicate(stored / name, place / name, may_link=False)
+        return True

@@ -102,6 +102,7 @@ NAMES = {
     "supcore.workflow.jobs.job.FOLLOWED": "supcore.workflow.jobs.job_log.FOLLOWED",
     "supcore.workflow.jobs.job.refusal": "supcore.workflow.jobs.job_errors.explain_error",
     "supcore.workflow.jobs.networks.build_wanted": "supcore.workflow.jobs.networks.new_network",
+    "supcore.workflow.jobs.job.logger": "supcore.workflow.jobs.job_lock.logger",
     "supcore.workflow.places.shipped": "supcore.files.package_files.resolve_path",
     "supcore.workflow.recipes.check_made_weights": "supcore.workflow.config.checks.check_trained_weights",
     "supcore.workflow.settings.Settings": "supcore.workflow.planning.plan.Plan",

@@ -80,7 +80,7 @@ def keep_earlier_errors(todays: Callable[..., None], kept: Any, snakemake: Any, 
     if not predictions.exists():
         return
     _keep_errors_up_to_0_7_0(kept, snakemake, running, predictions)
-    # The workflow writes the file `forgotten` if --forcerun asks to measure everything again.
+    # The workflow writes the file `forgotten` if --delete-all-output asks to measure everything again.
     if not any(folder.glob("from-*.json")) or Path(snakemake.params.kept, "forgotten").exists():
         return
 

@@ -9,10 +9,8 @@ import re
 from collections.abc import Mapping, Set
 from typing import Any
 
-from supcore.errors import sanitized
+from supcore._store.changes import changed_settings
 
-# A longer pair of values is a hash or a list, which tells a reader nothing.
-_LONGEST_CHANGE = 60
 _VERSION = re.compile(r"(\w+) (\d+)")
 
 
@@ -34,26 +32,7 @@ def differences(recorded: Any, present: Any, name: str = "") -> list[str]:
         >>> differences({"attack": {"steps": 2}, "seed": 0}, {"attack": {"steps": 4}, "seed": 0})
         ['attack.steps 2 → 4']
     """
-    if recorded == present:
-        return []
-    changes = []
-    if isinstance(recorded, dict) and isinstance(present, dict):
-        absent = 1 if name.endswith("versions") else "(not set)"
-        for key in recorded | present:
-            path = f"{name}.{key}" if name else key
-            changes += differences(recorded.get(key, absent), present.get(key, absent), path)
-    elif _is_list_of_mappings(recorded) and _is_list_of_mappings(present) and len(recorded) == len(present):
-        for recorded_item, present_item in zip(recorded, present, strict=True):
-            changes += differences(recorded_item, present_item, name)
-    if changes:
-        return changes
-    values = f"{recorded} → {present}"
-    is_readable = len(values) <= _LONGEST_CHANGE and not re.search("[0-9a-f]{16}", values)
-    return [sanitized(f"{name} {values}" if is_readable else name, 200)]
-
-
-def _is_list_of_mappings(value: Any) -> bool:
-    return isinstance(value, list) and all(isinstance(item, dict) for item in value)
+    return [change.words for change in changed_settings(recorded, present, name)]
 
 
 def _decisive(value: Any) -> Any:
@@ -67,7 +46,7 @@ def _decisive(value: Any) -> Any:
 
     entries = {str(key): _decisive(item) for key, item in value.items()}
     # Every checkpoint is a candidate for the best result. For the last one, their distance does not matter.
-    if "checkpoint_every" in entries and "'selection': 'best'" not in str(entries):
+    if "checkpoint_every" in entries and not _selects_best(entries):
         del entries["checkpoint_every"]
     # A GPU computes the same with any number of CPU threads.
     if entries.get("device") == "cuda":
@@ -79,6 +58,13 @@ def _decisive(value: Any) -> Any:
     if entries.keys() >= {"datasets", "validation"}:
         _forget_names_of_splits(entries)
     return entries
+
+
+def _selects_best(value: Any) -> bool:
+    """Whether any mapping in a value has ``selection: best``."""
+    if isinstance(value, dict):
+        return value.get("selection") == "best" or any(map(_selects_best, value.values()))
+    return isinstance(value, list) and any(map(_selects_best, value))
 
 
 def _raised(versions: list[Any]) -> dict[str, Any]:

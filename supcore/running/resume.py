@@ -10,12 +10,10 @@ import json
 import logging
 import math
 import re
-import shutil
 import zipfile
 from collections.abc import Mapping, Set
 from contextlib import suppress
 from dataclasses import fields, is_dataclass
-from glob import escape
 from pathlib import Path
 from typing import Any, cast
 
@@ -24,8 +22,10 @@ import torch
 from safetensors.torch import load, save
 from torch import Tensor, nn
 
+from supcore._store.contents import digest_of
+from supcore._store.shelf import MOST_REPLACED, Shelf, discard, duplicate
 from supcore.earlier.adapters import adapted_by
-from supcore.errors import SupError
+from supcore.errors import SupError, file_errors
 from supcore.files import atomic_path
 from supcore.files.tensors import first_line, read_torch, refuse_zip_bomb
 from supcore.imports.own_code import own_code_hash
@@ -36,7 +36,6 @@ logger = logging.getLogger(__name__)
 
 OWN_CODE_KEY = "source_files"
 _FIRST_RECORDED = {"zoo": 3}  # a checkpoint that names no version of its network has this one, or else 1
-_MOST_KEPT = 3  # replaced checkpoints of one path
 # The files in the zip.
 _VALUES = "values.json"
 _TENSORS = "tensors.safetensors"
@@ -171,24 +170,25 @@ def load_checkpoint(path: str | Path, job: dict[str, Any]) -> dict[str, Any] | N
         job: everything that the result depends on, compared with the state's entry ``job``. Differences are logged.
     """
     path = Path(path)
+    shelf = Shelf(path.with_name(f".{path.name}.replaced"))
     changes = []
     if path.is_file():
         state = _read_checkpoint(path)
         changes = _changes(state["job"], job)
         if not changes:
             return state
-        _keep_aside(path, state["job"])
+        with file_errors(f"{path}: cannot be kept aside", "make room, or delete it"):
+            duplicate(path, shelf.place(digest_of(fingerprint_of(state["job"]))), may_link=False)
 
     # Another process of the same training may be doing the same, so the right one may be back in its place by now.
-    for file in [*_kept_aside(path), path]:
+    for file in [*shelf.copies(), path]:
         with suppress(SupError):
             state = _read_checkpoint(file)
             if not _changes(state["job"], job):
                 with suppress(OSError):
                     file.replace(path)
                 return state
-    for file in _kept_aside(path)[_MOST_KEPT:]:
-        file.unlink(missing_ok=True)
+    discard(shelf.copies()[MOST_REPLACED:])
     if changes:
         line = "%s: checkpoint of a job with different %s; starting over"
         logger.warning(line, path, ", ".join(sorted(changes)))
@@ -203,23 +203,6 @@ def _read_checkpoint(path: Path) -> dict[str, Any]:
     except Exception as error:  # damaged bytes surface as almost any exception
         reason = first_line(error).removeprefix(f"{path}: ")
         raise SupError(f"{path}: unreadable checkpoint ({reason}); delete it to start this job over") from error
-
-
-def _keep_aside(path: Path, job: Mapping[str, Any]) -> None:
-    digest = hashlib.sha256(json.dumps(fingerprint_of(job), sort_keys=True).encode()).hexdigest()
-    copy = path.with_name(f".{path.name}.replaced_{digest[:12]}")
-    if not copy.exists():
-        with atomic_path(copy) as temporary:
-            shutil.copyfile(path, temporary)
-
-
-def _kept_aside(path: Path) -> list[Path]:
-    """The replaced checkpoints of a path, the latest first."""
-    ages = {}
-    for file in path.parent.glob(f".{escape(path.name)}.replaced_*"):
-        with suppress(OSError):
-            ages[file] = -file.stat().st_mtime_ns
-    return sorted(ages, key=ages.__getitem__)
 
 
 @adapted_by("_checkpoints.compare_earlier_job")

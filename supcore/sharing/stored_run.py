@@ -1,4 +1,4 @@
-"""The small files of an experiment's results in ``reference_results/``, from which another run can start.
+"""The small files of an experiment's results in ``reference_results/``, in which other runs look for theirs.
 
 They are a results folder without images, weights and predictions. Their records decide what is current, as anywhere.
 """
@@ -6,13 +6,14 @@ They are a results folder without images, weights and predictions. Their records
 import hashlib
 import json
 import re
-import shutil
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
-from supcore.files import atomic_files, atomic_folder, write_text
-from supcore.files.package_files import SHIPPED, expanded, resolve_path
+from supcore._store.shelf import duplicate
+from supcore.earlier.adapters import earlier_members
+from supcore.files import atomic_files, write_text
+from supcore.files.package_files import SHIPPED, expanded
 
 # The files to store, by their folders in <shared> and in <results>.
 _SHARED = {
@@ -27,6 +28,7 @@ _RESULTS = {
 }
 
 
+@earlier_members("members.EarlierStoredRun", "start")
 class StoredRun:
     """The stored run of an experiment.
 
@@ -44,19 +46,6 @@ class StoredRun:
         self._places = dict.fromkeys(_SHARED, Path(shared)) | dict.fromkeys(_RESULTS, Path(results))
         self.folder = Path("reference_results", config["experiment"], "run")
 
-    def start(self) -> bool:
-        """Copy the stored files among the results; False if none are stored, or if a run has begun there."""
-        stored = resolve_path(self.folder)
-        has_begun = any((self._places[name] / name).exists() for name in ("evaluations", "sups"))
-        if has_begun or not stored.is_dir():
-            return False
-        for name, place in self._places.items():
-            if (stored / name).is_dir() and not (place / name).exists():
-                with atomic_folder(place / name) as unfinished:
-                    for file in filter(Path.is_file, (stored / name).rglob("*")):
-                        _copy(file, unfinished / file.relative_to(stored / name))
-        return True
-
     def write(self, tables: Iterable[str]) -> int:
         """Store the finished work, with some tables beside it, and return the number of its files."""
         files = {}
@@ -71,7 +60,7 @@ class StoredRun:
         with atomic_files(self.folder) as unfinished:
             for path, file in sorted(files.items(), key=lambda item: _is_record(item[0])):
                 if file.suffix == ".safetensors":
-                    _copy(file, unfinished / path)
+                    duplicate(file, unfinished / path, may_link=False)
                     continue
                 text = _portable(file, replacements)
                 write_text(unfinished / path, text)
@@ -106,9 +95,3 @@ def _portable(file: Path, replacements: Mapping[str, str]) -> str:
     for old, new in replacements.items():
         text = re.sub(rf"(?<![\w./-]){re.escape(old)}", new, text)
     return re.sub(r'(?<=[",\n])/[^",\n]*/', "", text)
-
-
-def _copy(source: Path, target: Path) -> None:
-    """Copy a file without its permissions, since an installation may be read-only."""
-    target.parent.mkdir(parents=True, exist_ok=True)
-    shutil.copyfile(source, target)

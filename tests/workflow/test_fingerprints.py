@@ -12,8 +12,9 @@ import torch
 from safetensors.torch import load, save_file
 
 from supcore import load_pretrained
+from supcore._store.contents import Contents
 from supcore.attack.sup.seen_pairs import tuning_hashes
-from supcore.workflow.fingerprints._contents import Contents
+from supcore.files.tensors import read_tensors
 from tests.unit.networks.test_differences import by_name, write_difference
 from tests.workflow.conftest import REPOSITORY
 from tests.workflow.project import MODULE, SUP, TABLE, Project, jobs, optimized, replace_quietly
@@ -189,7 +190,14 @@ def test_a_second_start_takes_the_finished_sup_as_its_first_and_gives_the_same_b
         file = SUP.replace("sup.safetensors", name)
         assert project.read(file) == fresh.read(file)
     assert json.loads(project.read(RECORD))["settings"]["first_start"]["seconds"] > 0
+
+    # Only tiles that differ are measured again.
+    copy = next(project.path("results").glob("replaced_sups/**/sup.safetensors"))
+    assert read_tensors(project.folder / SUP)[1]["start"] == "zero"
+    assert copy.read_bytes() != project.read(SUP)
+    assert "own: 1 perturbations, 1 of them measured before" in project.make(TABLE)
     assert run(project, steps=2) == {0.02}
+    assert "own: 1 perturbations, 0 of them measured before" in project.make(TABLE)
 
 
 @pytest.mark.promise
@@ -229,6 +237,32 @@ def test_the_manuals_rule_of_ones_own(project):
 
 
 @pytest.mark.promise
+def test_every_input_of_a_users_rule_counts_whatever_its_name(tmp_path):
+    rule = """
+rule from_{name}:
+    input: {name}="{path}", stamp=stamp("from_{name}")
+    output: "{name}.txt"
+    log: "{name}.log"
+    script: "write.py"
+"""
+    (tmp_path / "write.py").write_text(
+        "from supcore.workflow.jobs.job import job\nwith job(snakemake): open(snakemake.output[0], 'w').close()"
+    )
+    inputs = {"images": "results/data/mine/test", "clean_errors": "results/manifests/mine/test.csv"}
+    snakefile = f'include: "{REPOSITORY}/Snakefile"\n'
+    for name, path in inputs.items():
+        snakefile += rule.format(name=name, path=path)
+    targets = [f"{name}.txt" for name in inputs]
+    project = Project(tmp_path)
+    project.more = {"datasets": {"mine": {"layout": "synthetic", "scene": "things", "splits": {"train": 1, "test": 1}}}}
+    project.make(*targets, snakefile=snakefile)
+    assert project.plan(*targets, snakefile=snakefile).rules == {}
+    project.change(seed=1)  # the manifest keeps its bytes
+    said = project.make(*targets, snakefile=snakefile)
+    assert (jobs(said), "is kept" in said) == (["from_clean_errors", "from_images", "render_scenes"], False)
+
+
+@pytest.mark.promise
 def test_a_renamed_data_set_keeps_its_sups_trainings_and_errors(project):
     def run(dataset):
         project.change(dataset=dataset)
@@ -258,3 +292,10 @@ def test_weights_that_are_a_difference_follow_their_file(tmp_path):
         torch.testing.assert_close(made.state_dict(), by_name(tmp_path).state_dict(), atol=0, rtol=0)
         assert tuning_hashes(made) == ["abc"]
     assert [file.name for file in tmp_path.glob("results/**/*.checkpoint")] == ["pretrained.checkpoint"]
+
+    # Version 0.7.0 gave that download the name of the weights.
+    folder = tmp_path / "results/downloads/own/mine"
+    (folder / "pretrained.checkpoint").rename(f"{folder}.checkpoint")
+    shutil.rmtree(folder)
+    project.delete("weights")
+    assert project.plan("results/weights/own/mine.safetensors").rules == {"released_weights": 1}

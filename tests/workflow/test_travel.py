@@ -148,14 +148,17 @@ def test_a_report_has_the_results_that_are_there(project):
     assert b"transfer.md" in project.read("report.html")
 
 
-def test_a_stored_experiment_is_a_place_to_start(tmp_path):
-    def run(folder, *arguments):
+def test_a_stored_experiment_is_a_second_place_for_results(tmp_path, monkeypatch):
+    def run(folder, *arguments, rounding=0):
+        monkeypatch.setenv("ROUNDING", str(rounding))
         options = ["--snakefile", str(REPOSITORY / "Snakefile"), "--cores", "1", "--config", "experiment=tiny"]
         finished = forked_snakemake(folder, [*arguments, *options])
         assert finished.returncode == 0, finished.stdout[-3000:]
         return finished.stdout
 
-    first = Project(tmp_path / "first", test_frames="1:")  # one frame overlaps, so a table has its path
+    first = Project(
+        tmp_path / "first", test_frames="1:", epsilons=(0.02, 0.05)
+    )  # one frame overlaps, so a table has its path
     index = {"tiny": {"files": ["tiny.yaml"], "makes": ["tables/transfer.csv"]}}
     (first.folder / "config").mkdir()
     (first.folder / "config/experiments.yaml").write_text(yaml.safe_dump(index))
@@ -169,18 +172,36 @@ def test_a_stored_experiment_is_a_place_to_start(tmp_path):
     clone = tmp_path / "clone"
     for name in ("config", "code", "reference_results"):
         shutil.copytree(first.folder / name, clone / name)
+    stored = {file: file.read_bytes() for file in clone.glob("reference_results/**/*") if file.is_file()}
+    table = clone / "results/experiments/tiny/tables/transfer.csv"
+    whole = first.read("reference_results/tiny/transfer.csv")
+
+    # Without pairs and weights: a part of the table, and then all of it.
+    part = {"evaluation": {"datasets": {"mine": {"epsilons": [0.02]}}}}
+    (clone / "part.yaml").write_text(yaml.safe_dump(part))
+    assert jobs(run(clone, TABLE, "--configfile", "part.yaml")) == ["study_table"]
+    assert set(table.read_bytes().splitlines()) < set(whole.splitlines())
     said = run(clone)
     assert (jobs(said), "This run measures nothing" in said) == (["all", "draw_transfer", "study_table"], True)
-    table = clone / "results/experiments/tiny/tables/transfer.csv"
-    assert table.read_bytes() == first.read("reference_results/tiny/transfer.csv")
+    assert table.read_bytes() == whole
 
-    Project(clone)  # the pairs and the weights arrive
+    # The pairs and the weights arrive. A larger grid measures its new cells.
+    Project(clone)
     (clone / "more.yaml").write_text(yaml.safe_dump({"networks": {"theirs": first.config()["networks"]["own"]}}))
     said = run(clone, TABLE, "--configfile", "more.yaml")
-    assert (jobs(said).count("train_sup"), "own: 1 perturbations, 1 of them measured before" in said) == (1, True)
-    said = run(clone, TABLE, "--forcerun", "evaluate_clean")
+    assert (jobs(said).count("train_sup"), "own: 2 perturbations, 2 of them measured before" in said) == (2, True)
+
+    # A forced run replaces the cells that it measures, and no others.
+    shutil.rmtree(clone / "results/experiments/tiny/cells")
+    said = run(clone, TABLE, "--forcerun", "evaluate_clean", "--configfile", "part.yaml", rounding=1e-3)
     assert ("train_sup" in jobs(said), "own: 1 perturbations, 0 of them measured before" in said) == (False, True)
-    assert table.read_bytes() == first.read("reference_results/tiny/transfer.csv")
+    measured = set(table.read_bytes().splitlines())
+    shutil.rmtree(clone / "pairs")
+    run(clone, TABLE)
+    rows = set(table.read_bytes().splitlines())
+    assert measured - set(whole.splitlines())
+    assert measured < rows <= measured | set(whole.splitlines())
+    assert stored == {file: file.read_bytes() for file in clone.glob("reference_results/**/*") if file.is_file()}
 
 
 def test_the_table_of_the_shipped_students_needs_no_data_and_no_teacher(tmp_path):
@@ -197,3 +218,18 @@ def test_the_table_of_the_shipped_students_needs_no_data_and_no_teacher(tmp_path
     printed = (made / "tables/transfer.md").read_text()
     assert "are those stored with supcore" in printed.splitlines()[0]
     assert "PSMNet corrected" not in printed
+
+
+def test_the_overlap_of_absent_pairs_is_the_earlier_one_or_unknown(tmp_path):
+    overlap = "results/tables/overlap.csv"
+    project = Project(tmp_path, test_frames="1:")
+    project.make(overlap)
+    (shared,) = pd.read_csv(tmp_path / overlap)["shared"]
+
+    config = project.config()
+    config["datasets"]["new"] = {"layout": "synthetic", "scene": "things", "splits": {"test": 1}}
+    config["evaluation"]["datasets"]["new"] = {"split": "test", "weights": ["mine"]}
+    project.more = config
+    shutil.rmtree(project.path("pairs"))
+    assert "new/test are also used for optimizing SUPs (mine/train) is unknown" in project.make(overlap)
+    assert pd.read_csv(tmp_path / overlap)["shared"].fillna(-1).tolist() == [shared, -1] == [1, -1]

@@ -3,6 +3,7 @@
 import hashlib
 from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -10,6 +11,7 @@ from safetensors import SafetensorError
 from safetensors.torch import load_file, save
 from torch import Tensor
 
+from supcore._store.kept import keep
 from supcore.attack.predictions import spread
 from supcore.data.dataset import StereoDataset, StereoPair, pairs_digest
 from supcore.errors import SupError
@@ -53,7 +55,13 @@ class TaughtPairs(StereoDataset):
         for sample in taught:
             content = f"{pairs_digest([sample], self._known)} at {self.image_size}"
             self._files.append(folder / f"{hashlib.sha256(content.encode()).hexdigest()[:32]}.safetensors")
-        self._label_missing(teacher, log)
+        label_missing = partial(self._label_missing, teacher, log)
+        keep(
+            folder,
+            lambda: all(map(Path.is_file, self._files)),
+            label_missing,
+            work="labeling pairs by the same teacher",
+        )
 
         digest = hashlib.sha256()
         share = 0.0

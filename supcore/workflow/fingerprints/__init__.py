@@ -1,5 +1,5 @@
-"""Make every result on disk the result of its configuration.
+"""Make every result on disk the result of its configuration, by the package ``supcore._store``.
 
-The record beside a result has its fingerprint (``_record``). ``_judge`` compares all records with today's jobs, and
-``planner`` has Snakemake run just the jobs that follow from this. ``making`` is the side of a running job.
+Each rule declares one of the ``kinds``. The ``planner`` hands Snakemake's jobs to the store, and has Snakemake run just
+those that the store asks for. ``making`` is the side of a running job.
 """

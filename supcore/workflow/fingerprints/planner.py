@@ -1,23 +1,19 @@
 """The planner's side of a fingerprint: have Snakemake run just the jobs whose results are stale or needed.
 
-Snakemake builds the graph. For the rules with a stamp, the records then decide in place of time stamps.
+Snakemake builds the graph. For the rules with a stamp, the store then decides in place of time stamps.
 """
 
 from collections import Counter
-from collections.abc import Callable, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+from supcore._store.copies import Replaced
+from supcore._store.run import Run
+from supcore._store.steps import Step
 from supcore.errors import SupError
-from supcore.workflow.fingerprints._contents import _note, _recall
-from supcore.workflow.fingerprints._judge import Judge
-from supcore.workflow.fingerprints._record import Record, hashes_by_path
-from supcore.workflow.fingerprints._shelf import Shelf, is_made_by_job
-from supcore.workflow.fingerprints._steps import Step, steps_to_run
+from supcore.workflow.fingerprints.kinds import _result_of
 from supcore.workflow.snakemake_internals import LOGGER, Invocation, PlannedJob, refusal
-
-_MAY_CHANGE = "is made of results that may change"
 
 
 class Planner:
@@ -27,17 +23,16 @@ class Planner:
         call: this call of Snakemake.
         rules: is not used.
         prepare: is called once, before the first result is judged.
+        stored: for folders of this run, the folder that has the same paths in a stored run.
     """
 
-    def __init__(self, call: Invocation, rules: Any, prepare: Callable[[], None]) -> None:
+    def __init__(
+        self, call: Invocation, rules: Any, prepare: Callable[[], None], stored: Mapping[str, Path] | None = None
+    ) -> None:
         self._call = call
         self._prepare = [prepare]
-        self._judge = Judge(call)
-        self._steps: dict[str, Step] = {}  # by the path of each output
-        self._unfinished: set[Step] = set()
-        self._copies: dict[Step, Path | None] = {}  # of what was there when a job started
-        self._benchmarks: dict[Step, tuple[bytes, bytes]] = {}  # its record and its benchmark file at that time
-        call.around_each_job(self._with_step(self._start), self._with_step(self._restore))
+        self._run = Run(call, LOGGER.warning, settings_count=not call.options.ignores_settings, stored=stored or {})
+        call.around_each_job(self._with_step(self._run.start), self._with_step(self._run.restore))
         call.after_each_job(self._with_step(self._finish))
 
     # ---- while Snakemake plans ----
@@ -56,28 +51,30 @@ class Planner:
 
     def _decide(self, jobs: Sequence[PlannedJob], others: Sequence[PlannedJob]) -> dict[PlannedJob, bool]:
         """See :meth:`~supcore.workflow.snakemake_internals.Invocation.steer`."""
+        run = self._run
         new_steps = []
         for job in jobs:
-            if job.outputs[0] not in self._steps or self._steps[job.outputs[0]].job.inputs != job.inputs:
-                new_steps.append(Step(job, self._steps))
-                self._steps |= dict.fromkeys(job.outputs, new_steps[-1])
-        for step in new_steps:
-            if self._call.options.deletes_outputs:
-                _forget(step)
-                continue
-            try:
-                self._judge.judge(step)
-            except Exception as error:  # of a user's layout, say, or of a damaged record
-                step.changes = [f"cannot be judged before its job ({error})"]
+            step = self._step(job)
+            if step is None or step.job.inputs != job.inputs:
+                new_steps.append(run.add(job, _result_of(job.rule_name, job.wildcards, *job.named_lists())))
+        if self._call.options.deletes_outputs:
+            while new_steps:
+                run.forget(new_steps.pop(0))
+        run.decide(new_steps, others)
+        self._tell_of_taken([step for step in new_steps if step in run.judge.taken])
 
-        self._unfinished = steps_to_run(self._steps, others)
         decisions = {}
         for job in jobs:
-            step = self._steps[job.outputs[0]]
+            step = run.steps[job.outputs[0]]
             is_only_absent = step.absent and not step.changes and not step.is_asked_for  # which Snakemake sees itself
-            if step not in self._unfinished or not is_only_absent:
-                decisions[job] = step in self._unfinished
+            if step not in run.unfinished or not is_only_absent:
+                decisions[job] = step in run.unfinished
         return decisions
+
+    def _tell_of_taken(self, steps: Sequence[Step]) -> None:
+        for folder, count in Counter(step.stored.folder for step in steps if step.stored).items():
+            verb = "Taken" if self._call.makes_results else "A run would take"
+            LOGGER.info(f"{verb} from {folder}: {count} {'result' if count == 1 else 'results'}")
 
     # ---- once the jobs are known ----
 
@@ -91,11 +88,11 @@ class Planner:
             elif step.is_asked_for:
                 reasons[job] = ("asked for", [])
             elif step.changes:
-                reasons[job] = ("is stale", step.changes)
+                reasons[job] = ("is stale", [change.words for change in step.changes])
             elif step.absent:
                 reasons[job] = ("lacks a file that is needed" if step.recorded else "not made yet", [])
             else:
-                reasons[job] = (_MAY_CHANGE, [])
+                reasons[job] = ("is made of results that may change", [])
         return reasons
 
     def working(self, jobs: Sequence[PlannedJob]) -> list[PlannedJob]:
@@ -109,19 +106,17 @@ class Planner:
             SupError: a record cannot be written.
         """
         replaced: Counter[tuple[str, Path, bool]] = Counter()
-        for job, (words, _) in self.reasons(jobs).items():
-            step = self._step(job)
-            if step is None:
-                continue
-            shelf = Shelf(step.result)
+        for step in filter(None, map(self._step, jobs)):
+            noun = step.result.kind.noun(step.result)
             if self._call.only_touches:
                 if step.recorded and self._call.makes_results:
-                    self._judge.touch(step)
-            elif shelf.kind and not step.is_predictable and (step.recorded or step.was_used):
-                replaced[shelf.kind, shelf.folder, words == _MAY_CHANGE] += 1
+                    self._run.judge.touch(step)
+            elif noun and not step.is_predictable and (step.recorded or step.was_used):
+                is_sure = step.is_asked_for or step.changes or step.absent
+                replaced[noun, Replaced(step.result).folder, not is_sure] += 1
 
-        for (kind, folder, is_open), count in replaced.items():
-            subject = f"1 finished {kind} is" if count == 1 else f"{count} finished {kind}s are"
+        for (noun, folder, is_open), count in replaced.items():
+            subject = f"1 finished {noun} is" if count == 1 else f"{count} finished {noun}s are"
             condition = " if earlier jobs change the inputs" if is_open else ""
             copies = f"Copies {'are' if self._call.makes_results else 'would be'} in {folder}"
             LOGGER.warning(f"{subject} made again{condition}. {copies}")
@@ -129,7 +124,7 @@ class Planner:
     # ---- while Snakemake runs ----
 
     def _step(self, job: PlannedJob) -> Step | None:
-        return self._steps.get(job.outputs[0]) if job.outputs else None
+        return self._run.steps.get(job.outputs[0]) if job.outputs else None
 
     def _with_step(self, react: Callable[[Step], None]) -> Callable[[PlannedJob], None]:
         def react_to_job(job: PlannedJob) -> None:
@@ -142,81 +137,6 @@ class Planner:
 
         return react_to_job
 
-    def _start(self, step: Step) -> None:
-        """Keep a result aside before Snakemake deletes it, and tell its job which inputs belong to this run."""
-        result = step.result
-        shelf = Shelf(result)
-        self._copies[step] = shelf.put(step.job.log)
-        if step.is_asked_for:
-            shelf.retire()
-        elif step.job.benchmark:
-            with suppress(OSError):
-                self._benchmarks[step] = (result.record_file.read_bytes(), Path(step.job.benchmark).read_bytes())
-        inputs = {}
-        for path, maker in step.makers.items():
-            if maker not in self._unfinished and path in maker.result.files:
-                inputs[path] = self._judge.contents.of(path)
-        absent = [path for path in inputs if step.makers[path].lacks_pairs]
-        order = {"inputs": inputs, "absent": absent, "settings": not self._call.options.ignores_settings}
-        _note(f"order of {result.name}", order)
-        _note(f"receipt of {result.name}", None)
-
-    def _restore(self, step: Step) -> None:
-        """Put back the result that a failed job was to replace."""
-        copy = self._copies.get(step)
-        if copy is not None and copy.is_dir() and not Path(step.result.name).exists():
-            with suppress(OSError):  # the next run finds the copy
-                Shelf(step.result).take(copy, None)
-                Shelf(step.result).tidy()
-
     def _finish(self, step: Step) -> None:
-        """Delete needless copies of a job's result, and note what it has made.
-
-        Raises:
-            SupError: the plan has kept results of a file that has now come out differently.
-        """
-        result = step.result
-        contents = self._judge.contents
-        if self._call.only_submits:
-            return
-        with suppress(OSError):
-            Shelf(result).tidy()
-            record, benchmark = self._benchmarks.pop(step, (None, b""))
-            if step.job.benchmark and record == result.record_file.read_bytes():  # the job has kept its result
-                Path(step.job.benchmark).write_bytes(benchmark)
-
-        # Another run may have replaced the record by now, but not the receipt.
-        for path in step.job.outputs:
-            contents.forget(path)
-        stored = result.recorded(contents)
-        receipt = _recall(f"receipt of {result.name}")
-        step.recorded = Record(**receipt) if receipt else stored
-        step.absent, step.changes, step.is_asked_for, step.is_certain = set(), [], False, True
-        self._unfinished.discard(step)
-        if step.recorded is None:
-            return
-        if step.recorded == stored:
-            step.look(contents)
-            self._judge.complete(step, stored)
-        for path, digest in hashes_by_path(result.outputs, step.recorded.outputs).items():
-            contents.assume(path, digest or contents.of(path))
-
-        for user in set(step.users) - self._unfinished:
-            kept = user.result.recorded(contents)
-            for path, digest in hashes_by_path(user.result.inputs, kept.inputs if kept else {}).items():
-                if path in result.files and digest not in (None, contents.of(path)):
-                    raise SupError(
-                        f"{path}: was made again, but differs from the file behind {user.result.name}; put that file "
-                        "back with its record, or start the run again to make all that follows from the new one"
-                    )
-
-
-def _forget(step: Step) -> None:
-    """Do for ``--delete-all-output`` what Snakemake does not know of."""
-    shelf = Shelf(step.result)
-    shelf.tidy()
-    if shelf.kind and not is_made_by_job(step.result.record_file):  # the user has put it there
-        shelf.put(None)
-    shelf.retire()
-    if not step.result.has_provenance:
-        step.result.record_file.unlink(missing_ok=True)
+        if not self._call.only_submits:
+            self._run.finish(step)

@@ -15,7 +15,6 @@ from supcore.files import sha256
 from supcore.imports.opened_files import opened_files
 from supcore.training.distillation import TaughtPairs
 from supcore.workflow.jobs.job import Job
-from supcore.workflow.jobs.job_lock import lock_job
 from supcore.workflow.jobs.networks import load_network
 
 
@@ -29,6 +28,4 @@ def taught_pairs(snakemake: Any, running: Job, pairs: StereoDataset, device: tor
     origin += sorted(opened_files(teacher["built"]["architecture"]).values())
     digest = hashlib.sha256(json.dumps(origin, sort_keys=True).encode()).hexdigest()
     folder = Path(weights).parents[2] / "labels" / digest[:16]
-
-    with lock_job(folder, work="labeling pairs by the same teacher"):
-        return TaughtPairs(network, pairs, folder, most_pairs=teacher["pairs"], log=running.log.info)
+    return TaughtPairs(network, pairs, folder, most_pairs=teacher["pairs"], log=running.log.info)

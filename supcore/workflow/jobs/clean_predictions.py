@@ -4,18 +4,19 @@ They change no result, so they are no input of a rule. If somebody deletes them,
 """
 
 import logging
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 import torch
 
+from supcore._store.kept import keep
 from supcore.data.dataset import StereoDataset, pairs_digest
 from supcore.data.file_hashes import known_contents
 from supcore.evaluation.predictions import Target, open_predictions, predict_clean
 from supcore.files import read_json, sha256, write_json
 from supcore.imports.opened_files import opened_files
-from supcore.workflow.jobs.job_lock import lock_job
 from supcore.workflow.jobs.networks import load_network
 
 logger = logging.getLogger(__name__)
@@ -54,20 +55,20 @@ def stored_predictions(snakemake: Any, pairs: StereoDataset, device: torch.devic
         opened = opened_files(network["architecture"])
         if opened:
             origin["opened_files"] = sorted(opened.values())
-        with lock_job(file, minutes=minutes, work="predicting the same clean pairs"):
-            if not _is_made(file, origin, manifest):
-                logger.info("%s: predicting %d clean pairs, once for all SUPs", file, len(pairs))
-                target = Target(
-                    load_network(network, weights, device),
-                    pairs,
-                    file,
-                    batch=snakemake.config["evaluation"]["batch"],
-                    workers=snakemake.config["workers"],
-                )
-                predict_clean(target)
-                write_json(_origin_file(file), origin)
+        is_made = partial(_is_made, file, origin, manifest)
+        predict = partial(_predict, file, origin, weights, pairs, snakemake.config, device)
+        keep(file, is_made, predict, work="predicting the same clean pairs", minutes=minutes)
         predictions.append(open_predictions(file, pairs))
     return predictions
+
+
+def _predict(
+    file: str, origin: dict[str, Any], weights: str, pairs: StereoDataset, config: dict[str, Any], device: torch.device
+) -> None:
+    logger.info("%s: predicting %d clean pairs, once for all SUPs", file, len(pairs))
+    network = load_network(origin["network"], weights, device)
+    predict_clean(Target(network, pairs, file, batch=config["evaluation"]["batch"], workers=config["workers"]))
+    write_json(_origin_file(file), origin)
 
 
 def _origin_file(predictions: str) -> Path:

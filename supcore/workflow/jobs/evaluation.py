@@ -9,6 +9,7 @@ from typing import Any
 
 import torch
 
+from supcore._store.kept import keep
 from supcore.data.dataset import StereoDataset
 from supcore.evaluation.columns import NOISE
 from supcore.evaluation.conditions import noise
@@ -20,7 +21,6 @@ from supcore.perturbation import StereoPerturbation
 from supcore.running.device import forked_random_state
 from supcore.running.progress import pair_progress
 from supcore.workflow.jobs.device import _processor
-from supcore.workflow.jobs.job_lock import lock_job
 from supcore.workflow.jobs.networks import load_network
 from supcore.workflow.jobs.pairs import load_pairs
 
@@ -47,16 +47,18 @@ def _with_predictions(target: Target, clean_errors: str) -> Target:
     """The target with the predictions beside its clean errors. If they are absent, only they are made again."""
     file = Path(clean_errors).with_name("clean_predictions.npy")
     target = replace(target, clean_predictions=str(file))
-    with lock_job(file, work="predicting the same clean pairs"):
-        if not file.exists():
-            _LOG.info("%s: is absent; predicting the clean pairs again", file)
-            with forked_random_state(target.network.device):
-                predict_clean(target)
-            # Another processor rounds differently, which must not count as damage.
-            with suppress(OSError, ValueError, LookupError):
-                (first,) = read_json(file.with_name("clean.json"))["fingerprint"]["outputs"]["predictions"]
-                note = {"replaces": {sha256(file): first or sha256(file)}, "processor": _processor()}
-                write_json(file.with_suffix(".json"), note)
+
+    def predict() -> None:
+        _LOG.info("%s: is absent; predicting the clean pairs again", file)
+        with forked_random_state(target.network.device):
+            predict_clean(target)
+        # Another processor rounds differently, which must not count as damage.
+        with suppress(OSError, ValueError, LookupError):
+            (first,) = read_json(file.with_name("clean.json"))["fingerprint"]["outputs"]["predictions"]
+            note = {"replaces": {sha256(file): first or sha256(file)}, "processor": _processor()}
+            write_json(file.with_suffix(".json"), note)
+
+    keep(file, file.exists, predict, work="predicting the same clean pairs")
     return target
 
 

@@ -1,4 +1,4 @@
-"""Take the first start of a SUP from the finished SUP that it replaces, so that a second start adds only its own work."""
+"""Take the first of two starts from the finished SUP that a job replaces."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -20,7 +20,7 @@ def finished_first_start(running: Job) -> tuple[StereoPerturbation, SupResult] |
     assert running._making is not None
     present = running._making.fingerprint()
     attack = dict(present["settings"]["attack"])
-    if not attack.pop("second_start", False) or attack["selection"] != "last":
+    if not attack.pop("second_start", False) or attack["selection"] != "last" or running._making.order.forced_by:
         return None
     wanted = present | {"settings": present["settings"] | {"attack": attack}}
 
@@ -31,7 +31,7 @@ def finished_first_start(running: Job) -> tuple[StereoPerturbation, SupResult] |
             continue
         if [[sha256(table)], [sha256(snapshots)]] != [earlier["outputs"]["history"], earlier["outputs"]["snapshots"]]:
             continue
-        history = pd.read_csv(table).to_dict("records")
+        history: list[Any] = pd.read_csv(table).to_dict("records")
         # Only the last row can be measured again on other pairs.
         if len(history) > 1 and earlier["inputs"] != present["inputs"]:
             continue

@@ -11,6 +11,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from supcore._store.result import counted_params
 from supcore.checking.doubts import noting_doubts
 from supcore.evaluation.labels import print_miniatures, print_names
 from supcore.files import checked_writes, read_json, remove_leftovers
@@ -19,7 +20,7 @@ from supcore.workflow.fingerprints.making import Making
 from supcore.workflow.jobs.job_errors import explain_error, lasting_error, note_lasting_error
 from supcore.workflow.jobs.job_lock import lock_job
 from supcore.workflow.jobs.job_log import check_newest, open_log
-from supcore.workflow.jobs.job_provenance import known_provenance, named_params
+from supcore.workflow.jobs.job_provenance import known_provenance
 
 # How long a job with a GPU waits for another process that runs the same job.
 MINUTES_WITH_GPU = 10
@@ -138,7 +139,4 @@ def job_identity(snakemake: Any) -> dict[str, Any]:
 
     Checkpoints store this, and continue only jobs with the same identity.
     """
-    params = named_params(snakemake)
-    for name in ("checkpoint", "checkpoint_every", "clean", "command", "images", "places"):
-        params.pop(name, None)
-    return {"wildcards": dict(snakemake.wildcards.items()), "params": params}
+    return {"wildcards": dict(snakemake.wildcards.items()), "params": counted_params(dict(snakemake.params.items()))}

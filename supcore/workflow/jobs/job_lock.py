@@ -1,61 +1,9 @@
 """Let only one process at a time run the same job."""
 
 import logging
-import os
-import socket
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
-from pathlib import Path
 
-from filelock import FileLock, Timeout
+from supcore._store.kept import lock_job
 
-from supcore.errors import SupError
+__all__ = ["lock_job"]
 
 logger = logging.getLogger(__name__)
-
-
-@contextmanager
-def lock_job(
-    checkpoint: str | Path, *, minutes: float | None = None, work: str = "running the same job"
-) -> Iterator[None]:
-    """Lock ``<checkpoint>.lock``, waiting for the process that holds it; the lock of a dead process is free.
-
-    Snakemake locks a working directory, but several of them may share data, weights and SUPs. Where the file system has
-    no locks, a warning says so and the job goes on.
-
-    Args:
-        checkpoint: file or folder that only one process may write.
-        minutes: how long to wait; None for no limit.
-        work: what the other process is doing, for the log.
-
-    Raises:
-        OSError: the folder cannot be written.
-        SupError: the other process has not finished in time.
-    """
-    path = Path(f"{checkpoint}.lock")
-    path.parent.mkdir(parents=True, exist_ok=True)
-    path.touch()
-    lock = FileLock(path, fallback_to_soft=False)
-    try:
-        try:
-            lock.acquire(blocking=False)
-        except Timeout:
-            holder = path.read_text() or "another process"
-            limit = "" if minutes is None else f", for {minutes} minutes at most"
-            logger.info("%s is %s; waiting for it to finish%s (%s)", holder, work, limit, path)
-            try:
-                lock.acquire(poll_interval=1, timeout=-1 if minutes is None else 60 * minutes)
-            except Timeout:
-                holder = path.read_text() or "another process"
-                raise SupError(f"{path}: {holder} is {work}; start again when it has finished, or end it") from None
-    except OSError as error:
-        logger.warning("warning: %s: cannot be locked (%s); start no other run of the same job", path, error.strerror)
-
-    try:
-        with suppress(OSError):
-            path.write_text(f"process {os.getpid()} on {socket.gethostname()}")
-        yield
-    finally:
-        with suppress(OSError):
-            path.unlink()
-        lock.release()

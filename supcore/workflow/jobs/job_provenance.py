@@ -2,6 +2,8 @@
 
 from typing import Any
 
+from supcore._store.result import plain_params
+
 
 def known_provenance(snakemake: Any) -> dict[str, Any]:
     """Arguments of :func:`~supcore.running.provenance.write_provenance` for a rule.
@@ -28,8 +30,7 @@ def known_provenance(snakemake: Any) -> dict[str, Any]:
 
 def named_params(snakemake: Any) -> dict[str, Any]:
     """The params of a rule by name. The entries of the param ``settings`` are among them, each under its own name."""
-    params = dict(snakemake.params.items())
-    return params.pop("settings", {}) | params
+    return plain_params(dict(snakemake.params.items()))
 
 
 def _files_by_name(files: Any) -> dict[str, str]:

@@ -4,12 +4,12 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+from supcore._store.kept import keep
 from supcore.data.dataset import StereoDataset
 from supcore.data.file_hashes import known_contents
 from supcore.data.image_cache import open_pairs, write_cache
 from supcore.data.manifest import read_manifest, write_manifest
 from supcore.files import atomic_folder
-from supcore.workflow.jobs.job_lock import lock_job
 
 
 def load_pairs(snakemake: Any) -> StereoDataset:
@@ -39,12 +39,11 @@ def read_pairs(
     if not config["datasets"].get(dataset, {}).get("cache"):
         return open_pairs(manifest, image_size, keep_in_memory=keep_in_memory)
 
-    if not finished.exists():
-        with lock_job(cache):
-            if not finished.exists():  # another job may have made it while this one waited
-                samples = read_manifest(manifest)
-                hashes = known_contents(manifest)
-                write_cache(samples, image_size, cache, workers=config["workers"], known=hashes)
+    def make() -> None:
+        hashes = known_contents(manifest)
+        write_cache(read_manifest(manifest), image_size, cache, workers=config["workers"], known=hashes)
+
+    keep(cache, finished.exists, make, work="caching the same pairs")
     return open_pairs(manifest, image_size, cache, keep_in_memory=keep_in_memory)
 
 

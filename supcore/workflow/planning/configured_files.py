@@ -1,11 +1,11 @@
 """The files that a configuration names: where they are, and what they contain."""
 
 import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import asdict, replace
-from functools import cache
+from functools import cache, wraps
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar, cast
 
 from supcore.data.indexing import IndexedPairs, index_pairs
 from supcore.data.layouts.datasets import class_map
@@ -13,7 +13,7 @@ from supcore.data.manifest import CROP
 from supcore.download.registry import load_registry
 from supcore.errors import SupError
 from supcore.files import read_json, require_regular, sha256
-from supcore.files.package_files import SHIPPED, resolve_path
+from supcore.files.package_files import resolve_path
 from supcore.networks.registry import (
     NETWORKS,
     check_onnx_packages,
@@ -25,8 +25,22 @@ from supcore.networks.registry import (
 
 _LONGEST_HEADER = 10**8  # bytes, the limit of safetensors
 
+_Function = TypeVar("_Function", bound=Callable[..., Any])
 
-@cache
+
+def _cached_in_folder(function: _Function) -> _Function:
+    """Cache a function of paths for each working directory, since a process may plan runs in several."""
+    cached = cache(lambda folder, *values, **options: function(*values, **options))
+
+    @wraps(function)
+    def call(*values: Any, **options: Any) -> Any:
+        return cached(Path.cwd(), *values, **options)
+
+    vars(call)["cache_clear"] = cached.cache_clear
+    return cast(_Function, call)
+
+
+@_cached_in_folder
 def file_content(path: str | Path | None) -> str | None:
     """Hash of a file's content; None if it cannot be read. The job that needs the file reports the error."""
     if not path:
@@ -38,7 +52,7 @@ def file_content(path: str | Path | None) -> str | None:
         return None
 
 
-@cache
+@_cached_in_folder
 def onnx_content(path: str) -> str:
     """The hash of an ONNX file with its external data, as text.
 
@@ -52,7 +66,7 @@ def onnx_content(path: str) -> str:
     return f"SHA-256 {content_hash(file, read_graph(file))}"
 
 
-@cache
+@_cached_in_folder
 def _declared_contents(key: str, paths: tuple[str, ...]) -> dict[str, list[str | None]]:
     """The hashes of the files that a network declares, also of those in its folders, by the names of the files.
 
@@ -71,7 +85,7 @@ def _declared_contents(key: str, paths: tuple[str, ...]) -> dict[str, list[str |
     return contents
 
 
-@cache
+@_cached_in_folder
 def _saved_options(architecture: str, path: str, record: str) -> dict[str, Any]:
     """The options in the header of weights for a network of the library, as far as they differ from its defaults.
 
@@ -88,7 +102,7 @@ def _saved_options(architecture: str, path: str, record: str) -> dict[str, Any]:
                 entries = json.loads(file.read(length if length < _LONGEST_HEADER else 0))
             header = json.loads(entries["__metadata__"]["supcore"])
         else:
-            settings = read_json(record)["settings"]
+            settings = read_json(resolve_path(record))["settings"]
             header = settings.get("saved_with", settings["params"]["network"])
         saved = dict(header["options"]) if header["architecture"] == architecture else {}
     except (OSError, ValueError, KeyError, TypeError, RecursionError):  # another format; or its job says what is wrong
@@ -100,7 +114,7 @@ def _saved_options(architecture: str, path: str, record: str) -> dict[str, Any]:
 
 
 def find_places(config: dict[str, Any]) -> None:
-    """Let a configuration name files beside a checkout, and data sets by links to their parts, in place.
+    """Check the paths of a configuration, and let it name data sets by links to their parts, in place.
 
     Raises:
         SupError: a path has signs that Snakemake would replace.
@@ -109,8 +123,6 @@ def find_places(config: dict[str, Any]) -> None:
         path = entry[key]
         if set(path) & set("{}<>"):
             raise SupError(f"config key {key}: {path}: Snakemake replaces braces and angle brackets; rename the file")
-        if not Path(resolve_path(path)).exists() and (SHIPPED / path).exists():
-            entry[key] = str(SHIPPED / path)
     for dataset in config["datasets"].values():
         if dataset["layout"] in ("monkaa", "driving"):
             dataset["root"] = _folder_of_links(dataset["root"], dataset["layout"])
@@ -130,7 +142,7 @@ def _prefer_own_onnx(network: dict[str, Any], registry: str) -> None:
 
 
 def _named_files(config: dict[str, Any]) -> Iterator[tuple[dict[str, Any], str]]:
-    """The places in a configuration that may name files of the library, each as a mapping and its key."""
+    """The places in a configuration that name files, each as a mapping and its key."""
     places = [(config, "weights_registry"), (config, "published")]
     for network in config["networks"].values():
         for weights in network["weights"].values():

@@ -139,6 +139,8 @@ class Plan:
         options |= weights_entry.get("options", {})
         if "bundled" in weights_entry:
             record = f"{self._shared}/weights/{network}/{weights}.json"
+            if self.config.get("experiment") and not Path(record).exists():
+                record = f"reference_results/{self.config['experiment']}/run/weights/{network}/{weights}.json"
             return _saved_options(self.architecture(network), weights_entry["bundled"], record) | options
         return options
 

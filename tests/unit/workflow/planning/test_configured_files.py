@@ -42,12 +42,15 @@ def test_a_file_counts_by_its_content_wherever_it_lies():
     assert file_content("absent") is file_content(None) is None
 
 
-def test_a_configuration_finds_files_beside_a_checkout():
-    weights = {"bundled": WEIGHTS}
-    config = {"published": "docs", "networks": {"psmnet": {"weights": {"demo": weights}}}, "datasets": {}}
+def test_no_folder_supplies_the_files_of_another(tmp_path, monkeypatch):
+    config = {"published": "docs", "networks": {}, "datasets": {}}
     find_places(config)
-    assert config["published"] == str(SHIPPED / "docs")
-    assert weights == {"bundled": WEIGHTS}
+    assert config["published"] == "docs", "the clone has it, but it does not ship"
+
+    Path("file").write_text("here")
+    assert file_content("file") is not None
+    monkeypatch.chdir(tmp_path.parent)
+    assert file_content("file") is None
 
 
 def test_a_network_has_the_options_of_its_bundled_file_and_the_contents_of_its_declared_files(tmp_path):

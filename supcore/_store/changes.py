@@ -1,0 +1,49 @@
+"""The ways in which a result differs from what its job would make today."""
+
+import re
+from dataclasses import dataclass
+from typing import Any
+
+from supcore.errors import sanitized
+
+# A longer pair of values is a hash or a list, which tells a reader nothing.
+_LONGEST_VALUES = 60
+
+
+@dataclass(frozen=True)
+class Change:
+    """One reason why a result is stale.
+
+    Attributes:
+        words: the reason, for the user.
+        setting: the path of the changed setting, such as ``attack.steps``; empty for other reasons.
+        is_damage: whether an output is no longer what its job has written.
+    """
+
+    words: str
+    setting: str = ""
+    is_damage: bool = False
+
+
+def changed_settings(recorded: Any, present: Any, name: str = "") -> list[Change]:
+    """Each entry in which two values of JSON differ, with its values if these are short. ``name`` is their path."""
+    if recorded == present:
+        return []
+    changes = []
+    if isinstance(recorded, dict) and isinstance(present, dict):
+        absent = 1 if name.endswith("versions") else "(not set)"  # fingerprints leave out first versions
+        for key in recorded | present:
+            path = f"{name}.{key}" if name else key
+            changes += changed_settings(recorded.get(key, absent), present.get(key, absent), path)
+    elif _is_list_of_mappings(recorded) and _is_list_of_mappings(present) and len(recorded) == len(present):
+        for recorded_item, present_item in zip(recorded, present, strict=True):
+            changes += changed_settings(recorded_item, present_item, name)
+    if changes:
+        return changes
+    values = f"{recorded} → {present}"
+    is_readable = len(values) <= _LONGEST_VALUES and not re.search("[0-9a-f]{16}", values)
+    return [Change(sanitized(f"{name} {values}" if is_readable else name, 200), setting=name)]
+
+
+def _is_list_of_mappings(value: Any) -> bool:
+    return isinstance(value, list) and all(isinstance(item, dict) for item in value)

@@ -1,0 +1,221 @@
+"""Which results are current? Each is judged after its inputs, and an absent file counts with its recorded hash."""
+
+import os
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import replace
+from typing import Protocol
+
+from supcore._store.changes import Change
+from supcore._store.contents import Contents
+from supcore._store.copies import Copy, Replaced, offers
+from supcore._store.record import Record, hashes_by_path
+from supcore._store.steps import Step
+from supcore.errors import SupError
+
+_UNKNOWN = "no record tells what it was made from"
+
+
+class Mode(Protocol):
+    """What a call of the scheduler does."""
+
+    @property
+    def will_only_look(self) -> bool:
+        """Whether it is known from the start that no job will run."""
+
+    @property
+    def makes_results(self) -> bool:
+        """Whether jobs are about to be run or touched."""
+
+    @property
+    def only_touches(self) -> bool:
+        """Whether jobs are marked as done instead of run."""
+
+
+class Judge:
+    """Compares results with today's jobs. In a real run, it also completes their records, and takes copies.
+
+    Args:
+        mode: of this call.
+        warn: prints a line.
+        settings_count: False if the user has asked to compare only files.
+
+    Attributes:
+        taken: the steps whose results come from outside of the run's folders, or would.
+    """
+
+    def __init__(self, mode: Mode, warn: Callable[[str], None], *, settings_count: bool) -> None:
+        self._mode = mode
+        self._warn = warn
+        self._told: set[str] = set()
+        self.settings_count = settings_count
+        self.contents = Contents(may_write=not mode.will_only_look)
+        self.taken: list[Step] = []
+
+    def judge(self, step: Step) -> None:
+        """Fill in the ``recorded``, ``changes`` and ``is_certain`` of a step, after those of its makers."""
+        result = step.result
+        if result.kind.is_listing and step.is_new:  # hashing all of its files is left to its job
+            return
+        step.look(self.contents)
+        has_certain_inputs = all(maker.is_certain for maker in step.makers.values())
+        written = result.recorded(self.contents) if step.exists or result.record_file.exists() else None
+        step.recorded = written
+        if written is None and step.exists:
+            step.recorded = replace(step.present, doubt=_UNKNOWN)
+        step.changes = self._changes(step, written)
+        if (step.changes or step.absent) and has_certain_inputs and not step.is_asked_for and self._take_copy(step):
+            written = step.recorded
+        step.is_certain = has_certain_inputs and not step.is_asked_for and not step.changes
+        step.is_certain |= has_certain_inputs and step.is_predictable and not self._mode.only_touches
+
+        if step.recorded is not None:
+            if self._mode.makes_results and not step.changes:
+                self.complete(step, written)
+            self._tell_of_doubts(step, step.recorded)
+            self._count_as_recorded(step, step.recorded)
+        if step.listed and (step.changes or step.absent):
+            self.contents.assume(result.name, step.listed)
+
+    def _changes(self, step: Step, written: Record | None) -> list[Change]:
+        """Why a result is stale; nothing if it is current or absent."""
+        result = step.result
+        if written is None and result.unfinished_mark.exists() and (step.exists or list(Replaced(result))):
+            return [Change("its job was interrupted")]
+        if step.recorded is None:
+            return []
+        if step.recorded.doubt == _UNKNOWN and step.is_quickly_made:
+            return [Change(_UNKNOWN)]
+        if step.recorded.doubt and self._mode.only_touches:
+            return [Change(step.recorded.doubt)]
+        if written is not None:
+            return self._differences(step, written, step.present)
+        if self._is_contradicted(step):
+            return [Change("the settings that later results have recorded for it")]
+        return []
+
+    def _differences(self, step: Step, recorded: Record, present: Record) -> list[Change]:
+        changes = step.result.changes(recorded, present, self.contents, settings=self.settings_count)
+        # Of an input that is absent with its record, only this record tells how it was made.
+        for path, maker in step.makers.items():
+            if maker.recorded is not None or maker.listed or not self.settings_count:
+                continue
+            is_costly = maker.result.kind.noun(maker.result) or maker.lacks_source
+            if not recorded.origins and is_costly:  # of an earlier release
+                self._tell(f"Warning: {path} is absent, and {_UNKNOWN}; if its settings have changed, ask for it")
+            elif not maker.is_origin_of(recorded, self.contents):
+                changes.append(Change(f"how {path} is made"))
+        return changes
+
+    def _is_contradicted(self, step: Step) -> bool:
+        """Whether a later result has recorded other settings for a file that has lost its own record."""
+        for user in step.users if self.settings_count else ():
+            record = user.result.recorded(self.contents)
+            hashes = hashes_by_path(user.result.inputs, record.inputs) if record else {}
+            has_read_it = any(hashes.get(path, "") == self.contents.of(path) for path in step.result.files)
+            if record and record.origins and has_read_it:
+                return not step.is_origin_of(record, self.contents)
+        return False
+
+    # ---- copies ----
+
+    def _take_copy(self, step: Step) -> bool:
+        """Put a current copy in the place of a stale or absent result. A dry run only counts on that."""
+        result = step.result
+        can_run = not any(path in maker.absent for path, maker in step.makers.items())
+        for copy in offers(result, step.stored, step.present, self.contents, can_run=can_run):
+            absent = copy.absent
+            is_better = step.changes or step.recorded is None or absent < step.absent
+            records = copy.records(result, step.present, self.contents) if is_better else None
+            if records is None or self._differences(step, *records):
+                continue
+            # Later results were made from this one, so a copy may only complete it.
+            if step.recorded and not step.changes and result.other_outputs(step.recorded, records[0]):
+                continue
+
+            if copy.is_foreign:
+                self.taken.append(step)
+            elif result.kind.noun(result):
+                self._tell(f"{result.name}: comes back from {copy.folder}, which has these settings")
+            if self._mode.makes_results:
+                self._replace(step, copy)
+            step.recorded, step.present = records
+            step.absent = absent
+            step.changes = []
+            return True
+        return False
+
+    def _replace(self, step: Step, copy: Copy) -> None:
+        result = step.result
+        shelf = Replaced(result)
+        shelf.put(step.job.log)
+        shelf.rescue(step.present, self.contents)
+        copy.take(result, step.job.log)
+        shelf.tidy()
+        step.job.mark_finished()
+        for path in copy.places:
+            self.contents.forget(path)
+            with suppress(FileNotFoundError):
+                os.utime(path)  # for jobs that go by time stamps
+
+    # ---- records ----
+
+    def _count_as_recorded(self, step: Step, recorded: Record) -> None:
+        """Judge later results by the recorded outputs, since an absent or altered one is no change of theirs."""
+        for path, digest in hashes_by_path(step.result.outputs, recorded.outputs).items():
+            if digest and not (self._mode.only_touches and self.contents.of(path)):
+                self.contents.assume(path, digest)
+
+    def complete(self, step: Step, written: Record | None) -> None:
+        """Complete the record of a result that is kept, so that later changes are noticed, and settle the result."""
+        assert step.recorded is not None
+        result = step.result
+        if result.changes(step.recorded, step.present, self.contents):  # in settings that this run ignores
+            return
+        record = step.recorded.with_hashes(step.present)
+        record.selection = step.present.selection
+        if step.is_certain and self.settings_count:
+            record.origins = step.origins()
+        # The hashes of releases without fingerprints can be translated only beside their files.
+        can_translate = step.recorded.format >= 5 or all(map(os.path.exists, [result.name, *step.makers]))
+        with suppress(SupError, OSError):  # shared results may be read-only, and a job says what is wrong with files
+            if record != written and can_translate:
+                result.write(record)
+                self.contents.forget(str(result.record_file))
+            result.kind.settle(result, self.contents)
+        step.recorded = record
+
+    def touch(self, step: Step) -> None:
+        """Record a result as made from the present settings and files, unless its record says so already."""
+        assert step.recorded is not None
+        result = step.result
+        with suppress(SupError):
+            result.kind.settle(result, self.contents)
+        step.look(self.contents)
+        record = step.recorded.with_hashes(step.present)
+        if step.changes or result.changes(step.recorded, step.present, self.contents):
+            opened = {}
+            for name, digest in record.opened.items():
+                opened[name] = self.contents.of(result.kind.opened_path(result, name)) or digest
+            record = replace(step.present, inputs=record.inputs, outputs=record.outputs, opened=opened, touched=True)
+        step.recorded = replace(record, origins=step.origins())
+        result.write(step.recorded)
+        self.contents.forget(str(result.record_file))
+
+    def _tell_of_doubts(self, step: Step, recorded: Record) -> None:
+        """Warn of all that a result is taken to be made from, but that cannot be checked."""
+        result = step.result
+        if recorded.doubt and not step.changes:
+            remedy = f"To make it again, add --forcerun {result.name}; to vouch for it, run once with --touch"
+            self._tell(f"Warning: {result.name}: {recorded.doubt}. {remedy}")
+        if step.lacks_listed:
+            self._tell(f"Warning: {result.kind.absence(result)}")
+        for name in recorded.opened:
+            path = result.kind.opened_path(result, name)
+            if self.contents.of(path) is None:
+                self._tell(f"Warning: {path}, which a network has read, is absent; its recorded hash counts")
+
+    def _tell(self, line: str) -> None:
+        if line not in self._told:
+            self._told.add(line)
+            self._warn(line)

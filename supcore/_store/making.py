@@ -1,0 +1,159 @@
+"""The job's side of a fingerprint: keep the result if it is there already, or else record what it is made from."""
+
+import logging
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager, suppress
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from supcore._store.changes import Change
+from supcore._store.contents import Contents
+from supcore._store.copies import Copy, Replaced, in_place, in_stored_run, offers
+from supcore._store.kind import Kind
+from supcore._store.order import Order, hand_in, order_of
+from supcore._store.record import Record
+from supcore._store.result import Result
+from supcore.errors import SupError
+from supcore.files import checked_writes, write_json
+
+logger = logging.getLogger(__name__)
+
+
+class Work:
+    """The result of a job that is about to start.
+
+    The inputs are hashed now. If the user edits one while the job runs, the next run finds it changed.
+
+    Args:
+        result: what the job makes.
+        log: the path of its log.
+        kind_named: finds a kind by its name.
+
+    Attributes:
+        order: what the run has planned it with.
+
+    Raises:
+        SupError: an input is no longer the result that this run has planned with.
+    """
+
+    def __init__(self, result: Result, log: str, kind_named: Callable[[str], Kind]) -> None:
+        order = order_of(result.name)
+        self._result = result
+        self._log = log
+        self._has_order = order is not None
+        self.order = order or Order()
+        self._shelf = Replaced(result)
+        self._stored = in_stored_run(result, {own: Path(folder) for own, folder in self.order.stored.items()})
+        self._contents = Contents()
+
+        result.declare(self._contents)
+        for name, outputs in self.order.makers:
+            kind_named(name).declare(outputs, self._contents)
+        for path, digest in self.order.inputs.items():
+            if path in self.order.absent or self._contents.of(path) is None:
+                self._contents.assume(path, digest)
+        _check_inputs(self.order.inputs, self._contents)
+        self._present = result.present(self._contents)
+
+    def is_in_place(self) -> bool:
+        """Whether the outputs exist and are current, since another process has run the same job."""
+        recorded = self._result.recorded(self._contents)
+        present = replace(self._present, outputs=self._result.output_hashes(self._contents.anew()))
+        if recorded is None or self._changes(in_place(self._result), recorded, present):
+            return False
+        self._hand_in(recorded)
+        return True
+
+    def take_kept(self) -> bool:
+        """Put a current copy of the result back, with its record and its log; False if there is none."""
+        result = self._result
+        noun = result.kind.noun(result)
+        if noun:  # another run may have finished here, with other settings
+            self._shelf.put(None)
+        self._shelf.rescue(self._present, self._contents)
+        reasons = []
+        stored = None if self.order.forced_by else self._stored
+        for copy in offers(result, stored, self._present, self._contents, can_run=True):
+            records = copy.records(result, self._present, self._contents)
+            if records is None:
+                continue
+            changes = self._changes(copy, *records)
+            if not changes:
+                logger.info("%s: is kept, since all that decides it is the same", result.name)
+                copy.take(result, self._log)
+                result.kind.settle(result, self._contents)
+                self._hand_in(records[0])
+                return True
+            if not copy.is_foreign:
+                reasons.append((copy.folder, ", ".join(change.words for change in changes)))
+        if reasons and noun:
+            logger.info("replacing the %s that is now in %s, because of changes: %s", noun, *reasons[0])
+        return False
+
+    def _changes(self, copy: Copy, recorded: Record, present: Record) -> list[Change]:
+        """Why a copy is not the result of this job."""
+        missing = [Change(f"{Path(path).name} is missing") for path in sorted(copy.absent)]
+        return missing or self._result.changes(recorded, present, self._contents, settings=self.order.settings_count)
+
+    def replaced(self) -> Iterator[tuple[Path, dict[str, Any]]]:
+        """The folder and the fingerprint of each undamaged result that a job has made in this place before.
+
+        That of a stored run comes last.
+        """
+        for copy in filter(None, [*self._shelf.offers(), self._stored]):
+            record = copy.whole_record(self._result, self._present, self._contents)
+            if record is not None:
+                yield copy.record_file.parent, record.stored_form()
+
+    @contextmanager
+    def unfinished(self) -> Iterator[None]:
+        """Within the block, the job writes its outputs. If it is killed, no later run takes them for finished."""
+        result = self._result
+        mark = result.unfinished_mark
+        mark.parent.mkdir(parents=True, exist_ok=True)
+        mark.touch()
+        # Looking at all files behind a listing again would take too long.
+        files = {path: digest for path, digest in self.order.inputs.items() if path not in self.order.listings}
+        try:
+            with checked_writes(partial(_check_replaced, files, self._contents.anew(), {})):
+                yield
+        except BaseException:
+            if not any(Path(path).exists() for path in result.files):
+                mark.unlink(missing_ok=True)
+            raise
+        if not result.has_provenance:
+            write_json(result.record_file, {"fingerprint": self.fingerprint()})
+        mark.unlink(missing_ok=True)
+        self._hand_in(result.recorded(self._contents))
+        if result.kind.noun(result):  # the scheduler deletes the outputs if it is interrupted before it sees the end
+            self._shelf.put(self._log)
+
+    def fingerprint(self) -> dict[str, Any]:
+        """The fingerprint for the provenance, with the outputs that are written."""
+        outputs = self._result.output_hashes(self._contents.anew())
+        return replace(self._present, outputs=outputs, opened=self._result.kind.opened(self._result)).stored_form()
+
+    def _hand_in(self, record: Record | None) -> None:
+        if self._has_order:
+            hand_in(self._result.name, record)
+
+
+def _check_inputs(hashes: Mapping[str, str | None], contents: Contents) -> None:
+    for path, digest in hashes.items():
+        if digest and contents.of(path) not in (None, digest):
+            raise SupError(
+                f"{path}: has changed since this run was planned; start it again, and give runs with different "
+                "settings different folders in pathvars.shared"
+            )
+
+
+def _check_replaced(hashes: Mapping[str, str | None], contents: Contents, seen: dict[str, tuple[int, int]]) -> None:
+    """Check the inputs that were written since the last call, which ``seen`` remembers."""
+    for path, digest in hashes.items():
+        with suppress(FileNotFoundError):
+            status = Path(path).stat()
+            if seen.get(path) != (status.st_ino, status.st_mtime_ns):
+                _check_inputs({path: digest}, contents.anew())
+                seen[path] = (status.st_ino, status.st_mtime_ns)

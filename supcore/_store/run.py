@@ -1,0 +1,149 @@
+"""The scheduler's side of a fingerprint: which jobs run, and the care of their results before and after."""
+
+from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
+from pathlib import Path
+from uuid import uuid4
+
+from supcore._store.changes import Change
+from supcore._store.copies import Copy, Replaced, in_stored_run
+from supcore._store.judge import Judge, Mode
+from supcore._store.order import Order, give_order, receipt_of
+from supcore._store.record import hashes_by_path
+from supcore._store.result import Result
+from supcore._store.steps import Job, Step, steps_to_run
+from supcore.errors import SupError
+
+
+class Run:
+    """The steps of one call of a scheduler, which adds them, has them judged, and tells when their jobs start and end.
+
+    Args:
+        mode: of this call.
+        warn: prints a line.
+        settings_count: False if the user has asked to compare only files.
+        stored: for folders of this run, the folder that has the same paths in a stored run. It is never written.
+
+    Attributes:
+        steps: by the path of each output.
+        unfinished: the steps whose jobs are still to run.
+    """
+
+    def __init__(
+        self, mode: Mode, warn: Callable[[str], None], *, settings_count: bool, stored: Mapping[str, Path]
+    ) -> None:
+        self.judge = Judge(mode, warn, settings_count=settings_count)
+        self.steps: dict[str, Step] = {}
+        self.unfinished: set[Step] = set()
+        self._stored = stored
+        self._name = uuid4().hex
+        self._copies: dict[Step, Copy | None] = {}  # of what was there when a job started
+        self._benchmarks: dict[Step, tuple[bytes, bytes]] = {}  # its record and its benchmark file at that time
+
+    # ---- the plan ----
+
+    def add(self, job: Job, result: Result) -> Step:
+        """Add a job, after the jobs that make its inputs."""
+        result.declare(self.judge.contents)
+        step = Step(job, result, self.steps, in_stored_run(result, self._stored))
+        self.steps |= dict.fromkeys(job.outputs, step)
+        return step
+
+    def decide(self, new_steps: Iterable[Step], others: Iterable[Job]) -> None:
+        """Judge new steps in their order, and find the ``unfinished`` ones, given the other jobs that will run."""
+        for step in new_steps:
+            try:
+                self.judge.judge(step)
+            except Exception as error:  # of a user's code, say, or of a damaged record
+                step.changes = [Change(f"cannot be judged before its job ({error})")]
+        self.unfinished = steps_to_run(self.steps, others)
+
+    def forget(self, step: Step) -> None:
+        """Prepare for the deletion of a step's outputs, after which no run takes a copy from the shelf."""
+        result = step.result
+        shelf = Replaced(result)
+        shelf.tidy()
+        if result.kind.noun(result) and not result.kind.is_made_by_job(result.record_file):  # the user has put it there
+            shelf.put(None)
+        shelf.retire()
+        if not result.has_provenance:
+            result.record_file.unlink(missing_ok=True)
+
+    # ---- the jobs ----
+
+    def start(self, step: Step) -> None:
+        """Keep a result aside before the scheduler deletes it, and give its job the order."""
+        result = step.result
+        shelf = Replaced(result)
+        self._copies[step] = shelf.put(step.job.log)
+        if step.is_asked_for:
+            shelf.retire()
+        elif step.job.benchmark:
+            with suppress(OSError):
+                self._benchmarks[step] = (result.record_file.read_bytes(), Path(step.job.benchmark).read_bytes())
+
+        inputs = {}
+        listings = []
+        for path, maker in step.makers.items():
+            if maker not in self.unfinished and path in maker.result.files:
+                inputs[path] = self.judge.contents.of(path)
+            if maker.result.kind.is_listing or maker.result.kind.stand_ins:
+                listings.append(path)
+        order = Order(
+            inputs=inputs,
+            listings=listings,
+            absent=[path for path in inputs if step.makers[path].lacks_listed],
+            makers=[(maker.result.kind.name, maker.result.outputs) for maker in dict.fromkeys(step.makers.values())],
+            settings_count=self.judge.settings_count,
+            forced_by=self._name if step.is_asked_for else "",
+            stored={own: str(folder) for own, folder in self._stored.items()},
+        )
+        give_order(result.name, order)
+
+    def restore(self, step: Step) -> None:
+        """Put back the result that a failed job was to replace."""
+        copy = self._copies.get(step)
+        if copy is not None and copy.folder.is_dir() and not Path(step.result.name).exists():
+            with suppress(OSError, SupError):  # the next run finds the copy
+                copy.take(step.result, None)
+                Replaced(step.result).tidy()
+
+    def finish(self, step: Step) -> None:
+        """Delete needless copies of a job's result, and note what it has made.
+
+        Raises:
+            SupError: the plan has kept results of a file that has now come out differently.
+        """
+        result = step.result
+        contents = self.judge.contents
+        with suppress(OSError):
+            Replaced(result).tidy()
+            record, benchmark = self._benchmarks.pop(step, (None, b""))
+            if step.job.benchmark and record == result.record_file.read_bytes():  # the job has kept its result
+                Path(step.job.benchmark).write_bytes(benchmark)
+
+        for path in step.job.outputs:
+            contents.forget(path)
+        written = result.recorded(contents)
+        step.recorded = receipt_of(result.name) or written
+        step.absent = set()
+        step.changes = []
+        step.is_asked_for = False
+        step.is_certain = True
+        self.unfinished.discard(step)
+        if step.recorded is None:
+            return
+        if step.recorded == written:
+            step.look(contents)
+            self.judge.complete(step, written)
+        for path, digest in hashes_by_path(result.outputs, step.recorded.outputs).items():
+            contents.assume(path, digest or contents.of(path))
+
+        for user in set(step.users) - self.unfinished:
+            kept = user.result.recorded(contents)
+            for path, digest in hashes_by_path(user.result.inputs, kept.inputs if kept else {}).items():
+                if path in result.files and digest not in (None, contents.of(path)):
+                    raise SupError(
+                        f"{path}: was made again, but differs from the file behind {user.result.name}; put that file "
+                        "back with its record, or start the run again to make all that follows from the new one"
+                    )

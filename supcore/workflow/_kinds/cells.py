@@ -1,0 +1,189 @@
+"""A cell is the errors of one network on one data set under one perturbation. A table of errors is a list of cells.
+
+The name of a cell is a hash of everything that decides its errors. The processor is not among that, so the cells of
+several machines add up. They are found in files of their own, and in tables: replaced ones, and that of a stored run.
+"""
+
+import hashlib
+import json
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from glob import escape
+from itertools import chain, zip_longest
+from pathlib import Path
+from typing import Any
+
+from supcore._store.contents import SCRATCH, Contents, digest_of
+from supcore._store.copies import Copy, in_folder
+from supcore._store.record import Record
+from supcore._store.result import Result
+from supcore.files import read_json, sha256, write_json, write_text
+from supcore.workflow._kinds.networks import StereoKind
+
+# The name of a file among the cells. It says that the user has deleted them, and wants none from other folders.
+FORGOTTEN = "forgotten"
+
+
+@dataclass(frozen=True)
+class Cell:
+    """The errors of every image as CSV, and the device that has measured them."""
+
+    records: str
+    device: Mapping[str, Any] | None = field(compare=False)
+
+    def of_dataset(self, name: str) -> "Cell":
+        """The cell with today's name of its data set, which may have had another one."""
+        text, *rows = self.records.splitlines(keepends=True)
+        for row in rows:
+            _, _, other_columns = row.partition(",")  # the first column is the data set
+            text += f"{name},{other_columns}"
+        return replace(self, records=text)
+
+
+class ErrorsBySup(StereoKind):
+    """A table of cells, whose files are in the folder that the param ``kept`` names."""
+
+    def rescue(self, result: Result, copy: Copy, record: Record) -> None:
+        """Give each cell a file, since the table may have come without them."""
+        for name, cell in cells_in(copy.places[result.name], record.stored_form()).items():
+            file = Path(result.places["kept"], name)
+            if _read(file) is None:
+                write_cell(file, cell)
+
+    def further_copies(
+        self, result: Result, present: Record, copies: list[Copy], contents: Contents, *, can_run: bool
+    ) -> Iterator[Copy]:
+        """A stored table, unless the user has other errors for one of its cells; or else a table of known cells.
+
+        A job joins cells, too, and writes all outputs. But it starts only if the weights, pairs and SUPs are there.
+        """
+        own: dict[str, Cell] = {}
+        stored: dict[str, Cell] = {}
+        tables = {}
+        opened = self.opened(result)
+        for copy in reversed(copies):
+            record = copy.whole_record(result, present, contents)
+            if record is not None:
+                cells = cells_in(copy.places[result.name], record.stored_form())
+                (stored if copy.is_foreign else own).update(cells)
+                tables.update(dict.fromkeys(cells, copy))
+                opened = opened or record.opened
+        present = replace(present, opened=opened)
+
+        dataset = result.wildcards["dataset"]
+        names = cell_names(present.stored_form())
+        found = {}
+        for name in names:
+            cell = read_cell(Path(result.places["kept"], name)) or own.get(name) or stored.get(name)
+            if cell is not None:
+                found[name] = cell.of_dataset(dataset)
+        if all(found[name] == stored[name].of_dataset(dataset) for name in found.keys() & stored.keys()):
+            yield from (copy for copy in copies if copy.is_foreign)
+
+        knows_inputs = None not in chain(*present.inputs.values())
+        model = next((tables[name] for name in names if name in tables), None)
+        if not can_run and knows_inputs and model is not None and found.keys() == names.keys():
+            yield _joined(result, present, {names[name]: cell for name, cell in found.items()}, model)
+
+
+def _joined(result: Result, present: Record, cells: Mapping[str, Cell], model: Copy) -> Copy:
+    """A table of cells, with the provenance of another table that has some of them. It lacks the errors in text."""
+    copy = in_folder(result, SCRATCH / "joined" / digest_of(result.name)[:32], is_foreign=True)
+    table = copy.places[result.name]
+    write_text(table, joined_text([cell.records for cell in cells.values()]))
+
+    provenance = read_json(model.record_file)
+    provenance["artifacts"] = {"records": {"path": result.name, "sha256": sha256(table)}}
+    provenance["inputs"] = {}
+    for name, paths in result.inputs.items():
+        for number, path in enumerate(paths):
+            provenance["inputs"][f"{name}[{number}]" if name == "sups" else name] = {"path": path}
+    provenance["settings"]["wildcards"] = result.wildcards
+    provenance["settings"]["params"]["perturbations"] = present.settings["perturbations"]
+    provenance["settings"]["measured_on"] = {name: cell.device for name, cell in cells.items()}
+    provenance["fingerprint"] = replace(present, outputs={"records": [sha256(table)], "text": [None]}).stored_form()
+    write_json(copy.record_file, provenance)
+    return copy
+
+
+def joined_text(tables: Sequence[str]) -> str:
+    """The rows of several tables in CSV, below the header that they have in common."""
+    header, _, _ = tables[0].partition("\n")
+    return "".join([f"{header}\n", *(table.partition("\n")[2] for table in tables)])
+
+
+# ---- names ----
+
+
+def identity_of(fingerprint: Mapping[str, Any]) -> dict[str, Any]:
+    """What decides the errors under any perturbation. A change here, also of a key, makes every kept file unknown."""
+    return {
+        "settings": fingerprint["settings"] | {"perturbations": None, "wildcards": None},
+        "files": [fingerprint["inputs"]["weights"], fingerprint["inputs"]["manifest"]],
+        "opened_files": sorted(fingerprint.get("opened", {}).values()),
+    }
+
+
+def cell_name(perturbation: Sequence[Any], sup_hash: str | None, identity: Mapping[str, Any]) -> str:
+    """The name of the cell of a source, size, epsilon and seed. Noise has no hash."""
+    return f"{_hash(json.dumps([list(perturbation), sup_hash, identity], sort_keys=True, default=str))}.cell"
+
+
+def cell_names(fingerprint: Mapping[str, Any]) -> dict[str, str]:
+    """The names of a table's cells in their order, each with the :func:`label` of its perturbation."""
+    identity = identity_of(fingerprint)
+    sups = zip_longest(fingerprint["settings"]["perturbations"], fingerprint["inputs"].get("sups", []))
+    return {cell_name(perturbation, sup_hash, identity): label(perturbation) for perturbation, sup_hash in sups}
+
+
+def label(perturbation: Sequence[Any]) -> str:
+    """A source, size, epsilon and seed as text."""
+    return "{}/{}_eps{}/seed{}".format(*perturbation)
+
+
+# ---- files ----
+
+
+def cells_in(table: str | Path, fingerprint: Mapping[str, Any]) -> dict[str, Cell]:
+    """The cells of a table by their names; none if it cannot be read."""
+    cells = {}
+    with suppress(OSError, ValueError, LookupError):
+        provenance = read_json(Path(table).with_suffix(".json"))
+        devices = provenance["settings"].get("measured_on", {})
+        header, *rows = Path(table).read_text(encoding="utf-8").splitlines(keepends=True)
+        rows_by_label = defaultdict(list)
+        for row in rows:
+            rows_by_label[label(row.split(",")[2:6])].append(row)
+        for name, text in cell_names(fingerprint).items():
+            if rows_by_label[text]:
+                cells[name] = Cell("".join([header, *rows_by_label[text]]), devices.get(text, provenance.get("device")))
+    return cells
+
+
+def read_cell(file: Path) -> Cell | None:
+    """The cell in ``cells/<data set>/<network>/<weights>/``, where the data set may have had another name."""
+    if not file.exists() and not file.with_name(FORGOTTEN).exists() and len(file.parts) > 4:
+        file = next(file.parents[3].glob(f"*/{escape('/'.join(file.parts[-3:]))}"), file)
+    return _read(file)
+
+
+def _read(file: Path) -> Cell | None:
+    try:
+        content = file.read_text(encoding="utf-8")
+    except (OSError, UnicodeDecodeError):
+        return None
+    first_line, _, records = content.partition("\n")
+    stored_hash, _, device = first_line.partition(" ")
+    return Cell(records, json.loads(device or "null")) if stored_hash == _hash(device + records) else None
+
+
+def write_cell(file: Path, cell: Cell) -> None:
+    """Write a cell. The first line has a hash of the rest, which finds damage, and the device."""
+    device = json.dumps(cell.device, sort_keys=True)
+    write_text(file, f"{_hash(device + cell.records)} {device}\n{cell.records}")
+
+
+def _hash(text: str) -> str:
+    return hashlib.sha256(text.encode()).hexdigest()

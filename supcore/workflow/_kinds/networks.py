@@ -1,0 +1,123 @@
+"""The base of all our kinds: a job may build networks, whose code and the files that it reads count, too."""
+
+import hashlib
+import json
+import os
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+from supcore._store.changes import Change
+from supcore._store.contents import Contents, digest_of, file_hash
+from supcore._store.copies import Copy
+from supcore._store.kind import Kind
+from supcore._store.record import Record, read_record
+from supcore._store.result import Result
+from supcore.earlier.adapters import adapted_by
+from supcore.files import read_json, sha256
+from supcore.imports.opened_files import opened_files
+from supcore.imports.own_sources import source_of
+from supcore.networks.registry import is_onnx_file, is_own
+from supcore.running.fingerprint import fingerprint_of
+
+
+class StereoKind(Kind):
+    """Results of this workflow, and of a user's rules in it."""
+
+    def describe(self, result: Result, contents: Contents) -> tuple[dict[str, Any], dict[str, Any]]:
+        settings, selection = super().describe(result, contents)
+        return fingerprint_of(settings), selection
+
+    @adapted_by("_fingerprints.read_earlier_record")
+    def read(self, result: Result, contents: Contents, file: Path | None = None) -> Record | None:
+        return super().read(result, contents, file)
+
+    @adapted_by("_fingerprints.offer_earlier_download")
+    def further_copies(
+        self, result: Result, present: Record, copies: list[Copy], contents: Contents, *, can_run: bool
+    ) -> Iterator[Copy]:
+        return super().further_copies(result, present, copies, contents, can_run=can_run)
+
+    def opened(self, result: Result) -> dict[str, str]:
+        """What the code of its networks has read, by paths that stay right when folders move."""
+        networks = networks_of(result)
+        hashes = {}
+        # An evaluation whose errors were all measured before builds no network.
+        if len(result.followed) == len(networks) == 1:
+            clean = read_record(Path(result.followed[0]).with_suffix(".json"))
+            hashes = dict(clean.opened) if clean else {}
+        for network in networks:
+            for file, digest in opened_files(network["architecture"]).items():
+                hashes[_portable(file, result)] = digest
+        return hashes
+
+    def opened_path(self, result: Result, name: str) -> str:
+        for beginning, folder in _code_folders(result):
+            if name.startswith(beginning):
+                return os.path.relpath(folder / name.removeprefix(beginning))
+        return name
+
+    def reworded(self, result: Result, change: Change) -> Change:
+        if not change.setting.endswith(".code"):
+            return change
+        names = [network["architecture"] for network in networks_of(result) if "code" in network]
+        return replace(change, words=f"the code of {', '.join(names)}")
+
+
+def networks_of(result: Result) -> list[dict[str, Any]]:
+    """The descriptions of the networks that a job builds."""
+    return list(_networks_in(result.params))
+
+
+def _networks_in(value: Any) -> Iterator[dict[str, Any]]:
+    if isinstance(value, dict) and value.keys() >= {"architecture", "options", "precision"}:
+        yield value
+    elif isinstance(value, dict):
+        yield from _networks_in([value[key] for key in sorted(value, key=str)])
+    elif isinstance(value, list):
+        for item in value:
+            yield from _networks_in(item)
+
+
+def _portable(file: Path, result: Result) -> str:
+    for beginning, folder in [*_code_folders(result), ("", Path.cwd())]:
+        if file.is_relative_to(folder):
+            return f"{beginning}{file.relative_to(folder)}"
+    return str(file)
+
+
+def _code_folders(result: Result) -> Iterator[tuple[str, Path]]:
+    for number, network in enumerate(networks_of(result)):
+        source = source_of(network["architecture"]) if is_own(network["architecture"]) else None
+        if source is not None:
+            yield f"<network {number}>/", source.absolute().parent
+
+
+def read_weights(file: Path, original: str, contents: Contents) -> str:
+    """The hash of weights, without the path that their header has of a user's code or ONNX file."""
+    return file_hash(file, _weights_hash)
+
+
+def _weights_hash(file: Path) -> str:
+    with file.open("rb") as stream, suppress(ValueError, KeyError, TypeError, AttributeError):
+        length = int.from_bytes(stream.read(8), "little")
+        entries = json.loads(stream.read(min(length, file.stat().st_size)))
+        header = json.loads(entries.pop("__metadata__")["supcore"])
+        if is_onnx_file(header["architecture"]):
+            header["architecture"] = header["options"]["path"] = "ONNX"
+        elif ".py:" in header["architecture"]:
+            header["architecture"] = header["architecture"].rpartition("/")[2]
+        else:
+            return sha256(file)
+        return digest_of([header, entries, hashlib.file_digest(stream, "sha256").hexdigest()])
+    return sha256(file)
+
+
+def read_predictions(file: Path, original: str, contents: Contents) -> str:
+    """The hash of clean predictions. If they were made again, with other rounding, they stand for the first ones."""
+    digest = file_hash(file)
+    with suppress(OSError, ValueError, KeyError, TypeError):
+        return str(read_json(Path(original).with_suffix(".json"))["replaces"][digest])
+    return digest

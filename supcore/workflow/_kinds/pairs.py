@@ -1,0 +1,154 @@
+"""Manifests, which count by the contents of their pairs. Their paths decide no result, but jobs read by them."""
+
+import os
+from collections.abc import Mapping
+from contextlib import suppress
+from dataclasses import asdict, replace
+from pathlib import Path
+from typing import Any
+
+from supcore._store.changes import Change
+from supcore._store.contents import Contents, file_hash, names_in, note, note_file, recall
+from supcore._store.record import Files, Hashes
+from supcore._store.result import UNLISTED, Result
+from supcore.data.file_hashes import Known, known_contents, listed_digest, remember_contents
+from supcore.data.manifest import FILES, StereoSample, read_manifest, write_manifest
+from supcore.data.pairing import is_readable_folder
+from supcore.errors import SupError
+from supcore.files.package_files import resolve_path
+from supcore.running.fingerprint import fingerprint_of
+from supcore.workflow._kinds.networks import StereoKind
+from supcore.workflow.planning.configured_files import listed_pairs
+
+Rows = list[dict[str, str]]
+
+
+class ListedPairs(StereoKind):
+    """The manifest of a data set on disk. In place of its params ``entry`` and ``layout_options``, the pairs count."""
+
+    def describe(self, result: Result, contents: Contents) -> tuple[dict[str, Any], dict[str, Any]]:
+        settings = result.params | {"wildcards": result.wildcards}
+        selection = selection_of(settings.pop("entry"), settings.pop("layout_options"), result.wildcards["split"])
+        try:
+            rows = _listed_rows(result, contents)
+        except SupError:  # the job says why
+            settings["pairs"] = UNLISTED
+        else:
+            settings["pairs"] = None if rows is None else _pairs_hash(_samples_in(rows), result.name, contents)
+        return fingerprint_of(settings), selection
+
+    def output_hashes(self, result: Result, places: Files, contents: Contents) -> Hashes:
+        if not _has_data(result):  # the remembered hashes of its images may be those of another copy
+            return {"manifest": [None]}
+        return super().output_hashes(result, places, contents)
+
+    def reworded(self, result: Result, change: Change) -> Change:
+        if change.setting != self.source:
+            return change
+        return replace(change, words=f"the pairs in {result.params['entry']['root']}")
+
+    def absence(self, result: Result) -> str:
+        place = f"Data set {result.wildcards['dataset']} is absent from {result.params['entry']['root']}"
+        return f"{place}; its results are judged by the recorded hashes of its pairs"
+
+    def settle(self, result: Result, contents: Contents) -> None:
+        if Path(result.name).is_file():
+            _follow(result.name, _listed_rows(result, contents), contents)
+
+
+class WrittenPairs(StereoKind):
+    """A folder of ``images`` that a job writes, and its ``manifest``, which has their contents."""
+
+    def output_hashes(self, result: Result, places: Files, contents: Contents) -> Hashes:
+        (folder,) = places["images"]
+        count = f"{len(names_in(folder))} files" if Path(folder).is_dir() else None
+        pairs = contents.of(places["manifest"][0], result.name)
+        if pairs is None and count and Path(result.name).exists():
+            pairs = "lists other images"
+        return {"manifest": [pairs], "images": [count]}
+
+    def settle(self, result: Result, contents: Contents) -> None:
+        """Follow images that have moved with the results."""
+        folder = Path(result.outputs["images"][0])
+        if not Path(result.name).is_file() or not folder.is_dir():
+            return
+        samples = _samples(result.name, contents)
+        if Path(samples[0].left).is_relative_to(folder):
+            return
+        ending = "/".join(folder.parts[-3:])  # data/<data set>/<split>
+        rows = []
+        for sample in samples:
+            row = {column: value for column, value in asdict(sample).items() if value}
+            for column in row.keys() & set(FILES):
+                row[column] = str(folder / row[column].rpartition(f"{ending}/")[2])
+            rows.append(row)
+        _follow(result.name, rows, contents)
+
+
+def selection_of(entry: Mapping[str, Any], layout_options: Mapping[str, Any], split: str) -> dict[str, Any]:
+    """The keys of a data set's entry in the configuration that choose and read the pairs of a split."""
+    keys = {"layout": entry["layout"], "layout_options": layout_options, "frames": entry["splits"][split]}
+    return fingerprint_of(keys | {"crop": entry.get("fit") == "crop", "exclude": bool(entry.get("exclude"))})
+
+
+def read_pairs(file: Path, original: str, contents: Contents) -> str | None:
+    """The hash of the pairs in a manifest; None if some are absent and unknown. A damaged list counts by its bytes."""
+    with suppress(SupError):
+        return _pairs_hash(_samples(str(file), contents), original, contents)
+    return file_hash(file)
+
+
+def _samples(manifest: str, contents: Contents) -> list[StereoSample]:
+    return contents.once(manifest, lambda: read_manifest(manifest))
+
+
+def _samples_in(rows: Rows) -> list[StereoSample]:
+    return [StereoSample(**row) for row in rows]
+
+
+def _has_data(result: Result) -> bool:
+    root = Path(resolve_path(result.params["entry"]["root"]))
+    # The mount point of a disk that is not there is an empty folder.
+    return is_readable_folder(root) and any(root.iterdir())
+
+
+def _listed_rows(result: Result, contents: Contents) -> Rows | None:
+    """The rows that the job would write into its manifest; None without the data set.
+
+    Raises:
+        SupError: the data set lacks pairs of the split.
+    """
+    if not _has_data(result):
+        return None
+    arguments = (result.params["entry"], result.wildcards["split"], result.params["layout_options"])
+    return contents.once(("rows", result.name), lambda: listed_pairs(*arguments).rows)
+
+
+def _pairs_hash(samples: list[StereoSample], manifest: str, contents: Contents) -> str | None:
+    """The hash of some pairs. Only the files that have changed since their manifest saw them are read."""
+
+    def find() -> str | None:
+        beside_manifest = known_contents(manifest)
+        before: Known = {**beside_manifest, **(recall(manifest) or {})}
+        known = dict(before)
+        digest = listed_digest(samples, known)
+        if contents.may_write and known != beside_manifest:
+            with suppress(SupError):  # shared results may be read-only
+                remember_contents(manifest, known)
+                before = known
+                note_file(manifest).unlink(missing_ok=True)
+        if known != before:
+            note(manifest, known)
+        return digest
+
+    return contents.once(tuple(samples), find)
+
+
+def _follow(manifest: str, rows: Rows | None, contents: Contents) -> None:
+    """Write today's paths into a manifest. It keeps its age, so Snakemake plans no job for that."""
+    if rows is None or _samples(manifest, contents) == _samples_in(rows):
+        return
+    status = Path(manifest).stat()
+    write_manifest(manifest, rows)
+    os.utime(manifest, ns=(status.st_atime_ns, status.st_mtime_ns))
+    contents.forget(manifest)

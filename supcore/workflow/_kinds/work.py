@@ -1,0 +1,65 @@
+"""SUPs and weights. Several rules make them in one place, and a result that took hours stays when it is replaced."""
+
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from supcore._store.changes import Change
+from supcore._store.result import Result
+from supcore._store.shelf import MOST_REPLACED
+from supcore.files import read_json
+from supcore.workflow._kinds.networks import StereoKind, networks_of
+
+
+class _Work(StereoKind):
+    def took_work(self, record_file: Path) -> bool:
+        """Whether the result is more than a converted file, as far as its record tells."""
+        try:
+            return "history" in read_json(record_file)["artifacts"]
+        except (OSError, ValueError, KeyError, TypeError):
+            return record_file.with_suffix(".safetensors").exists()
+
+    def is_made_by_job(self, record_file: Path) -> bool:
+        try:
+            return bool(read_json(record_file).keys() >= {"fingerprint", "artifacts"})
+        except (OSError, ValueError, AttributeError):
+            return False
+
+
+@dataclass(frozen=True, eq=False, repr=False)
+class Sup(_Work):
+    """A file ``<shared>/sups/{source}/{weights}/{size}_eps{epsilon}/seed{seed}/sup.safetensors``."""
+
+    copies: int = MOST_REPLACED
+    companions: tuple[str, ...] = ("snapshots.safetensors", "history.csv")
+
+    def noun(self, result: Result) -> str:
+        return "SUP"
+
+    def shelf(self, first: Path) -> tuple[Path, Path]:
+        folder = first.parents[5] / "replaced_sups"
+        return folder, folder / first.parent.relative_to(first.parents[4])
+
+
+@dataclass(frozen=True, eq=False, repr=False)
+class Weights(_Work):
+    """A file ``<shared>/weights/{network}/{weights}.safetensors``."""
+
+    copies: int = MOST_REPLACED
+    companions: tuple[str, ...] = ("{stem}.csv",)
+
+    def noun(self, result: Result) -> str:
+        return "training" if not self.repeats or self.took_work(result.record_file) else ""
+
+    def shelf(self, first: Path) -> tuple[Path, Path]:
+        folder = first.parents[2] / "replaced_weights"
+        return folder, folder / first.parent.name / first.stem
+
+    def reworded(self, result: Result, change: Change) -> Change:
+        if self.source and change.setting == self.source:
+            return replace(change, words=str(result.places["places"]["file"]))
+        return super().reworded(result, change)
+
+    def read_with_it(self, result: Result) -> list[str]:
+        """The weights of a released ONNX network only stand for its download."""
+        is_onnx = any("path" in network["options"] for network in networks_of(result))
+        return result.inputs.get("checkpoint", []) if is_onnx else []

@@ -1,0 +1,172 @@
+"""Find out which data sets, weights and downloads the planned jobs read, and stop before the first job without them."""
+
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+
+from supcore._store.kind import Kind
+from supcore.errors import SupError
+from supcore.workflow.config.checks import missing_files
+from supcore.workflow.launch.going_on import ask_to_go_on
+from supcore.workflow.launch.needed_files import MissingFilesError, Need, fetch_all, needed_checkpoint, needed_dataset
+from supcore.workflow.planning.configured_files import class_maps_lie_in, listed_pairs
+from supcore.workflow.planning.plan import Plan
+from supcore.workflow.snakemake_internals import LOGGER, Invocation, PlannedJob, refusal
+
+# For the kinds of results that read a user's files, the key of the configuration that names these.
+_KEYS = {
+    "listed pairs": "datasets.{dataset}.root",
+    "user's weights": "networks.{network}.weights.{weights}.bundled",
+}
+# For the kinds that are a released file, what `needed_checkpoint` calls it.
+_DOWNLOADS = {
+    "downloaded weights": "download_weights",
+    "downloaded SUP": "download_sup",
+    "downloaded class maps": "download_class_maps",
+    "downloaded pairs": "export_oak_d",
+}
+_WILDCARD_OF_SECTION = {"networks": "network", "sups": "source", "datasets": "dataset"}
+
+
+def kind_of(job: PlannedJob) -> str:
+    """The name of the kind that the rule of a job declares; empty without one."""
+    params, _, _ = job.named_lists()
+    return next((value.name for value in params if isinstance(value, Kind)), "")
+
+
+class Fetching:
+    """The files that a run needs from outside.
+
+    Args:
+        call: of Snakemake.
+        plan: of its configuration.
+        class_maps: the folder into which a job unpacks the class maps.
+    """
+
+    def __init__(self, call: Invocation, plan: Plan, class_maps: str) -> None:
+        self._call = call
+        self._plan = plan
+        self._class_maps = class_maps
+        self._results = call.place("<results>")
+        self._shared = call.place("<shared>")
+        self._missing = missing_files(plan)
+
+    def warn_of_missing_files(self) -> None:
+        """Name the data sets and weights of the configuration that are not there, whether or not a job needs them."""
+        if self._missing:
+            LOGGER.warning(f"Warning: {_not_found(self._missing)}")
+
+    def refuse_missing_files(self, jobs: Sequence[PlannedJob]) -> None:
+        """Stop if one of the jobs reads a data set or weights that are not there."""
+        keys = {_KEYS.get(kind_of(job), "").format_map(job.wildcards) for job in jobs}
+        needed = {key: path for key, path in self._missing.items() if key in keys}
+        if needed:
+            raise refusal(_not_found(needed))
+
+    def refuse_missing_frames(self, jobs: Sequence[PlannedJob]) -> None:
+        """Stop if a data set lacks pairs of a split. Its own job might start hours later."""
+        if self._call.keeps_going:
+            return
+        for job in jobs:
+            if kind_of(job) != "listed pairs":
+                continue
+            dataset = job.wildcards["dataset"]
+            entry = self._plan.dataset_entry(dataset)
+            if class_maps_lie_in(self._class_maps, entry):  # which a job has yet to unpack
+                continue
+            try:
+                listed_pairs(entry, job.wildcards["split"], self._plan.layout_options(dataset))
+            except SupError as error:
+                raise refusal(error) from None
+
+    def fetch_released_files(self, jobs: Sequence[PlannedJob]) -> None:
+        """Download what the jobs need, and name everything that cannot be had.
+
+        ``supcore run`` then goes on without it. Snakemake alone stops, unless it is told to keep going.
+        """
+        downloads = self._plan.config["downloads"]
+        if any(kind_of(job) in (*_DOWNLOADS, "downloaded data set") for job in jobs):
+            LOGGER.info(f"Fetching released files into {downloads}")
+        needs = self._needs(jobs)
+        try:
+            fetch_all(needs, Path(downloads))
+        except MissingFilesError as error:
+            if self._has_remaining_work(error.needs):
+                ask_to_go_on(error, _results_about(jobs, error.needs), Path(self._results, "left_out.yaml"))
+            if not self._call.keeps_going:
+                raise refusal(error) from None
+            heading = "Jobs will fail, because they need released files that cannot be had:"
+            LOGGER.warning("\n".join([heading, *error.lines]))
+        except SupError as error:
+            raise refusal(error) from None
+
+    def _needs(self, jobs: Sequence[PlannedJob]) -> list[Need]:
+        needs = []
+        for job in jobs:
+            if kind_of(job) in _DOWNLOADS:
+                released = needed_checkpoint(self._plan, _DOWNLOADS[kind_of(job)], job.wildcards)
+                needs.append(Need(released, _dependent_results(job), _needing_entries(job)))
+        # Any job that reads the pairs counts, since the folder may have been deleted after they were listed.
+        for dataset in self._plan.fetched_datasets:
+            readers = [job for job in jobs if self._reads_dataset(job, dataset)]
+            if readers:
+                needs.append(needed_dataset(self._plan, dataset, _dependent_results(readers[0])))
+        return needs
+
+    def _reads_dataset(self, job: PlannedJob, dataset: str) -> bool:
+        """Whether a job unpacks a data set, or reads the pairs in one of its manifests."""
+        if kind_of(job) in ("downloaded data set", "listed pairs"):
+            return job.wildcards["dataset"] == dataset
+        manifests = Path(self._shared, "manifests", dataset)
+        return kind_of(job) != "summary" and any(Path(path).parent == manifests for path in job.inputs)
+
+    def _has_remaining_work(self, needs: Sequence[Need]) -> bool:
+        """Whether a network to attack, and pairs to measure it on, remain without the files that cannot be had."""
+        lost: set[tuple[str, ...]] = set()
+        for need in needs:
+            lost.update(need.entries)
+        has_pairs = any(("datasets", name) not in lost for name in self._plan.evaluated)
+        for name in self._plan.sources:
+            entries = [("networks", network) for network in self._plan.source(name).networks]
+            if lost.isdisjoint([*entries, ("sups", "sources", name)]):
+                return has_pairs
+        return False
+
+
+def _needing_entries(job: PlannedJob) -> list[tuple[str, ...]]:
+    """The entries of the configuration that a job downloads a file for, each by its keys."""
+    if kind_of(job) == "downloaded weights":
+        return [("networks", job.wildcards["network"])]
+    if kind_of(job) == "downloaded SUP":
+        return [("sups", "sources", job.wildcards["source"])]
+    entries: list[tuple[str, ...]] = []
+    for later_job in job.dependents():
+        if kind_of(later_job) in ("downloaded pairs", "listed pairs"):
+            entries.append(("datasets", later_job.wildcards["dataset"]))
+    return entries
+
+
+def _results_about(jobs: Sequence[PlannedJob], needs: Sequence[Need]) -> set[str]:
+    """The outputs of the jobs that are about a network, source or data set that needs one of these files."""
+    lost: set[str] = set()
+    for need in needs:
+        for section, *_, name in need.entries:
+            for job in jobs:
+                if job.wildcards.get(_WILDCARD_OF_SECTION[section]) == name:
+                    lost.update(job.outputs)
+    return lost
+
+
+def _dependent_results(job: PlannedJob) -> list[str]:
+    """The tables that cannot be made without a job, the transfer table first; if there are none, its own output."""
+    tables = [Path(later_job.outputs[0]).name for later_job in job.dependents() if kind_of(later_job) == "table"]
+    tables.sort(key=lambda name: (name != "transfer.csv", name))
+    return tables or job.outputs[:1]
+
+
+def _not_found(missing: Mapping[str, str | None]) -> str:
+    """A message with a line for each missing file or folder, by the keys that name them."""
+    lines = [f"  {key}: {path or '(not set)'}" for key, path in missing.items()]
+    return (
+        "not found or not readable; correct the configuration, put links there, "
+        "or leave out a data set or network by `NAME: null`:\n" + "\n".join(lines)
+    )

@@ -1,0 +1,163 @@
+"""What a call of Snakemake does beside its jobs: checks, downloads, messages, and the care of files.
+
+Reading the workflow writes and deletes nothing: the Snakefile has the three methods called later.
+"""
+
+import shutil
+from collections.abc import Callable, Sequence
+from pathlib import Path
+
+from supcore.earlier.replaced_sups import keep_replaced_benchmark, keep_replaced_sups
+from supcore.earlier.results import unfinished_work
+from supcore.errors import SupError
+from supcore.workflow._kinds.cells import FORGOTTEN
+from supcore.workflow.fingerprints.planner import Planner
+from supcore.workflow.jobs.gpu_slots import count_gpus, has_gpu
+from supcore.workflow.launch._fetching import Fetching, kind_of
+from supcore.workflow.planning.duration import Duration
+from supcore.workflow.planning.planned_studies import PlannedStudies
+from supcore.workflow.snakemake_internals import LOGGER, Invocation, PlannedJob, refusal
+
+
+class Preparation:
+    """The work of one call before its first job.
+
+    Args:
+        call: of Snakemake.
+        planner: judges its results.
+        studies: those of its configuration, with the plan.
+        kept_errors: takes the wildcards of an evaluation, and returns the folder of its cells.
+        class_maps: the folder into which a job unpacks the class maps.
+    """
+
+    def __init__(
+        self,
+        call: Invocation,
+        planner: Planner,
+        studies: PlannedStudies,
+        kept_errors: Callable[..., str],
+        class_maps: str,
+    ) -> None:
+        self._call = call
+        self._planner = planner
+        self._studies = studies
+        self._plan = studies.plan
+        self._kept_errors = kept_errors
+        self._results = call.place("<results>")
+        self._shared = call.place("<shared>")
+        self._uses_gpus = self._plan.config["device"] == "cuda"
+        self._fetching = Fetching(call, self._plan, class_maps)
+
+    def before_planning(self) -> None:
+        """What every call does before its first result is judged."""
+        self._fetching.warn_of_missing_files()
+        for unfinished in unfinished_work(self._shared):
+            LOGGER.warning(
+                f"{unfinished}: belongs to an earlier release; its job begins anew, and you can delete the file"
+            )
+        if self._uses_gpus:
+            self._call.limit_locally("gpu", 1)
+        self._call.apply_site_partitions()
+        if self._call.options.deletes_outputs:
+            self._delete_cells()
+
+    def after_planning(self) -> None:
+        """Say what has changed, and which finished work is made again."""
+        jobs = self._call.jobs()
+        self._tell_of_changes(jobs)
+        try:
+            self._keep_earlier_results()
+            self._planner.protect(jobs)
+        except SupError as error:
+            raise refusal(error) from None
+        if self._call.only_touches:
+            return
+
+        self._tell_of_unused_gpu(jobs)
+        kinds = set(map(kind_of, jobs))
+        if self._plan.config.get("experiment") and "table" in kinds and kinds.isdisjoint(["errors", "errors by SUP"]):
+            LOGGER.warning(
+                "This run measures nothing: its tables and figures come from stored errors. "
+                "To measure these again, add --forcerun evaluate_clean"
+            )
+        if not self._call.makes_results:
+            self._tell_of_duration(jobs)
+
+    def before_jobs(self) -> None:
+        """Stop a run that cannot finish before its first job, and fetch what its jobs need."""
+        jobs = self._call.jobs()
+        self._fetching.refuse_missing_files(jobs)
+        self._tell_of_idle_gpus()
+        if not self._call.only_touches:
+            self._fetching.fetch_released_files(jobs)
+            self._fetching.refuse_missing_frames(jobs)
+            self._tell_of_duration(jobs)
+
+    # ---- files that are no outputs ----
+
+    def _delete_cells(self) -> None:
+        """Delete the cached errors with the outputs, since Snakemake does not know of them."""
+        for dataset in self._plan.transfer_datasets:
+            for row in self._plan.evaluations(dataset):
+                folder = Path(self._kept_errors(**row))
+                shutil.rmtree(folder, ignore_errors=True)
+                folder.mkdir(parents=True, exist_ok=True)
+                (folder / FORGOTTEN).touch()
+
+    def _keep_earlier_results(self) -> None:
+        """Keep copies of the tables of an earlier release if a bundled configuration has changed since."""
+        folders = (self._results, self._shared, not self._call.makes_results)
+        replaced_sups = keep_replaced_sups(self._plan, self._call.config_files, *folders)
+        replaced_benchmark = keep_replaced_benchmark(self._plan, *folders)
+        for replaced in filter(None, (replaced_sups, replaced_benchmark)):
+            LOGGER.warning(replaced)
+
+    # ---- messages ----
+
+    def _tell_of_changes(self, jobs: Sequence[PlannedJob]) -> None:
+        """Name each changed setting and file, by rule. ``supcore run -n`` prints a table of all reasons instead."""
+        reasons = self._planner.reasons(jobs)
+        changes_of_rules: dict[str, list[str]] = {}
+        for job, (_, changes) in reasons.items():
+            if changes:
+                changes_of_rules.setdefault(job.rule_name, []).extend(changes)
+        lines = []
+        for name, changes in changes_of_rules.items():
+            lines.append(f"Changed for {name}: {', '.join(dict.fromkeys(changes))}")
+        if lines or not self._call.makes_results:
+            LOGGER.info("\n".join(lines) or "No finished result is stale.", extra={"reasons_of_jobs": reasons})
+
+    def _tell_of_duration(self, jobs: Sequence[PlannedJob]) -> None:
+        """Say how long the jobs will take on this machine, if that is known."""
+        cores = self._call.local_limit("_cores")
+        if cores is None:
+            return
+        planned = [(job.rule_name, job.wildcards) for job in jobs]
+        sentence = Duration(self._studies, self._kept_errors).sentence(planned, cores)
+        if sentence:
+            LOGGER.info(sentence)
+
+    def _tell_of_unused_gpu(self, jobs: Sequence[PlannedJob]) -> None:
+        """Say so if jobs will run a network on the CPU, although this machine or its cluster has a GPU."""
+        params = (job.named_lists()[0] for job in jobs)
+        if self._uses_gpus or not any("device" in each.get("settings", ()) for each in params):
+            return
+        if not self._call.has_gpu(has_gpu):
+            return
+        # A second --config would replace the first.
+        option = "device=cuda to --config" if self._call.config_option else "--config device=cuda"
+        LOGGER.warning(
+            f"This run computes on the CPU, although there is a GPU. To use it, add {option}, or set that key in the "
+            "configuration; SUPs and trainings that the CPU has finished are then made again"
+        )
+
+    def _tell_of_idle_gpus(self) -> None:
+        """Say so if this machine has more GPUs than Snakemake hands out."""
+        limit = self._call.local_limit("gpu")
+        if not self._uses_gpus or limit is None:
+            return
+        gpus = count_gpus()
+        if gpus > limit:
+            LOGGER.warning(
+                f"Jobs use {limit} of {gpus} GPUs at the same time; --resources gpu={gpus} lets them use all"
+            )
