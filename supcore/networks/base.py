@@ -80,6 +80,7 @@ class StereoNetwork(nn.Module, ABC):
         optional_weights: prefixes of checkpoint entries that are accepted though the network lacks them.
         renamed_weights: prefixes of entries in released files, and the prefix that the network has instead of each;
             None for entries that the network does not need.
+        encoder_stages: submodules that both views pass through, first to last, for the study ``features``.
         target_only: the network has no gradients; perturbations can only be evaluated on it.
         is_accelerated: ``accelerate`` has prepared it for a CPU.
         is_quantized: it rounds its activations to few bits, as many deployed networks do.
@@ -104,6 +105,7 @@ class StereoNetwork(nn.Module, ABC):
     pads_full_block: bool = False
     optional_weights: ClassVar[Sequence[str]] = ()
     renamed_weights: ClassVar[Mapping[str, str | None]] = {}
+    encoder_stages: Sequence[str] = ()
     target_only: ClassVar[bool] = False
     is_accelerated: bool = False
     is_quantized: bool = False

@@ -25,6 +25,8 @@ STUDIES = {
     "corruptions": "supcore.studies.corruptions:Corruptions",
     "corruption_scores": "supcore.studies.corruption_scores:CorruptionScores",
     "classes": "supcore.studies.classes:Classes",
+    "geometry": "supcore.studies.geometry:Geometry",
+    "features": "supcore.studies.features:Features",
     "sampling_efficiency": "supcore.studies.sampling_efficiency:SamplingEfficiency",
     "per_image": "supcore.studies.per_image:PerImage",
     "robust_design": "supcore.studies.robust_design:RobustDesign",

@@ -28,7 +28,9 @@ def test_every_study_is_computed_printed_and_drawn(workspace):
         rows = workspace.read(f"results/tables/{study}.md").decode().count("\n|")
         assert rows > 3, study
         header = workspace.read(f"results/tables/{study}.csv").decode().splitlines()[0].split(",")
-        assert ("bad1_ci_high" in header) == (study not in ("corruption_scores", "offsets")), study
+        assert ("bad1_ci_high" in header) == (study not in ("corruption_scores", "offsets", "geometry", "features")), (
+            study
+        )
 
 
 def test_the_studies_for_a_gpu_run_at_their_smallest(workspace):

@@ -87,6 +87,7 @@ class AANet(AdaptiveAggregationNetwork):
     """AANet: bottleneck features with a top-down pyramid, refinement by dilated residual blocks."""
 
     padding_unit = 12
+    encoder_stages = ("feature_extractor.conv1", "layer1", "layer2", "layer3", "fpn")
 
     def __init__(self, options: AANetOptions = AANetOptions()) -> None:
         super().__init__(options)
@@ -108,6 +109,12 @@ class AANetPlus(AdaptiveAggregationNetwork):
     """
 
     padding_unit = 96
+    encoder_stages = (
+        "feature_extractor.conv_start",
+        "feature_extractor.conv2a",
+        "feature_extractor.deconv1a",
+        "feature_extractor",
+    )
 
     def __init__(self, options: AANetPlusOptions = AANetPlusOptions()) -> None:
         super().__init__(options)

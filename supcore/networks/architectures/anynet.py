@@ -27,6 +27,7 @@ class AnyNet(CascadeNetwork):
 
     year = 2019
     optional_weights = ("refine_spn.",)  # without `propagation`
+    encoder_stages = ("block0", "blocks.0", "blocks.1", "upblocks.0", "upblocks.1")
 
     def __init__(self, options: AnyNetOptions = AnyNetOptions()) -> None:
         super().__init__()

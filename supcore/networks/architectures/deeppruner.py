@@ -29,6 +29,7 @@ class DeepPruner(StereoNetwork):
     family = "PatchMatch"
     year = 2019
     takes_generator = True
+    encoder_stages = ("firstconv", "layer1", "layer2", "layer3", "layer4", "lastconv")
 
     def __init__(self, options: DeepPrunerOptions = DeepPrunerOptions()) -> None:
         super().__init__()

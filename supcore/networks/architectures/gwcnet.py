@@ -39,6 +39,7 @@ class GwcNet(StereoNetwork):
     family = "volume"
     year = 2019
     padding_unit = 16
+    encoder_stages = ("firstconv", "layer1", "layer2", "layer3", "layer4")
 
     def __init__(self, options: GwcNetOptions = GwcNetOptions()) -> None:
         super().__init__()

@@ -33,6 +33,7 @@ class IGEVStereo(IterativeNetwork):
     """
 
     year = 2023
+    encoder_stages = ("feature.block0", "feature.block1", "feature.block2", "feature.block4", "feature.conv4", "desc")
 
     def __init__(self, options: IGEVStereoOptions = IGEVStereoOptions()) -> None:
         super().__init__()

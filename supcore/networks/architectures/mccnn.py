@@ -31,6 +31,7 @@ class MCCNN(StereoNetwork):
     year = 2016
     image_mean = (0.0, 0.0, 0.0)  # every image is normalized by its own statistics
     image_std = (1.0, 1.0, 1.0)
+    encoder_stages = ("conv_blocks",)
 
     def __init__(self, options: MCCNNOptions = MCCNNOptions()) -> None:
         super().__init__()

@@ -25,6 +25,7 @@ class NVResNet2D(RedtailNetwork):
     """Residual features, the soft-argmax of their correlation, and a 2-D encoder and decoder that refine it."""
 
     family = "correlation"
+    encoder_stages = ("left_conv1", "left_resblock4_conv1", "left_resblock8_conv1", "left_encoder2D_out")
 
     def __init__(self, options: NVResNet2DOptions = NVResNet2DOptions()) -> None:
         super().__init__()

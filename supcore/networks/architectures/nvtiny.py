@@ -21,6 +21,7 @@ class NVTiny(RedtailNetwork):
     """Five convolutions, a concatenation cost volume at half the resolution, a 3-D encoder and decoder, soft-argmin."""
 
     family = "volume"
+    encoder_stages = ("left_conv1", "left_conv2", "left_conv3", "left_conv4", "left_conv5")
 
     def __init__(self, options: NVTinyOptions = NVTinyOptions()) -> None:
         super().__init__()

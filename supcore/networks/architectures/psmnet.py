@@ -36,6 +36,7 @@ class PSMNet(StereoNetwork):
     family = "volume"
     year = 2018
     padding_unit = 16
+    encoder_stages = ("firstconv", "layer1", "layer2", "layer3", "layer4", "lastconv")
 
     def __init__(self, options: PSMNetOptions = PSMNetOptions()) -> None:
         super().__init__()

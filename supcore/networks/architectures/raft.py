@@ -38,8 +38,10 @@ class RAFTStereo(IterativeNetwork):
         if options.shared_backbone:
             block = EncoderBlock(hidden, hidden, "instance")
             self.conv2 = nn.Sequential(block, nn.Conv2d(hidden, 2 * hidden, 3, padding=1))
+            self.encoder_stages = ("cnet.layer1", "cnet.layer2", "cnet.layer3", "conv2")
         else:
             self.fnet = FeatureEncoder(base, options.halvings)
+            self.encoder_stages = ("fnet.layer1", "fnet.layer2", "fnet.layer3", "fnet")
 
     def _matched_features(self, images: Tensor) -> Tensor:
         """The N×C×h×w features that are correlated, for the benchmark's attack on the matching costs."""

@@ -52,6 +52,7 @@ class RAFTSmall(StereoNetwork):
     padding_side = "centered"
     smallest_image_side = 128  # the coarsest correlations, at 1/64, need two cells along each side
     renamed_weights = _names_in_torchvision()
+    encoder_stages = ("feature_encoder.layer1", "feature_encoder.layer2", "feature_encoder.layer3", "feature_encoder")
 
     def __init__(self, options: RAFTSmallOptions = RAFTSmallOptions()) -> None:
         super().__init__()

@@ -32,6 +32,7 @@ X_LABELS = {
     "epsilon": "ε",
     "samples": "training samples",
     "steps": "steps of the attack",
+    "disparity_from": "disparity (px)",
     "pretended": "apparent disparity (px)",
 }
 

@@ -23,7 +23,7 @@ METRICS = ["d1", "epe"]
 # The text columns of all records and tables. The others are numbers, and only an empty number is missing.
 TEXT_COLUMNS = ["dataset", "target", "source", "size", "reference", "image", "corruption", "attack", "class"]
 TEXT_COLUMNS += ["design", "goal", "condition", "network", "verdict", "reason", "claim", "formula", "unit"]
-TEXT_COLUMNS += ["number", "epsilons", "evidence"]
+TEXT_COLUMNS += ["number", "epsilons", "evidence", "stage"]
 
 
 def statistics(metrics: Sequence[str] = METRICS) -> list[str]:

@@ -51,7 +51,8 @@ def read_csv(path: str | Path, columns: Sequence[str], *, further: bool = False)
     if missing:
         raise SupError(f"{path}: has no column {', '.join(missing)}; choose another file, or create it again")
     found = [column for column in further_columns if column in frame]
-    if "n_valid" in columns and not _has_all_errors(frame, [*METRICS, *asked_metrics(found)]):
+    errors = [metric for metric in METRICS if metric in frame]  # a study may measure other things
+    if "n_valid" in columns and not _has_all_errors(frame, [*errors, *asked_metrics(found)]):
         raise SupError(f"{path}: an image with valid pixels has no error value; evaluate this network again")
     return frame[[*columns, *found]]
 

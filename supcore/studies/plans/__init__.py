@@ -8,7 +8,9 @@ from supcore.studies.plans.base import StudyPlan
 from supcore.studies.plans.classes import ClassesPlan
 from supcore.studies.plans.corruption_scores import CorruptionScoresPlan
 from supcore.studies.plans.corruptions import CorruptionsPlan
+from supcore.studies.plans.features import FeaturesPlan
 from supcore.studies.plans.finetuning import FinetuningPlan
+from supcore.studies.plans.geometry import GeometryPlan
 from supcore.studies.plans.offsets import OffsetsPlan
 from supcore.studies.plans.per_image import PerImagePlan
 from supcore.studies.plans.robust_design import RobustDesignPlan
@@ -23,6 +25,8 @@ PLANS: dict[str, type[StudyPlan]] = {
     "corruptions": CorruptionsPlan,
     "corruption_scores": CorruptionScoresPlan,
     "classes": ClassesPlan,
+    "geometry": GeometryPlan,
+    "features": FeaturesPlan,
     "sampling_efficiency": SamplingEfficiencyPlan,
     "per_image": PerImagePlan,
     "robust_design": RobustDesignPlan,

@@ -129,6 +129,10 @@ class StudyPlan:
         """Networks that have an evaluation job; by default all that the study evaluates."""
         return self.networks(plan, dataset)
 
+    def job_settings(self, network: str) -> dict[str, Any]:
+        """The settings that the job of a network gets, and that decide its result; by default all."""
+        return dict(self.settings)
+
     def evaluated_by(self, plan: Plan, dataset: str, network: str) -> list[str]:
         """Networks that the job of a network evaluates."""
         return [network]

@@ -1,0 +1,110 @@
+"""The two studies of why a network fails, on networks and scenes whose answers are known."""
+
+import math
+
+import pytest
+import torch
+from torch import nn
+
+from supcore.data.dataset import StereoPair
+from supcore.errors import SupError
+from supcore.evaluation.conditions import Condition
+from supcore.evaluation.predictions import Target, with_clean
+from supcore.evaluation.records import write_records
+from supcore.networks import StereoNetwork
+from supcore.networks.acceleration import accelerate
+from supcore.reporting.statistics.summary import write_csv
+from supcore.reporting.tabular.stored_tables import read_csv
+from supcore.studies import make_study
+from supcore.studies._encoders import Encoder
+from tests.unit.networks.small import SMALL, random_pair, sides, untrained
+
+CLEAN = Condition("none")
+
+
+class Brightness(StereoNetwork):
+    """Its disparity is 100 times the left view's red, and its encoder sees single pixels."""
+
+    image_mean = (0, 0, 0)
+    image_std = (1, 1, 1)
+    padding_unit = 16
+
+    def __init__(self, side="top right", batched=False):
+        super().__init__()
+        self.padding_side = side
+        self.batched = batched
+        self.wrapped = nn.ModuleDict({"encoder": nn.Identity(), "context": nn.Identity()})
+
+    def estimate(self, left, right, **_):
+        for images in [torch.cat((left, right))] if self.batched else [left.clone(), right.clone()]:
+            self.wrapped.encoder(images).zero_()
+        return [100 * self.wrapped.context(left)[:, :1]]
+
+    def loss(self, output, target):
+        raise NotImplementedError
+
+
+def printed_and_drawn(study, records, tmp_path):
+    """The table as the workflow writes and reads it, and its printed cells."""
+    write_records(records, tmp_path / "records.csv")
+    write_csv(study.table([tmp_path / "records.csv"], {}, None, 0), tmp_path / "table.csv")
+    table = read_csv(tmp_path / "table.csv", study.columns())
+    study.figure(table, {})
+    return table, [matrix.cells for matrix in study.matrices(table)]
+
+
+def features(network, conditions, stages, truth=3.0):
+    scene = torch.randint(256, (3, 20, 43), generator=torch.Generator().manual_seed(0), dtype=torch.uint8)
+    pair = StereoPair(scene[..., :40], scene[..., 3:], torch.full((1, 20, 40), truth), torch.zeros(1, 20, 40))
+    study = make_study("features", {"stages": {"mine": stages}})
+    return study, study.measure(Target(network, [pair], name="mine", dataset="scene"), conditions)
+
+
+@pytest.mark.parametrize(("side", "batched"), [("top right", False), ("centered", True)])
+def test_views_correlate_at_their_matches_until_one_is_inverted(tmp_path, side, batched):
+    network = Brightness(side, batched)
+    network.padding_mode = "replicate"
+    inverted = Condition("mine", "tile8", "0.02", "0", lambda batch: (batch.left, 1 - batch.right))
+    study, records = features(network, [CLEAN, inverted], ["encoder"])
+    assert records["between_views"].tolist() == pytest.approx([1, -1], abs=0.02)
+    assert records["with_clean"].tolist() == pytest.approx([1, 0], abs=0.06)
+    assert abs(features(network, [CLEAN], ["encoder"], truth=4.0)[1]["between_views"].item()) < 0.1
+    _, (cells,) = printed_and_drawn(study, records, tmp_path)
+    assert cells.loc["own SUP", "encoder"].startswith(("-1.00 /", "-0.99 /"))
+
+
+@pytest.mark.parametrize(("stages", "reason"), [(None, "names no stages"), (["context"], "for both views")])
+def test_a_network_that_cannot_be_examined_gets_a_line_with_the_reason(tmp_path, stages, reason):
+    table, (cells,) = printed_and_drawn(*features(Brightness(), [CLEAN], stages), tmp_path)
+    assert (len(table), reason in table["reason"].item(), reason in cells["reason"].item()) == (1, True, True)
+    with pytest.raises(SupError, match="stages: encodr: no submodule"):
+        features(Brightness(), [CLEAN], ["encodr"])
+
+
+@pytest.mark.parametrize(
+    "name", [pytest.param(name, marks=[] if name == "anynet" else pytest.mark.promise) for name in SMALL]
+)
+def test_the_stages_of_every_network_give_the_same_features_when_it_is_accelerated(name):
+    pair = random_pair(*sides(name, 64, 64))
+    plain = Encoder(untrained(name).eval()).features(*pair)
+    torch.testing.assert_close(Encoder(accelerate(untrained(name))).features(*pair), plain, atol=1e-3, rtol=1e-3)
+
+
+def test_pixels_move_by_their_true_disparity(tmp_path):
+    # Four columns: two are far, one is near, and one has no ground truth.
+    image = torch.tensor([13, 13, 77, 77], dtype=torch.uint8).expand(3, 16, 4)
+    pair = StereoPair(image, image, torch.tensor([5.0, 5, 30, 0]).expand(1, 16, 4), torch.zeros(1, 16, 4))
+    change = torch.tensor([0.2, 0.02, -0.25, 0.2])
+    moved = Condition("mine", "tile8", "0.02", "0", lambda batch: (batch.left + change, batch.right))
+    study = make_study("geometry", {"edges": [10], "disparity_at_one_meter": 200})
+    target = with_clean(Target(Brightness().eval(), [pair], name="mine", dataset="scene"))
+    table, (moving, distribution) = printed_and_drawn(study, study.measure(target, [CLEAN, moved]), tmp_path)
+
+    assert moving["own SUP"].to_dict() == {
+        "0 to 10 px (over 20 m)": "50 / 0",
+        "over 10 px (0 to 20 m)": "0 / 100",
+        "all": "33 / 33",
+    }
+    assert distribution.iloc[0].tolist() == ["66.7"] * 3
+    assert table.query("source == 'mine' and disparity_from == 10")["distance_to"].item() == 20
+    assert math.isinf(table["disparity_to"].max())
