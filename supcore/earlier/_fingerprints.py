@@ -37,7 +37,7 @@ def read_earlier_record(
     if record is not None:
         return _of_format_5(result, record) if record.format == 5 else record
     if not result.has_provenance:
-        return _of_download(result, contents) if file is None and "download_" in result.rule else None
+        return _of_download(result, contents) if file is None and kind.name.startswith("downloaded") else None
     try:
         provenance = read_provenance(file or result.record_file)
         return None if "fingerprint" in provenance else _of_provenance(result, provenance, contents, file)
