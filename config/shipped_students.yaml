@@ -19,7 +19,6 @@ datasets:
     root: data/real_frames/kitti2015
     layout_options: {disparity: disp_noc_0}
     splits:
-      history: ["000002_10"]  # selects nothing
       # A third of the frames for choosing, which config/distilled.yaml lists.
       choosing: ["000001_10", "000009_10", "000015_10", "000021_10", "000027_10", "000035_10", "000151_10", "000157_10"]
       test: [
@@ -58,7 +57,8 @@ networks:
 
 sups:
   training: {dataset: kitti_raw, split: train}
-  validation: {dataset: kitti2015, split: history}
+  validation: {dataset: kitti2015, split: choosing}
+  second_start: true
   weights: [distilled, released]
   sizes: [tile64]
   epsilons: [0.02, 0.01, 0.005, 0.002]
@@ -71,7 +71,7 @@ sups:
   sources:
     psmnet: {}
     aanet_distilled: {}
-    deeppruner_distilled: {second_start: true, validation: {dataset: kitti2015, split: choosing}}
+    deeppruner_distilled: {}
     design_distilled: {}
     psmnet_distilled: {epsilons: [0.02]}
     horizontal_stripes: {pattern: {period: 8, offset: 1}}  # what AANet's SUP at 0.005 has found
@@ -93,3 +93,9 @@ evaluation:
 studies:
   corruptions: {corruptions: published, datasets: [kitti2015], sources: []}
   offsets: {datasets: [kitti2015], networks: [design_distilled]}
+  geometry:
+    datasets: [kitti2015]
+    networks: &of_the_paper [psmnet, aanet_distilled, deeppruner_distilled, design_distilled]
+    sources: [horizontal_stripes]
+    disparity_at_one_meter: 200
+  features: {datasets: [kitti2015], networks: *of_the_paper, sources: [horizontal_stripes]}

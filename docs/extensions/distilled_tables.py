@@ -2,7 +2,9 @@
 
 - ``<!-- strongest: FOLDER -->`` has each network's error under its own SUPs, beside the strongest SUP of its column.
 - ``<!-- added: FOLDER -->`` has the error that the paper's corruptions add, on average.
-- ``<!-- starts: FOLDER -->`` has the SUPs that had two starts, and those that are the control's stripes at some phase.
+- ``<!-- starts: FOLDER -->`` has the candidates of each SUP, and its likeness to the control's stripes at any phase.
+- ``<!-- features: FOLDER -->`` has both correlations at the end of each encoder.
+- ``<!-- geometry: FOLDER -->`` has the pixels that come nearer and that move away, at all distances.
 """
 
 import pandas as pd
@@ -15,7 +17,6 @@ from supcore.evaluation.labels import label, ordered
 from supcore.files.tensors import read_tensors
 
 PERIOD = 8  # px, of the control
-SAME = 90  # percent of the signs
 
 
 def _errors(folder: str, table: str) -> pd.DataFrame:
@@ -51,12 +52,12 @@ def starts(folder: str) -> str:
         for offset in range(PERIOD):
             stripes = draw_pattern({"period": PERIOD, "offset": offset}, signs.shape[2:], 1.0)
             shares.append(100 * float((signs == stripes).double().mean()))
-        if "weights" not in header or ("start" not in header and max(shares) < SAME):
+        if "start" not in header:
             continue
         cells = {"source": label(header["source"]), "ε": f"{header['epsilon']:g}"}
         cells["seed"] = file.parent.name.removeprefix("seed")
         for name in ("zero", "stripes", "refined stripes"):
-            score = f"{header['candidates'][name]:.1f}" if "start" in header else "-"
+            score = f"{header['candidates'][name]:.1f}"
             cells[name] = f"**{score}**" if header.get("start") == name else score
         cells["equal signs (%)"] = f"{max(shares):.1f}"
         cells["at offset"] = str(shares.index(max(shares)))
@@ -72,3 +73,26 @@ def added(folder: str) -> str:
     table = pd.DataFrame({"clean": clean, "added points": rise, "added percent": 100 * rise / clean})
     table = table.loc[ordered(table.index)].rename(index=label).rename_axis("network")
     return str(table.to_markdown(floatfmt=("", ".1f", ".2f", ".1f")))
+
+
+def features(folder: str) -> str:
+    """The correlation between the views / with the clean features."""
+    rows = _errors(folder, "features")
+    rows = rows[rows["layer"] == rows.groupby("target")["layer"].transform("max")]
+    return _by_condition(
+        rows, rows["between_views_mean"].map("{:.2f}".format) + rows["with_clean_mean"].map(" / {:.2f}".format)
+    )
+
+
+def geometry(folder: str) -> str:
+    """The percentages of pixels that come nearer / move away."""
+    rows = _errors(folder, "geometry").query("disparity_from == 0 and disparity_to > 1e9 and source != @CLEAN")
+    return _by_condition(rows, rows["nearer_mean"].map("{:.0f}".format) + rows["farther_mean"].map(" / {:.0f}".format))
+
+
+def _by_condition(rows: pd.DataFrame, texts: "pd.Series[str]") -> str:
+    """A text for each row of a study, by network and condition."""
+    conditions = rows["source"].map(label).mask(rows["source"] == rows["target"], "own SUP")
+    cells = rows.assign(text=texts, condition=conditions).pivot(index="target", columns="condition", values="text")
+    cells = cells.loc[ordered(rows["target"]), conditions.unique()].rename(index=label).rename_axis("network")
+    return str(cells.to_markdown(disable_numparse=True))

@@ -6,9 +6,11 @@ from supcore.reporting.plots.bars import transfer_heatmap
 from supcore.reporting.plots.curves import error_against_epsilon
 from supcore.reporting.plots.style import STYLE, save_figure
 from supcore.reporting.statistics.summary import read_table
+from supcore.reporting.tabular.stored_tables import read_csv
 from supcore.reproduction.claimed_errors import Run
 from supcore.reproduction.distilled_table import distilled_figure, distilled_table
 from supcore.reproduction.published import load_published
+from supcore.studies import make_study
 from supcore.workflow.planning.paper import claimed_run
 
 
@@ -33,10 +35,22 @@ def draw_distilled() -> None:
     save_figure(distilled_figure(table), [REPOSITORY / "docs/images/distilled_transfer.png"])
 
 
+def draw_study(folder: str, name: str) -> None:
+    """Draw a study on KITTI 2015 from its stored table, as its rule does."""
+    plan = plan_of(*RUNS[folder])
+    print_run(plan.names)
+    study = make_study(name, plan.config["studies"][name])
+    table = read_csv(STORED / folder / f"{name}.csv", study.columns())
+    shown = study.shown(table, {}, load_published(REPOSITORY / "resources/published"))
+    save_figure(study.draw(shown, {}, dataset="kitti2015"), [REPOSITORY / f"docs/images/{name}.png"])
+
+
 if __name__ == "__main__":
     curves = error_against_epsilon(read_table(STORED / "paper_psmnet/transfer.csv"), "kitti2015")
     save_figure(curves, [REPOSITORY / "docs/images/paper_psmnet.png"])
     draw_distilled()
     STYLE["savefig.dpi"] = 150
+    draw_study("distilled", "features")
+    draw_study("distilled", "geometry")
     draw("claims/transfer", "kitti2015", "released_transfer.png")
     draw("released_eth3d", "eth3d", "released_eth3d.png", left_out=("hitnet_int8",))  # as `make released` has it

@@ -24,6 +24,7 @@ from docs.extensions import (
     export_table,
     paper_tables,
     speed_table,
+    stripe_tables,
     study_tables,
     weights_table,
 )
@@ -137,6 +138,10 @@ MAKERS = {
     "published": paper_tables.table,
     "claims": claim_table.table,
     "transfer": study_tables.transfer,
+    "periods": stripe_tables.periods,
+    "gain": stripe_tables.gain,
+    "features": distilled_tables.features,
+    "geometry": distilled_tables.geometry,
     "tiles": study_tables.tiles,
     "paired": study_tables.paired,
     "finetuning": defense_tables.finetuning,

@@ -14,7 +14,7 @@ def condition_names(rows: pd.DataFrame) -> "pd.Series[str]":
     if len(rows.loc[is_perturbed, ["size", "epsilon"]].drop_duplicates()) > 1:
         bounds = ", " + rows["size"].map(label) + ", ε = " + rows["epsilon"].map(epsilon_text)
         names = names.mask(is_perturbed, names + bounds)
-    if rows.loc[rows["source"] == NOISE, "seed"].nunique() > 1:
+    if "seed" in rows and rows.loc[rows["source"] == NOISE, "seed"].nunique() > 1:
         names = names.mask(rows["source"] == NOISE, names + ", seed " + rows["seed"].astype(str))
     return names
 

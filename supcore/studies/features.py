@@ -56,7 +56,7 @@ class Features(FeaturesPlan, Study):
 
     def finish(self, table: pd.DataFrame) -> pd.DataFrame:
         """Keep the intervals within the range of a correlation."""
-        ends = [column for column in table if column.endswith(("_ci_low", "_ci_high"))]
+        ends = [column for column in table.columns if column.endswith(("_ci_low", "_ci_high"))]
         table[ends] = table[ends].clip(-1, 1)
         return table
 

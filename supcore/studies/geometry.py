@@ -35,7 +35,7 @@ class Geometry(GeometryPlan, Study):
         ``true`` and ``predicted`` have such a disparity in the range. ``nearer`` and ``farther`` have their true
         disparity in it, and differ from the clean prediction by more than 3 px and 5 %.
         """
-        rows = []
+        rows: list[Row] = []
         for prediction in predict_attacked(replace(target, batch=1), conditions):
             rows += self._rows(prediction)
         return records_table(rows, target, ["size", "epsilon", "seed", *self.labels, "image"])

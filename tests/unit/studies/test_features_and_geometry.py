@@ -15,8 +15,10 @@ from supcore.networks import StereoNetwork
 from supcore.networks.acceleration import accelerate
 from supcore.reporting.statistics.summary import write_csv
 from supcore.reporting.tabular.stored_tables import read_csv
+from supcore.reproduction.published import load_published
 from supcore.studies import make_study
 from supcore.studies._encoders import Encoder
+from tests.configurations import REPOSITORY
 from tests.unit.networks.small import SMALL, random_pair, sides, untrained
 
 CLEAN = Condition("none")
@@ -49,8 +51,9 @@ def printed_and_drawn(study, records, tmp_path):
     write_records(records, tmp_path / "records.csv")
     write_csv(study.table([tmp_path / "records.csv"], {}, None, 0), tmp_path / "table.csv")
     table = read_csv(tmp_path / "table.csv", study.columns())
-    study.figure(table, {})
-    return table, [matrix.cells for matrix in study.matrices(table)]
+    shown = study.shown(table, {}, load_published(REPOSITORY / "resources/published"))
+    study.draw(shown, {}, dataset="scene")
+    return table, [matrix.cells for matrix in study.matrices(shown)]
 
 
 def features(network, conditions, stages, truth=3.0):
