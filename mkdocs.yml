@@ -39,6 +39,7 @@ nav:
           - Run on a SLURM cluster: how-to/cluster.md
       - Your own pairs: how-to/own-pairs.md
       - Your own network: how-to/own-network.md
+      - Your network in the paper's table: how-to/own-row.md
       - Test and defend a network: how-to/defense.md
       - Train and fine-tune: how-to/train.md
       - Extend: how-to/extend.md

@@ -374,6 +374,10 @@ properties:
               type: boolean
             own_sups_only: {description: the same for these networks alone, $ref: "#/$defs/names"}
             epsilons: {description: "epsilons of the SUPs and the noise to apply; by default all", $ref: "#/$defs/epsilons"}
+            network_sources:
+              description: "fewer `sources` for single networks, such as `{psmnet: [aanet]}`"
+              type: object
+              additionalProperties: {$ref: "#/$defs/names"}
             network_epsilons:
               description: "fewer `epsilons` for single networks, such as `{psmnet: [0.02]}`"
               type: object

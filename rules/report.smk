@@ -143,8 +143,10 @@ rule landing_page:
         miniatures=MINIATURES,
         resists=list(RESISTING.values()),
         transfer=settings_of("transfer")[0],
-        tables=[f"tables/{name}.csv" for name in [*TABLES, "overlap"]],
-        figures=[f"figures/{name}.png" for name in FIGURES],
+        tables=[f"tables/{name}.csv" for name in [*TABLES, "overlap"]]
+        + [f"tables/{name}.tex" for name in STUDIES.by_name],
+        figures=[f"figures/{name}.png" for name in LINKED_FIGURES],
+        experiment=config.get("experiment"),
         mode=config["mode"],
         left_out=left_out(CALL.config_files),
     script:

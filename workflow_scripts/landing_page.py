@@ -57,6 +57,7 @@ with job(snakemake):
         tables=params.tables,
         figures=params.figures,
         folder=str(folder),
+        experiment=params.experiment,
         about={"Mode": params.mode, **left_out, **code_version()},
     )
     write_text(snakemake.output.page, page)

@@ -19,6 +19,7 @@ from supcore.files.package_files import shipped_file
 TEMPLATES = {
     "own-pairs": ("own_pairs.yaml",),
     "own-network": ("own_network.yaml", "foreign_network.py"),
+    "own-row": ("own_row.yaml",),
     "paper": ("paper_data.yaml",),
 }
 
@@ -29,8 +30,8 @@ def init(template: str) -> None:
     """Write a short configuration to start from.
 
     It goes into the working directory and replaces no file. own-pairs (the default) makes SUPs on your stereo pairs,
-    own-network attacks your PyTorch network, and paper runs the paper's experiments on your copies of KITTI and
-    FlyingThings3D.
+    own-network attacks your PyTorch network, own-row adds a network to the paper's stored table, and paper runs the
+    paper's experiments on your copies of KITTI and FlyingThings3D.
     """
     names = TEMPLATES[template]
     for name in names:

@@ -311,6 +311,8 @@ def _where_to_look(results: Path, targets: Sequence[str]) -> list[str]:
 
     if not targets:
         return closing_lines(results)
+    if list(targets) == ["all"]:  # as for an experiment
+        targets = [str(results / "index.html"), str(results / "tables/transfer.tex")]
     lines = []
     for target in targets:
         # The results of the configuration may lie in another folder than results/.

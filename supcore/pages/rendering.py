@@ -197,6 +197,7 @@ def landing_page(
     pictures: Mapping[str, str | Path | None],
     resists: Sequence[tuple[str, str, str | Path]],
     failed_attacks: Sequence[str] = (),
+    experiment: str | None = None,
     **facts: Any,
 ) -> str:
     """The page as a single HTML file.
@@ -213,6 +214,7 @@ def landing_page(
         pictures: PNG files: ``sup`` and ``scene``, which may be None, ``heatmap`` and ``paper``.
         resists: study, caption and PNG file of each figure about robustness.
         failed_attacks: a warning for each network whose own SUP is clearly weaker than another row of its column.
+        experiment: the name of the run's experiment, which has no report and may have no scene.
         **facts: ``tables`` and ``figures``, to which the page links by relative paths; ``folder``, where the page is;
             and ``about``, facts about the run, such as mode and commit.
     """
@@ -243,5 +245,6 @@ def landing_page(
         names_width=names_width(pictures["heatmap"]) if pictures["heatmap"] else 0,
         resists=figures_in_page,
         failed_attacks=failed_attacks,
+        experiment=experiment,
         **facts,
     )

@@ -32,7 +32,9 @@ def layers(path):
     header = (REPOSITORY / path).read_text(encoding="utf-8").partition("\n\n")[0]
     command = re.search(r"--configfile ((?:\S+\.yaml ?)+)", header)
     if command:
-        return command[1].split()
+        experiment = re.search(r"^experiment: (\S+)", (REPOSITORY / path).read_text(encoding="utf-8"), re.MULTILINE)
+        below = [f"config/{file}" for file in RUNS[experiment[1]]] if experiment else []
+        return [*below, *command[1].split()]
     for files in sorted(PLANNABLE.values(), key=len):
         if str(path).removeprefix("config/") in files[1:]:
             return [f"config/{file}" for file in files]

@@ -8,7 +8,7 @@ import pandas as pd
 import pytest
 import yaml
 
-from tests.workflow.conftest import REPOSITORY, forked_snakemake, supcore
+from tests.workflow.conftest import REPOSITORY, Plan, forked_snakemake, supcore
 from tests.workflow.project import MODULE, SUP, TABLE, Project, jobs, optimized
 
 pytestmark = [pytest.mark.workflow, pytest.mark.promise]
@@ -210,7 +210,9 @@ def test_the_table_of_the_shipped_students_needs_no_data_and_no_teacher(tmp_path
     made = tmp_path / "results/experiments/distilled"
     stored = REPOSITORY / "reference_results/distilled/transfer.csv"
     assert (made / "tables/transfer.csv").read_bytes() == stored.read_bytes()
-    assert (made / "figures/paper_summary.png").exists()
+    links = re.findall(r'href="([^"#:]+)"', (made / "index.html").read_text())
+    assert {"tables/transfer.tex", "figures/paper_summary.png"} <= set(links)
+    assert [link for link in links if not (made / link).exists()] == []
 
     comparison = pd.read_csv(made / "tables/paper_comparison.csv").query("origin in ('P04', 'P05', 'P06')")
     assert comparison["ours"].notna().all()
@@ -233,3 +235,12 @@ def test_the_overlap_of_absent_pairs_is_the_earlier_one_or_unknown(tmp_path):
     shutil.rmtree(project.path("pairs"))
     assert "new/test are also used for optimizing SUPs (mine/train) is unknown" in project.make(overlap)
     assert pd.read_csv(tmp_path / overlap)["shared"].fillna(-1).tolist() == [shared, -1] == [1, -1]
+
+
+def test_the_template_adds_one_network_and_repeats_no_stored_work(tmp_path):
+    assert forked_snakemake(tmp_path, ["init", "own-row"], main=supcore).returncode == 0
+    done = forked_snakemake(tmp_path, ["run", "--configfile", "own_row.yaml", "-n", "--quiet", "host"], main=supcore)
+    assert done.returncode == 0, done.stdout[-3000:]
+    planned = Plan(done.stdout).rules
+    assert (planned["train_sup"], planned["evaluate_clean"], planned["draw_scenes"]) == (6, 1, 1)
+    assert planned["evaluate_study"] == 3  # corruptions, geometry and features

@@ -39,14 +39,19 @@ class TransferPlan(StudyPlan):
 
         ``other_attacks`` are the sources that are no white-box attack on their network, since they have a target or
         search among stripes. ``two_starts`` are the networks whose own SUPs have a second start. ``stand_ins`` has the
-        paper's network for each student that takes its place.
+        paper's network for each student that takes its place. In an experiment, ``other_pairs`` has the data set of
+        each source that is optimized on another one than ``sups.training``.
         """
         sources = [plan.source(source) for source in sorted(plan.sources)]
-        settings = {
+        settings: dict[str, Any] = {
             "other_attacks": [source.name for source in sources if source.stripes or source.goal],
             "two_starts": [source.networks[0] for source in sources if source.second_start and not source.networks[1:]],
             "stand_ins": stand_ins(plan),
         }
+        if plan.config.get("experiment"):
+            usual = plan.config["sups"]["training"]["dataset"]
+            datasets = {source.name: source.training["dataset"] for source in sources if source.sees_pairs}
+            settings["other_pairs"] = {name: dataset for name, dataset in datasets.items() if dataset != usual}
         return {key: value for key, value in settings.items() if value}
 
     def figures(self, plan: Plan) -> dict[str, Drawing]:

@@ -359,6 +359,9 @@ def _check_evaluation(plan: Plan) -> None:
         check_names(f"{key}.sources", "source", entry.get("sources", []), plan.sources)
         check_names(f"{key}.own_sups_only", "network", entry.get("own_sups_only", []), plan.networks)
         check_names(f"{key}.network_epsilons", "network", entry.get("network_epsilons", {}), plan.networks)
+        check_names(f"{key}.network_sources", "network", entry.get("network_sources", {}), plan.networks)
+        for network, sources in entry.get("network_sources", {}).items():
+            check_names(f"{key}.network_sources.{network}", "source", sources, plan.sources)
         _check_applied(plan, f"{key}.epsilons", "epsilon", entry.get("epsilons", []))
         _check_applied(plan, f"{key}.seeds", "seed", entry.get("seeds", []))
         for network, epsilons in entry.get("network_epsilons", {}).items():

@@ -219,6 +219,9 @@ def _remove_evaluations(config: dict[str, Any], removed: Removed) -> None:
             del entry["own_sups_only"]
         for network in removed.networks:
             entry.get("network_epsilons", {}).pop(network, None)
+            entry.get("network_sources", {}).pop(network, None)
+        for sources in entry.get("network_sources", {}).values():
+            sources[:] = [source for source in sources if source not in removed.sources]
         unmeasured = _without_weights(config, removed, entry["weights"]) - removed.networks
         if unmeasured:
             entry.setdefault("networks", list(config["networks"]))

@@ -6,7 +6,7 @@ from pathlib import Path
 from supcore._store.kind import Kind
 from supcore.errors import SupError
 from supcore.workflow.config.checks import missing_files
-from supcore.workflow.launch.going_on import ask_to_go_on
+from supcore.workflow.launch.going_on import _ask_to_keep_stored, ask_to_go_on
 from supcore.workflow.launch.needed_files import MissingFilesError, Need, fetch_all, needed_checkpoint, needed_dataset
 from supcore.workflow.planning.configured_files import class_maps_lie_in, listed_pairs
 from supcore.workflow.planning.plan import Plan
@@ -90,8 +90,12 @@ class Fetching:
         try:
             fetch_all(needs, Path(downloads))
         except MissingFilesError as error:
-            if self._has_remaining_work(error.needs):
-                ask_to_go_on(error, _results_about(jobs, error.needs), Path(self._results, "left_out.yaml"))
+            overlay = Path(self._results, "left_out.yaml")
+            stored_sources = self._stored_sources(error.needs)
+            if stored_sources:
+                _ask_to_keep_stored(error, stored_sources, overlay)
+            elif self._has_remaining_work(error.needs):
+                ask_to_go_on(error, _results_about(jobs, error.needs), overlay)
             if not self._call.keeps_going:
                 raise refusal(error) from None
             heading = "Jobs will fail, because they need released files that cannot be had:"
@@ -118,6 +122,22 @@ class Fetching:
             return job.wildcards["dataset"] == dataset
         manifests = Path(self._shared, "manifests", dataset)
         return kind_of(job) != "summary" and any(Path(path).parent == manifests for path in job.inputs)
+
+    def _stored_sources(self, needs: Sequence[Need]) -> dict[str, dict[str, list[str]]]:
+        """By data set and network, the sources of its stored errors; empty unless only such networks lack files."""
+        plan = self._plan
+        sources: dict[str, dict[str, list[str]]] = {}
+        for need in needs:
+            section, *_, network = need.entries[0] if need.entries else ("", "")
+            datasets = [name for name in plan.evaluated if plan.is_stored(f"evaluations/{name}/{network}")]
+            if section != "networks" or not datasets:
+                return {}
+            for dataset in datasets:
+                stored = [name for name in plan.sources if plan.is_stored(f"sups/{name}")]
+                if stored == plan.sources:  # so the network is to be measured again
+                    return {}
+                sources.setdefault(dataset, {})[network] = stored
+        return sources
 
     def _has_remaining_work(self, needs: Sequence[Need]) -> bool:
         """Whether a network to attack, and pairs to measure it on, remain without the files that cannot be had."""

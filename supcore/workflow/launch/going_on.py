@@ -4,7 +4,7 @@ Snakemake cannot change its plan once it knows which files its jobs need. So the
 and ``supcore run`` starts it again, with one more file of configuration that removes these entries.
 """
 
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
 from pathlib import Path
@@ -55,7 +55,9 @@ def left_out(files: Iterable[str | Path]) -> list[str]:
             removals = read_yaml(file)
             names += [*removals.get("networks", ()), *removals.get("datasets", ())]
             names += removals.get("sups", {}).get("sources", ())
-    return names
+            for entry in removals.get("evaluation", {}).get("datasets", {}).values():
+                names += [f"{network} under new SUPs" for network in entry["network_sources"]]
+    return list(dict.fromkeys(names))
 
 
 def ask_to_go_on(error: MissingFilesError, lost: Collection[str], overlay: Path) -> None:
@@ -80,3 +82,15 @@ def ask_to_go_on(error: MissingFilesError, lost: Collection[str], overlay: Path)
             names.append(name)
     write_text(overlay, f"# What a run went on without, since its files could not be had.\n{yaml.safe_dump(removals)}")
     raise GoOnWithout(overlay.absolute(), list(dict.fromkeys(names)), lost, error.lines)
+
+
+def _ask_to_keep_stored(
+    error: MissingFilesError, sources: Mapping[str, Mapping[str, list[str]]], overlay: Path
+) -> None:
+    """The same for networks of a stored run, which keep their errors under the ``sources`` for each data set."""
+    if not _CAN_GO_ON.get():
+        return
+    datasets = {dataset: {"network_sources": networks} for dataset, networks in sources.items()}
+    settings = {"evaluation": {"datasets": datasets}}
+    write_text(overlay, f"# Only stored errors for networks whose files could not be had.\n{yaml.safe_dump(settings)}")
+    raise GoOnWithout(overlay.absolute(), left_out([overlay]), (), error.lines)

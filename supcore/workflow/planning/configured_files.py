@@ -102,7 +102,7 @@ def _saved_options(architecture: str, path: str, record: str) -> dict[str, Any]:
                 entries = json.loads(file.read(length if length < _LONGEST_HEADER else 0))
             header = json.loads(entries["__metadata__"]["supcore"])
         else:
-            settings = read_json(resolve_path(record))["settings"]
+            settings = read_json(record)["settings"]
             header = settings.get("saved_with", settings["params"]["network"])
         saved = dict(header["options"]) if header["architecture"] == architecture else {}
     except (OSError, ValueError, KeyError, TypeError, RecursionError):  # another format; or its job says what is wrong

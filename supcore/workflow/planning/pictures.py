@@ -5,11 +5,14 @@ from supcore.workflow.planning.planned_studies import PlannedStudies
 
 
 def scenes(plan: Plan) -> list[Row]:
-    """The scenes to draw: each data set with each source, and the first network that the source attacks."""
+    """The scenes to draw: each data set with each source, and the first network that the source attacks.
+
+    The sources of a stored run have none, since a scene needs their weights and pairs.
+    """
     rows = []
     for dataset in plan.transfer_datasets:
         for source in plan.attacking(dataset):
-            if plan.source(source).pattern:
+            if plan.source(source).pattern or plan.is_stored(f"sups/{source}"):
                 continue
             network = plan.source(source).networks[0]
             if network not in plan.targets(dataset):

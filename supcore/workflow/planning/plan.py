@@ -17,6 +17,7 @@ from supcore.download.datasets import OPEN_DATASETS, dataset_folder, is_unpacked
 from supcore.download.registry import Checkpoint, HubSource, Registry, WeightsEntry, load_registry
 from supcore.earlier.adapters import earlier_members, renamed_arguments
 from supcore.errors import SupError
+from supcore.files.package_files import resolve_path
 from supcore.imports.own_sources import planned_code
 from supcore.networks.registry import NETWORKS, ZOO_NETWORKS, is_onnx_file
 from supcore.running.provenance import versions
@@ -139,8 +140,8 @@ class Plan:
         options |= weights_entry.get("options", {})
         if "bundled" in weights_entry:
             record = f"{self._shared}/weights/{network}/{weights}.json"
-            if self.config.get("experiment") and not Path(record).exists():
-                record = f"reference_results/{self.config['experiment']}/run/weights/{network}/{weights}.json"
+            if self.stored_run and not Path(record).exists():
+                record = f"{self.stored_run}/weights/{network}/{weights}.json"
             return _saved_options(self.architecture(network), weights_entry["bundled"], record) | options
         return options
 
@@ -214,6 +215,16 @@ class Plan:
         """The folder ``<shared>`` of the rules."""
         folders = self.config.get("pathvars", {})
         return str(folders.get("shared", folders.get("results", "results")))
+
+    @property
+    def stored_run(self) -> Path | None:
+        """The folder in which the run of the experiment is stored, or would be; None without an experiment."""
+        experiment = self.config.get("experiment")
+        return resolve_path(Path("reference_results", experiment, "run")) if experiment else None
+
+    def is_stored(self, pattern: str) -> bool:
+        """Whether the stored run has a path like this."""
+        return self.stored_run is not None and any(self.stored_run.glob(pattern))
 
     # ---- weights of networks ---------------------------------------------------------------------------------------
 
@@ -511,7 +522,8 @@ class Plan:
             network: leave out the sources that do not attack this network.
         """
         entry = self.config["evaluation"]["datasets"][dataset]
-        listed = entry.get("sources", self.sources)
+        listed = set(entry.get("sources", self.sources))
+        listed.intersection_update(entry.get("network_sources", {}).get(network, listed))
         sources = []
         for name in self.sources:
             source = self.source(name)
