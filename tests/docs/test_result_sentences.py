@@ -107,7 +107,8 @@ def test_the_stored_cost_of_a_defense_is_of_the_networks_and_data_sets_of_its_co
 
 def test_every_experiment_makes_files_that_are_stored():
     made = [STORED / name / file.rpartition("/")[2] for name in RUNS for file in EXPERIMENTS[name]["makes"]]
-    elsewhere = {str(file.parent.relative_to(STORED)) for file in made if file.suffix != ".png" and not file.is_file()}
+    tables = [file for file in made if file.suffix not in (".png", ".html")]
+    elsewhere = {str(file.parent.relative_to(STORED)) for file in tables if not file.is_file()}
     assert elsewhere == {"released/transfer", "sensor/waves", "distillation", "released_finetuning"}
 
 
