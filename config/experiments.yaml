@@ -43,6 +43,13 @@ claims/transfer:
   files: [claims.yaml, overlays/claims/transfer.yaml, overlays/frames/kitti_raw.yaml, overlays/frames/driving_stereo.yaml]
   makes: [tables/claims.csv, tables/transfer.csv, tables/image_errors.csv, tables/overlap.csv]
 
+claims/horizontal_stripes:
+  about: How much of claim 2 plain stripes explain
+  data: KITTI raw and 2015
+  time: 1 hour
+  files: [claims.yaml, overlays/claims/transfer.yaml, overlays/claims/horizontal_stripes.yaml, overlays/frames/kitti_raw.yaml]
+  makes: [tables/transfer.csv, tables/image_errors.csv]
+
 claims/tiles:
   about: Claim 4 at a smaller epsilon
   data: KITTI 2015

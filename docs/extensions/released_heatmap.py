@@ -1,5 +1,6 @@
 """Draw the stored transfer tables of pretrained and distilled networks, for ``make result-tables``."""
 
+from docs.extensions import stripe_tables
 from docs.extensions.stored_runs import REPOSITORY, RUNS, STORED, plan_of
 from supcore.evaluation.labels import print_names, print_run
 from supcore.reporting.plots.bars import transfer_heatmap
@@ -52,5 +53,7 @@ if __name__ == "__main__":
     STYLE["savefig.dpi"] = 150
     draw_study("distilled", "features")
     draw_study("distilled", "geometry")
+    print_run(plan_of(*RUNS["claims/horizontal_stripes"]).names)
+    save_figure(stripe_tables.figure("claims/horizontal_stripes"), [REPOSITORY / "docs/images/horizontal_stripes.png"])
     draw("claims/transfer", "kitti2015", "released_transfer.png")
     draw("released_eth3d", "eth3d", "released_eth3d.png", left_out=("hitnet_int8",))  # as `make released` has it

@@ -35,7 +35,7 @@ def chosen(folder: str) -> str:
 def periods(folder: str) -> str:
     """Mean D1 in percent over networks, with a column for each period."""
     sample = _errors(folder, "kitti2015_sample", "ground_truth")
-    is_student = sample["weights"] == "distilled"
+    is_student = sample["target"].str.endswith("_distilled")
     parts = {
         "pretrained, on KITTI raw against clean predictions": _errors(folder, "kitti_raw", "clean"),
         "pretrained, on KITTI 2015": sample[~is_student],

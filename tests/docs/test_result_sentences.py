@@ -5,7 +5,7 @@ import pandas as pd
 import pytest
 from scipy import stats
 
-from docs.extensions import claim_table, paper_tables
+from docs.extensions import claim_table, paper_tables, stripe_tables
 from docs.extensions.stored_runs import EXPERIMENTS, REPOSITORY, RUNS, STORED, plan_of
 from supcore.download import load_registry
 from supcore.reproduction.published import KEY
@@ -127,3 +127,9 @@ def test_an_experiment_has_the_networks_and_sups_of_its_stored_table(folder):
         planned_sups = pd.DataFrame(plan.all_sups).astype({"epsilon": float, "seed": int})
         stored_sups = stored.query("source not in ('none', 'noise')")
         assert set(stored_sups.groupby(key).groups) == set(planned_sups.groupby(key).groups)
+
+
+def test_the_reported_stripes_have_the_period_that_kitti_raw_has_chosen():
+    folder = "claims/horizontal_stripes"
+    stored = pd.read_csv(STORED / folder / "transfer.csv").query("dataset == 'kitti2015'")
+    assert set(stored["source"]) == {"none", "noise", stripe_tables.chosen(folder)}
