@@ -104,7 +104,7 @@ def run(state, *, forced=(), fails="", power_fails="", dry=False):
         work = Work(job.result(), "", KINDS.__getitem__)
         if not work.take_kept():
             if job.name == power_fails:
-                job.result().unfinished_mark.touch()
+                write_text(job.result().unfinished_mark, "")
                 break
             with work.unfinished():
                 write_text(job.outputs[0], job.text(lambda path: Path(path).read_text()))
