@@ -29,7 +29,7 @@ class Encoder:
 
     Args:
         network: the network.
-        stages: their names, for a user's module without the prefix of its wrapper; None for its ``encoder_stages``.
+        stages: the names of the submodules, or the last parts of these names. None takes ``encoder_stages``.
 
     Raises:
         NotExaminable: it has no stages.

@@ -72,7 +72,8 @@ class Planner:
         return decisions
 
     def _tell_of_taken(self, steps: Sequence[Step]) -> None:
-        for folder, count in Counter(step.stored.folder for step in steps if step.stored).items():
+        folders = [step.stored.folder for step in steps if step.stored]
+        for folder, count in Counter(folders).items():
             verb = "Taken" if self._call.makes_results else "A run would take"
             LOGGER.info(f"{verb} from {folder}: {count} {'result' if count == 1 else 'results'}")
 
