@@ -1,6 +1,7 @@
 """Everything that this project assumes about Snakemake beyond its documentation.
 
-No other file touches the attributes of Snakemake's ``workflow``, its log, or ``sys.argv``.
+No other file of the workflow touches the attributes of Snakemake's ``workflow``, or ``sys.argv``. Others write to its
+log by :data:`LOGGER`, and ``supcore run`` and ``supcore.earlier`` also filter it.
 ``tests/workflow/test_snakemake_internals.py``, ``test_travel.py`` and ``test_profiles.py`` test each assumption. Run
 them before you admit another version, here and in ``pyproject.toml``.
 """
@@ -24,9 +25,13 @@ from pathlib import Path
 from typing import Any
 
 from supcore.earlier.adapters import earlier_members
-from supcore.workflow._site import Site, lists_gpus
+from supcore.workflow._site.cpus import cpus_with_memory
+from supcore.workflow._site.partitions import Partitions, lists_gpus
+from supcore.workflow._site.resources import Site
 
 NEWEST_TESTED = (9, 27)
+# The resources that take effect on the node, and not when a job is submitted.
+_READ_ON_NODE = ("tmpdir", "shell_exec")
 
 
 def untested_version() -> str | None:
@@ -78,6 +83,7 @@ class Options:
     site_resources: Mapping[str, Any] = field(default_factory=dict)
     reports: bool = False
     _site: Site = field(default_factory=Site, compare=False, repr=False)
+    _starts_slurm_step: bool = field(default=False, compare=False, repr=False)
 
 
 def argument_parser() -> ArgumentParser:
@@ -107,18 +113,29 @@ def read_options(arguments: Sequence[str]) -> Options:
             _, of_site = parse_args([*options, "--workflow-profile", "none"])  # the last one counts
     if typed is None or parsed is None:
         return Options()
+    site_partitions = _partition_file(of_site) or os.environ.get("SNAKEMAKE_SLURM_PARTITIONS")
     site = Site(
-        defaults=dict((getattr(of_site, "default_resources", None) or {}).items()),
+        defaults=_written_defaults(of_site),
         by_rule=getattr(of_site, "set_resources", None) or {},
-        partition_file=_partition_file(of_site) or os.environ.get("SNAKEMAKE_SLURM_PARTITIONS"),
-        our_partition_file=_partition_file(parsed),
+        taken_defaults=_written_defaults(parsed),
+        partitions=Partitions(site_partitions, _partition_file(parsed)),
     )
     return replace(
         options_of(parsed),
         ignores_settings="PARAMS" not in {trigger.name for trigger in typed.rerun_triggers},
-        site_resources=site.defaults,
+        site_resources=dict((getattr(of_site, "default_resources", None) or {}).items()),
         _site=site,
+        _starts_slurm_step=parsed.executor == "slurm-jobstep",
     )
+
+
+def _written_defaults(parsed: Namespace | None) -> dict[str, Any]:
+    """The ``default-resources`` by name, without those that Snakemake adds wherever there are any."""
+    from snakemake.resources import Resources
+
+    added = Resources.default("full")
+    defaults = getattr(parsed, "default_resources", None) or {}
+    return {name: value for name, value in defaults.items() if name not in added or value.raw != added[name].raw}
 
 
 def _partition_file(parsed: Namespace | None) -> str | Path | None:
@@ -192,6 +209,7 @@ class Invocation:
     def __init__(self, workflow: Any) -> None:
         self._workflow = workflow
         self._modifier = workflow.modifier  # of a module only while its Snakefile is read
+        self._rules_of_others = set(self.rule_names())  # of a workflow that uses this one as a module
 
     # What was asked for.
     @property
@@ -313,17 +331,55 @@ class Invocation:
         Args:
             uses_gpus: whether the rules that have the resource ``gpu`` ask for one.
         """
-        set_by_name = self._workflow.resource_settings.overwrite_resources
+        site = self.options._site
         for rule in self._workflow.rules:
-            needs_gpu = uses_gpus and "gpu" in rule.resources
-            self.options._site.complete(rule.name, rule.resources, set_by_name.get(rule.name, ()), needs_gpu=needs_gpu)
+            stated = self._stated_resources(rule) | self._apply_site_rule(rule)
+            site.complete(rule.resources, stated, needs_gpu=uses_gpus and "gpu" in rule.resources)
+
+        # A job reads no profile. It gets only the options of this process.
+        for name in site.holding_defaults.keys() & _READ_ON_NODE:
+            self._workflow.resource_settings._parsed_default_resources[name] = site.defaults[name]
+        if self.options._starts_slurm_step:
+            self._give_step_all_cpus()
+
+    def _stated_resources(self, rule: Any) -> set[str]:
+        """The resources that a rule states, or that are set for it by name. Its others are copies of the defaults."""
+        if rule.name in self._rules_of_others:
+            return set(rule.resources)
+        settings = self._workflow.resource_settings
+        defaults = settings._parsed_default_resources
+        stated = {name for name, value in rule.resources.items() if value != defaults.get(name)}
+        return stated | set(settings.overwrite_resources.get(rule.name, ()))
+
+    def _apply_site_rule(self, rule: Any) -> set[str]:
+        """Give a rule the site's ``set-resources`` where ours have none, and return the names in the site's."""
+        from snakemake.resources import Resources
+
+        set_by_name = self._workflow.resource_settings._parsed_overwrite_resources
+        of_site = self.options._site.by_rule.get(rule.name, {})
+        for name, value in of_site.items():
+            if name in set_by_name.get(rule.name, ()):
+                continue
+            rule.resources[name] = value
+            if value.raw is not None:  # its text, which Snakemake passes on to the jobs
+                set_by_name.setdefault(rule.name, Resources())[name] = value
+        return set(of_site)
+
+    def _give_step_all_cpus(self) -> None:
+        """Let ``srun`` ask for the job's CPUs. With the rule's threads, it would get only the memory of as many."""
+        for name, count in cpus_with_memory().items():
+            self._workflow.register_resource(name, count)  # or a group would ask for as many for each of its jobs
+            for rule in self._workflow.rules:
+                rule.resources[name] = count
 
     def apply_site_partitions(self) -> None:
         """Let a site's list of SLURM partitions replace our example. Call this once Snakemake plans."""
-        site = self.options._site
         settings = self._workflow.executor_settings
-        if site.partition_file and site.has_example_partitions and hasattr(settings, "partition_config"):
-            settings.partition_config = Path(site.partition_file)
+        if not hasattr(settings, "partition_config"):
+            return
+        file = self.options._site.partition_file()
+        if file:
+            settings.partition_config = Path(file)
 
     def limit_locally(self, resource: str, limit: int) -> None:
         """Limit a resource of the jobs on this machine, unless the user has. A profile would limit a cluster, too."""

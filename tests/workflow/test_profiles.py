@@ -144,13 +144,40 @@ def test_a_sites_defaults_give_no_job_less_than_it_needs(workspace, site):
     assert small.items() >= {"slurm_partition": "plain", "mem_mb_per_cpu": "3000", "cpus_per_task": "1"}.items()
     assert large.items() >= {"qos": "lab", "mem_mb_per_cpu": "4000", "cpus_per_task": "2", "gpu_model": "a100"}.items()
     assert (large["constraint"], large["nodes"]) == ("fast", "1")
-    assert not small.keys() & {"gpu_model", "tasks"}
+    assert not small.keys() & {"gpu_model", "gres", "tasks"}
     assert not large.keys() & {"slurm_partition", "gres", "tasks"}
 
     # Partitions that the user has entered choose for every job.
     shutil.copytree(REPOSITORY / "profiles/slurm", workspace.folder / "edited")
     (workspace.folder / "edited/partitions.yaml").write_text("partitions: {ours: {max_runtime: 24h}}")
     assert "slurm_partition" not in resources("edited")[0]
+
+
+@pytest.mark.promise
+def test_a_job_has_the_sites_tmpdir_and_all_its_cpus_on_the_node(workspace, site):
+    """The stand-in for sbatch runs the job, and that for srun its step. Then they refuse it, so that nothing waits."""
+    sbatch = """#!/bin/sh
+    for word; do
+        case $word in
+            --mem-per-cpu) export SLURM_MEM_PER_CPU=800;;
+            --cpus-per-task=*) export SLURM_CPUS_PER_TASK="${word#*=}";;
+            --wrap=*) sh -c "${word#*=}" > node.log 2>&1;;
+        esac
+    done
+    false
+    """
+    (site / "sbatch").write_text(sbatch)
+    (site / "srun").write_text('#!/bin/sh\necho "$*" > step\nwhile [ "${1#-}" != "$1" ]; do shift; done\nexec "$@"\n')
+    (site / "srun").chmod(0o755)
+    (site / "theirs.yaml").write_text("partitions: {theirs: {max_mem_mb_per_cpu: 800}}")
+    defaults = {"tmpdir": str(site / "scratch"), "mem_mb_per_cpu": 800}
+    profile = {"slurm-partition-config": "theirs.yaml", "default-resources": defaults}
+    (site / "config.yaml").write_text(yaml.safe_dump(profile))
+    options = ("--profile", "site", "--workflow-profile", "slurm", "--retries", "0")
+    wait = ("--slurm-init-seconds-before-status-checks", "1")
+    workspace.snakemake("results/weights/psmnet/demo.safetensors", *options, *wait)
+    assert " --cpus-per-task=3 " in workspace.read("step").decode()  # 2000 MB
+    assert set(re.findall(r"tmpdir=(/[^,\s]*)", workspace.read("node.log").decode())) == {defaults["tmpdir"]}
 
 
 @pytest.mark.promise
