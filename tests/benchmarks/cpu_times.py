@@ -1,4 +1,4 @@
-"""Seconds of one core for a prediction and a step of each released matcher, from which a run tells how long it takes.
+"""Seconds of one core for a prediction and a step of each pretrained matcher, from which a run tells how long it takes.
 
 PYTHONPATH=. python tests/benchmarks/cpu_times.py --clock cpu hitnet_eth3d_240x320.onnx > resources/cpu_times.csv
 """
@@ -11,6 +11,7 @@ from supcore.networks import build_network
 from supcore.networks.acceleration import accelerate
 from supcore.perturbation import StereoPerturbation
 from supcore.workflow.planning.cost import STEP_SIZE
+from tests.configurations import merged, planned
 
 RANGE = {"max_disparity": 96}  # as in config/released.yaml
 SGM = "examples.semi_global_matching:SemiGlobalMatching"
@@ -34,6 +35,10 @@ if __name__ == "__main__":
     options = arguments.parse_args()
     torch.set_num_threads(1)
     print("network,prediction,step")
-    for name, settings in (NETWORKS | {"hitnet.onnx": {"path": options.hitnet}}).items():
-        prediction, *step = seconds(accelerate(build_network(name, **settings)), options)
+    networks = NETWORKS | {"hitnet.onnx": {"path": options.hitnet}}
+    plan = planned(merged(["config/shipped_students.yaml"]))
+    for student in (name for name in plan.config["networks"] if name.endswith("_distilled")):
+        networks[f"{plan.architecture(student)}/distilled"] = plan.network_options(student, "distilled")
+    for name, settings in networks.items():
+        prediction, *step = seconds(accelerate(build_network(name.split("/")[0], **settings)), options)
         print(f"{name},{prediction:.3f},{f'{step[0]:.3f}' if step else ''}", flush=True)

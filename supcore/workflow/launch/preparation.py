@@ -14,6 +14,7 @@ from supcore.workflow._kinds.cells import FORGOTTEN
 from supcore.workflow.fingerprints.planner import Planner
 from supcore.workflow.jobs.gpu_slots import count_gpus, has_gpu
 from supcore.workflow.launch._fetching import Fetching, kind_of
+from supcore.workflow.launch._timing import timed
 from supcore.workflow.planning.duration import Duration
 from supcore.workflow.planning.planned_studies import PlannedStudies
 from supcore.workflow.snakemake_internals import LOGGER, Invocation, PlannedJob, refusal
@@ -133,7 +134,7 @@ class Preparation:
         if cores is None:
             return
         planned = [(job.rule_name, job.wildcards) for job in jobs]
-        sentence = Duration(self._studies, self._kept_errors).sentence(planned, cores)
+        sentence = Duration(self._studies, self._kept_errors, timed).sentence(planned, cores)
         if sentence:
             LOGGER.info(sentence)
 

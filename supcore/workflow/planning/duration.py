@@ -1,8 +1,9 @@
-"""How long will the planned jobs take on a CPU? Known for released networks, whose times were measured."""
+"""How long will the planned jobs take on a CPU? Pretrained networks were timed, and others can be."""
 
 import math
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
+from typing import Any
 
 from supcore.attack.options import REFINING_STEPS
 from supcore.errors import SupError
@@ -17,12 +18,14 @@ TIMES = "resources/cpu_times.csv"
 START_SECONDS = 8
 # Processors differ by about this factor from the measured one, in either direction.
 SPREAD = 1.5
+# The epsilon of the paper's main table, to which a user may restrict a stored experiment.
+_MAIN_EPSILON = 0.02
 
 Wildcards = Mapping[str, str]
 
 
 class UnknownTimeError(Exception):
-    """A job runs a network that was not timed."""
+    """A job trains or benchmarks a network, which was not timed."""
 
 
 class Duration:
@@ -31,36 +34,60 @@ class Duration:
     Args:
         studies: the studies of the run, with its plan.
         kept: takes the wildcards of an evaluation, and returns the folder with its errors of earlier runs.
+        timer: takes what builds a network, and returns a row for it as in ``TIMES``, or None. It is asked about the
+            networks that the table lacks, but only if the other networks alone take a minute.
     """
 
-    def __init__(self, studies: PlannedStudies, kept: Callable[..., str]) -> None:
+    def __init__(
+        self,
+        studies: PlannedStudies,
+        kept: Callable[..., str],
+        timer: Callable[[Mapping[str, Any]], Mapping[str, float] | None] = lambda _: None,
+    ) -> None:
         self.studies = studies
         self.plan = studies.plan
         self.kept = kept
         self.pairs = CostEstimate(self.plan, shipped_file("resources/step_times.csv")).pairs
         rows = read_rows(shipped_file(TIMES), ("network", "prediction", "step")).values()
         self.times = {row["network"]: row for row in rows}
+        self._timer = timer
+        self._other_times: dict[str, Mapping[str, float] | None] = {}
 
     def sentence(self, jobs: Iterable[tuple[str, Wildcards]], cores: int) -> str | None:
         """What to expect of jobs, each given by its rule and wildcards; None if that is unknown or under a minute."""
+        jobs = list(jobs)
         try:
-            seconds = [START_SECONDS + self._seconds(rule, wildcards) for rule, wildcards in jobs]
+            if self.plan.config["device"] != "cpu" or sum(self._seconds(*job) for job in jobs) < 60:
+                return None
         except (UnknownTimeError, SupError):  # the latter for pairs that cannot be counted; their job says why
             return None
-        if self.plan.config["device"] != "cpu" or sum(seconds) - START_SECONDS * len(seconds) < 60:
-            return None
+        for network in self._other_times:
+            weights = next(iter(self.plan.config["networks"][network]["weights"]))
+            self._other_times[network] = self._timer(self.plan.built(network, weights))
 
+        minutes = self._minutes(jobs, cores)
+        text = f"Expect {_span(minutes)} on {cores} {'core' if cores == 1 else 'cores'}, depending on the processor"
+        untimed = [network for network, row in self._other_times.items() if row is None]
+        if untimed:
+            text += f", besides the time of {', '.join(untimed)}"
+        if self.plan.is_stored("sups") and _MAIN_EPSILON in self.plan.config["sups"]["epsilons"]:
+            fewer = self._minutes(jobs, cores, only=_MAIN_EPSILON)
+            if fewer < 0.8 * minutes:
+                text += f". With sups.epsilons set to [{_MAIN_EPSILON}], expect {_span(fewer)}"
+        return text
+
+    def _minutes(self, jobs: Sequence[tuple[str, Wildcards]], cores: int, only: float | None = None) -> float:
+        """The time until the last job ends; with ``only``, without the work for other epsilons."""
+        seconds = [
+            START_SECONDS + self._seconds(rule, wildcards, only)
+            for rule, wildcards in jobs
+            if only is None or float(wildcards.get("epsilon", only)) == only
+        ]
         # One job cannot use more cores than its threads.
         threads = min(self.plan.config["threads"], cores)
-        minutes = max(sum(seconds) / cores, max(seconds) / threads) / 60
-        shortest = minutes / SPREAD
-        longest = minutes * SPREAD
-        span = f"{math.ceil(shortest)} to {math.ceil(longest)} minutes"
-        if longest > 180:
-            span = f"{shortest / 60:.0f} to {longest / 60:.0f} hours"
-        return f"Expect {span} on {cores} {'core' if cores == 1 else 'cores'}, depending on the processor"
+        return float(max(sum(seconds) / cores, max(seconds, default=0) / threads) / 60)
 
-    def _seconds(self, rule: str, wildcards: Wildcards) -> float:
+    def _seconds(self, rule: str, wildcards: Wildcards, only: float | None = None) -> float:
         """The time that one job computes."""
         if rule in ("train_sup", "search_stripes"):
             return self._sup(wildcards)
@@ -77,14 +104,23 @@ class Duration:
         if rule == "evaluate_clean":
             return pairs * prediction
         if rule == "evaluate_perturbed":
-            measured = list(Path(self.kept(**wildcards)).glob("*.cell"))
-            return pairs * prediction * max(len(self.plan.perturbations(dataset, network)) - len(measured), 0)
+            return pairs * prediction * self._new_cells(wildcards, only)
 
         study = self.studies.by_name[wildcards["study"]]
         seconds = study.gradients(self.plan) * self._time(network, "step", size)
         for target in study.evaluated_by(self.plan, dataset, network):
             seconds += study.looks(self.plan, network) * self._time(target, "prediction", size)
         return pairs * seconds
+
+    def _new_cells(self, wildcards: Wildcards, only: float | None) -> int:
+        """The number of perturbations of an evaluation whose errors neither an earlier run nor the stored one has."""
+        dataset, network = wildcards["dataset"], wildcards["network"]
+        is_stored = self.plan.is_stored(f"evaluations/{dataset}/{network}")
+        count = 0
+        for source, _, epsilon, _ in self.plan.perturbations(dataset, network):
+            is_new = not is_stored or (source in self.plan.sources and not self.plan.is_stored(f"sups/{source}"))
+            count += is_new and only in (None, float(epsilon))
+        return max(count - len(list(Path(self.kept(**wildcards)).glob("*.cell"))), 0)
 
     def _sup(self, wildcards: Wildcards) -> float:
         """The time of optimizing a SUP, or of searching stripes."""
@@ -111,10 +147,19 @@ class Duration:
         return seconds
 
     def _time(self, network: str, work: str, size: Sequence[int]) -> float:
-        """Seconds of a ``prediction`` or a ``step`` on one pair of a size."""
-        timed = self.times.get(self.plan.architecture(network))
-        weights = self.plan.config["networks"][network]["weights"].values()
-        is_released = any("registry" in entry or "untrained" in entry for entry in weights)
-        if timed is None or not is_released:
-            raise UnknownTimeError
-        return float(timed[work] or 0) * math.prod(size) / math.prod(STEP_SIZE)
+        """Seconds of a ``prediction`` or a ``step`` on one pair of a size; 0 while the network has no times."""
+        architecture = self.plan.architecture(network)
+        timed: Mapping[str, Any] | None = None
+        for entry in self.plan.config["networks"][network]["weights"].values():
+            if "registry" in entry or "untrained" in entry:  # other weights may belong to a miniature
+                timed = self.times.get(f"{architecture}/{entry.get('registry')}") or self.times.get(architecture)
+        timed = timed or self._other_times.setdefault(network, None) or {}
+        return float(timed.get(work) or 0) * math.prod(size) / math.prod(STEP_SIZE)
+
+
+def _span(minutes: float) -> str:
+    """The times of a fast and a slow processor."""
+    shortest, longest = minutes / SPREAD, minutes * SPREAD
+    if longest > 180:
+        return f"{shortest / 60:.0f} to {longest / 60:.0f} hours"
+    return f"{math.ceil(shortest)} to {math.ceil(longest)} minutes"

@@ -2,6 +2,9 @@
 
 import re
 
+import pytest
+
+from supcore.workflow.launch._timing import timed
 from supcore.workflow.planning.duration import Duration
 from supcore.workflow.planning.planned_studies import PlannedStudies
 from tests.configurations import merged, planned
@@ -32,3 +35,18 @@ def test_nothing_is_said_of_miniatures_or_of_a_gpu(tmp_path):
     demo = ("evaluate_perturbed", {"dataset": "synthetic_driving", "network": "psmnet", "weights": "demo"})
     assert longest(tmp_path, [demo], 2, files=["config/config.yaml"]) is None
     assert longest(tmp_path, [JOB], 2, device="cuda") is None
+
+
+@pytest.mark.promise
+def test_a_network_of_the_user_is_timed_or_named(tmp_path):
+    def said(architecture):
+        mine = {"psmnet": {"architecture": architecture, "weights": {"released": {"untrained": True}}}}
+        config = merged(FILES)
+        config["networks"] |= mine
+        duration = Duration(PlannedStudies(planned(config)), lambda **_: tmp_path, timed)
+        duration.times["nvtiny"] = {"prediction": "10"}
+        return duration.sentence([JOB, (JOB[0], JOB[1] | {"network": "nvtiny"})], 1)
+
+    (tmp_path / "broken.py").write_text("def build():\n    raise ValueError\n")
+    assert said(f"{tmp_path}/broken.py:build").endswith("besides the time of psmnet")
+    assert said("examples.foreign_network:build").endswith("depending on the processor")

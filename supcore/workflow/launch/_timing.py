@@ -1,0 +1,63 @@
+"""Time a network that ``resources/cpu_times.csv`` lacks, so that a long run can say how long it will take."""
+
+import json
+import subprocess
+import sys
+import time
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from supcore.workflow.planning.cost import STEP_SIZE
+
+_PATIENCE_SECONDS = 120
+
+
+def timed(description: Mapping[str, Any]) -> dict[str, float] | None:
+    """Seconds of one core for a ``prediction`` and a ``step`` on one pair of ``STEP_SIZE``; None if that fails.
+
+    A process of its own keeps PyTorch and the user's code out of Snakemake's. A job reports a failure, with its remedy.
+
+    Args:
+        description: the ``architecture``, ``options`` and ``precision`` of the network.
+    """
+    command = [sys.executable, "-m", __name__, json.dumps(description, default=str)]
+    try:
+        done = subprocess.run(command, capture_output=True, text=True, timeout=_PATIENCE_SECONDS, check=True)
+        return dict(json.loads(done.stdout.splitlines()[-1]))
+    except (subprocess.SubprocessError, ValueError, IndexError):
+        return None
+
+
+def _seconds(action: Callable[[], object]) -> float:
+    """The processor time of an action. A short one is repeated, since its first call prepares kernels."""
+    for _ in range(2):
+        started = time.process_time()
+        action()
+        seconds = time.process_time() - started
+        if seconds > 5:
+            break
+    return seconds
+
+
+def _measure(description: dict[str, Any]) -> dict[str, float]:
+    """What :func:`timed` returns, measured in this process. The time does not depend on the weights."""
+    import torch
+
+    from supcore.attack.sup.universal import UniversalAttack
+    from supcore.networks.acceleration import accelerate
+    from supcore.perturbation import StereoPerturbation
+    from supcore.workflow.jobs.networks import new_network
+
+    torch.set_num_threads(1)
+    network = accelerate(new_network(description, "cpu", awaits_weights=True))
+    left, right = torch.rand(2, 1, 3, *STEP_SIZE)
+    prediction = _seconds(lambda: network.predict(left, right))
+
+    # Half a pair, as in the crops of most SUPs, needs half of the memory.
+    height, width = STEP_SIZE[0], STEP_SIZE[1] // 2
+    attack = UniversalAttack(network, StereoPerturbation((64, 64), (height, width), 0.02))
+    return {"prediction": prediction, "step": 2 * _seconds(lambda: attack.step(left[..., :width], right[..., :width]))}
+
+
+if __name__ == "__main__":
+    print(f"\n{json.dumps(_measure(json.loads(sys.argv[1])))}")  # the user's code may print, too
