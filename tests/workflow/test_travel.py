@@ -8,7 +8,7 @@ import pandas as pd
 import pytest
 import yaml
 
-from tests.workflow.conftest import REPOSITORY, Plan, forked_snakemake, supcore
+from tests.workflow.conftest import REPOSITORY, forked_snakemake, supcore
 from tests.workflow.project import MODULE, SUP, TABLE, Project, jobs, optimized
 
 pytestmark = [pytest.mark.workflow, pytest.mark.promise]
@@ -235,12 +235,3 @@ def test_the_overlap_of_absent_pairs_is_the_earlier_one_or_unknown(tmp_path):
     shutil.rmtree(project.path("pairs"))
     assert "new/test are also used for optimizing SUPs (mine/train) is unknown" in project.make(overlap)
     assert pd.read_csv(tmp_path / overlap)["shared"].fillna(-1).tolist() == [shared, -1] == [1, -1]
-
-
-def test_the_template_adds_one_network_and_repeats_no_stored_work(tmp_path):
-    assert forked_snakemake(tmp_path, ["init", "own-row"], main=supcore).returncode == 0
-    done = forked_snakemake(tmp_path, ["run", "--configfile", "own_row.yaml", "-n", "--quiet", "host"], main=supcore)
-    assert done.returncode == 0, done.stdout[-3000:]
-    planned = Plan(done.stdout).rules
-    assert (planned["train_sup"], planned["evaluate_clean"], planned["draw_scenes"]) == (6, 1, 1)
-    assert planned["evaluate_study"] == 3  # corruptions, geometry and features

@@ -84,7 +84,7 @@ def note_stored_errors(running: Job, table: str | Path, stored: str | None) -> s
     equal = set(rows).intersection(resolve_path(Path(stored)).read_text(encoding="utf-8").splitlines())
     if not equal:
         return ""
-    which = "The errors of this run" if len(equal) == len(set(rows)) else "Some errors of this run"
+    which = "The numbers of this run" if len(equal) == len(set(rows)) else "Some numbers of this run"
     note = f"{which} are those stored with supcore {__version__}."
     running.settings["caption_note"] = note
     return note
