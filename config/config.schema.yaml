@@ -746,6 +746,13 @@ $defs:
           how to bring pairs to `image_size`: `resize` (default, as published), or `crop` at the right and bottom edges,
           which keeps pixels and disparities unchanged
         enum: [resize, crop]
+      value_range:
+        description: >-
+          `[low, high]`, the stored values of black and white in both views. Epsilon is a share of this range
+        type: array
+        items: {type: number}
+        minItems: 2
+        maxItems: 2
       cache:
         description: >-
           decode and resize each pair only once and store it in `results/cache`, from where it is read some 50 times
@@ -773,7 +780,8 @@ $defs:
           properties:
             splits: {additionalProperties: {$ref: "#/$defs/rendered_split"}}
       - if: {required: [layout], properties: {layout: {$ref: "#/$defs/made_layout"}}}
-        then: {properties: {exclude: {not: {}}, layout_options: {not: {}}, fit: {const: resize}}}  # only of files on disk
+        then:  # only of files on disk
+          properties: {exclude: {not: {}}, layout_options: {not: {}}, value_range: {not: {}}, fit: {const: resize}}
       - if: {required: [layout], properties: {layout: {registry: layouts on disk, not: {$ref: "#/$defs/made_layout"}}}}
         then:
           if: {properties: {layout: {$ref: "#/$defs/open_layout"}}}

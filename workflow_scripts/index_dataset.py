@@ -3,7 +3,7 @@
 from supcore.data.damage import doubt_damaged_files
 from supcore.data.dataset import stored_pair
 from supcore.data.manifest import StereoSample, write_manifest
-from supcore.data.plausibility import warn_of_doubts
+from supcore.data.plausibility import doubt_gray_levels, warn_of_doubts
 from supcore.workflow.jobs.job import job
 from supcore.workflow.planning.configured_files import listed_pairs
 
@@ -15,6 +15,7 @@ with job(snakemake) as running:
     # Evaluations repeat these warnings, and tables show them.
     samples = [StereoSample(**row) for row in pairs.rows]
     doubt_damaged_files(samples)
+    doubt_gray_levels(samples)  # of all pairs, since jobs may read them from a cache
     warn_of_doubts(samples, stored_pair)
 
     write_manifest(snakemake.output.manifest, pairs.rows)

@@ -51,6 +51,8 @@ def open_folds(cache: str | Path | None, root: Path | None = None) -> BenchmarkP
 def is_open_data(config: Mapping[str, Any], dataset: str) -> bool:
     """Whether a configuration of the workflow evaluates a data set on exactly the pairs of the open leaderboard."""
     entry = config["datasets"][dataset]
+    if "value_range" in entry:
+        return False
     scenes = entry["splits"][config["evaluation"]["datasets"][dataset]["split"]]
     reading = (entry["layout"], entry.get("layout_options"), entry.get("fit", "resize"))
     size = tuple(entry.get("image_size", config["image_size"]))

@@ -9,6 +9,7 @@ import click
 from click.core import ParameterSource
 
 from supcore.cli.common.chosen_pairs import PairOptions
+from supcore.data.encodings import range_text
 from supcore.errors import SupError
 from supcore.files import read_json, sha256
 
@@ -96,7 +97,7 @@ def benchmark_command(tuned: str, image_size: tuple[int, int] | None) -> str:
     else:
         words += ["--left", "OTHER_LEFT", "--right", "OTHER_RIGHT"]
         words += ["--disparity", "OTHER_DISPARITY"] if given["disparity"] else []
-    words += _as_given("disparity_scale", "focal_length", "baseline")
+    words += _as_given("disparity_scale", "focal_length", "baseline", "value_range")
     words += ["--image-size", "{}x{}".format(*image_size)] if image_size else _as_given("image_size")
     return shlex.join(["supcore", "benchmark", *words, "--effort", "3"])
 
@@ -120,6 +121,8 @@ def _as_given(*names: str) -> list[str]:
         value = context.params[name]
         if name in ("image_size", "crop_size"):
             value = "{}x{}".format(*value) if value else "stored"
+        if name == "value_range":
+            value = range_text(value)
         for each in value if options[name].multiple and isinstance(value, tuple) else [value]:
             words += [flag] if each is True else [flag, str(each)]
     return words

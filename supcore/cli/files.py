@@ -8,7 +8,15 @@ import click
 
 from supcore import __version__
 from supcore.cli.common.doubts import doubts_option
-from supcore.cli.common.options import PATH, FileToRead, examples, image_size_option, output_option, pair_options
+from supcore.cli.common.options import (
+    PATH,
+    FileToRead,
+    examples,
+    image_size_option,
+    output_option,
+    pair_options,
+    value_range_option,
+)
 from supcore.cli.common.streams import counted, log_line, say_written
 from supcore.cli.common.terminal import terminal_width
 from supcore.errors import SupError
@@ -67,8 +75,16 @@ def init(template: str) -> None:
     type=click.Choice(["left-right", "right-left", "top-bottom", "bottom-top"]),
     help="Where the views are in a frame, the left one first. [found by frames from all over the recording]",
 )
+@value_range_option
 @doubts_option
-def cut(source: Path, right: Path | None, output: Path, every: int | None, views: str | None) -> None:
+def cut(
+    source: Path,
+    right: Path | None,
+    output: Path,
+    every: int | None,
+    views: str | None,
+    value_range: tuple[float, float] | None = None,
+) -> None:
     """Cut the recording of a stereo camera into pairs.
 
     SOURCE is a video or an image, or a folder or a quoted pattern of them. Its views may be side by side, as those of a
@@ -77,7 +93,7 @@ def cut(source: Path, right: Path | None, output: Path, every: int | None, views
     """
     from supcore.data.conversion import cut_frames
 
-    pairs = cut_frames(source, output, every, right, views=views)
+    pairs = cut_frames(source, output, every, right, views=views, value_range=value_range)
     log_line(f"{output}: {counted(pairs, 'pair')} in left/ and right/")
 
 
@@ -87,7 +103,14 @@ def cut(source: Path, right: Path | None, output: Path, every: int | None, views
 @output_option("Folder for left/ and right/.", folder=True, required=True)
 @image_size_option
 @doubts_option
-def apply(sup: Path, left: Path, right: Path, output: Path, image_size: tuple[int, int] | None) -> None:
+def apply(
+    sup: Path,
+    left: Path,
+    right: Path,
+    output: Path,
+    image_size: tuple[int, int] | None,
+    value_range: tuple[float, float] | None = None,
+) -> None:
     """Add a SUP to stereo pairs and write them as PNG.
 
     Tiles are repeated from the top left corner and cropped at the right and bottom edges, so pairs keep their size and
@@ -97,7 +120,7 @@ def apply(sup: Path, left: Path, right: Path, output: Path, image_size: tuple[in
     from supcore.evaluation.outputs import write_perturbed
     from supcore.evaluation.published.released_sups import load_sup
 
-    samples = find_pairs(left, right)
+    samples = find_pairs(left, right, value_range=value_range)
     write_perturbed(load_sup(sup), samples, output, image_size)
     log_line(f"{output}: {counted(len(samples), 'perturbed pair')} in left/ and right/")
 

@@ -28,6 +28,7 @@ def cut_frames(
     right: str | Path | None = None,
     *,
     views: str | None = None,
+    value_range: Sequence[float] | None = None,
 ) -> int:
     """Write the two views of each frame to ``left`` and ``right`` in a new folder, as PNG.
 
@@ -40,6 +41,7 @@ def cut_frames(
         right: the same as ``source``, if that has only the left view and this the right one.
         views: where the views are in a frame, the left one first: ``left-right``, ``right-left``, ``top-bottom`` or
             ``bottom-top``. By default, frames from all over the recording tell.
+        value_range: the stored values of black and white, see :func:`~supcore.data.image_io.read_images`.
 
     Returns:
         The number of pairs.
@@ -53,7 +55,7 @@ def cut_frames(
     names = []
     with atomic_folder(folder) as unfinished:
         right = None if right is None else Path(right)
-        for name, left_view, right_view in recorded_pairs(Path(source), right, every, views):
+        for name, left_view, right_view in recorded_pairs(Path(source), right, every, views, value_range):
             write_image(unfinished / "left" / name, left_view)
             write_image(unfinished / "right" / name, right_view)
             names.append(name)

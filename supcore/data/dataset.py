@@ -16,20 +16,21 @@ import torch
 from torch import Tensor
 from torch.utils.data import Dataset
 
-from supcore.data.encodings import SATURATED, numbered
+from supcore.checking.doubts import report
+from supcore.data._gray_levels import doubts_about_levels
+from supcore.data.encodings import SATURATED, numbered, range_text
 from supcore.data.file_hashes import Known, contents_digest
 from supcore.data.image_io import (
     read_class_map,
     read_disparity,
     read_image_size,
-    read_images,
     read_mask,
     saturate,
     stored_map,
 )
 from supcore.data.layouts.own import check_listed_pairs, listed_pairs, listed_pairs_encoding
 from supcore.data.manifest import CROP, StereoSample
-from supcore.data.plausibility import warn_of_doubts
+from supcore.data.plausibility import _views_of, warn_of_doubts
 from supcore.errors import SupError
 from supcore.files.package_files import resolve_path
 
@@ -88,16 +89,26 @@ class StereoDataset(Dataset[StereoPair]):
         self.image_size = image_size
         self._memory: dict[int, StereoPair] | None = {} if keep_in_memory else None
         self._known = known
+        self._has_warned = False  # of too few gray levels, which every epoch would repeat
 
     def __len__(self) -> int:
         return len(self.samples)
 
     def __getitem__(self, index: int) -> StereoPair:
         if self._memory is None:
-            return load_pair(self.samples[index], self.image_size)
+            return self._load(index)
         if index not in self._memory:
-            self._memory[index] = load_pair(self.samples[index], self.image_size)
+            self._memory[index] = self._load(index)
         return self._memory[index]
+
+    def _load(self, index: int) -> StereoPair:
+        sample = self.samples[index]
+        views, levels = _views_of(sample)
+        doubts = doubts_about_levels(levels)
+        if doubts and not self._has_warned:
+            self._has_warned = True
+            report(*doubts)
+        return _completed(sample, views, self.image_size)
 
     def visible(self, index: int) -> Tensor | None:
         """Which pixels of the left view both cameras see, 1×H×W bool at the working size; None if unknown."""
@@ -133,8 +144,12 @@ def pairs_digest(samples: Sequence[StereoSample], known: Known | None = None) ->
 
 def load_pair(sample: StereoSample, image_size: tuple[int, int] | None = None) -> StereoPair:
     """Read and check one stereo pair, and resize or crop it."""
-    bits = int(sample.bits) if sample.bits else None
-    left, right = read_images(sample.left, sample.right, bits=bits)
+    return StereoDataset([sample], image_size)[0]
+
+
+def _completed(sample: StereoSample, views: Sequence[np.ndarray], image_size: tuple[int, int] | None) -> StereoPair:
+    """The two views of a pair, H×W×3 uint8, with its maps and at the working size."""
+    left, right = views
     stored_size = left.shape[:2]
     disparity = read_ground_truth(sample) if sample.disparity else np.zeros(stored_size, np.float32)
     classes = read_class_map(sample.segmentation) if sample.segmentation else np.full(stored_size, 255, np.uint8)
@@ -157,7 +172,8 @@ def load_pair(sample: StereoSample, image_size: tuple[int, int] | None = None) -
 
 def stored_pair(sample: StereoSample) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
     """A pair at its stored size: both views, H×W×3 uint8 RGB, and H×W float32 disparities, 0 where unknown."""
-    pair = load_pair(replace(sample, segmentation=""))
+    views, _ = _views_of(sample)  # `warn_of_doubts` judges the gray levels of many pairs at once
+    pair = _completed(replace(sample, segmentation=""), views, None)
     return pair.left.permute(1, 2, 0).numpy(), pair.right.permute(1, 2, 0).numpy(), pair.disparity[0].numpy()
 
 
@@ -301,7 +317,13 @@ def load(read: Callable[[Key], Item], keys: Sequence[Key], *, workers: int = 0) 
 # ---- a user's own files ----------------------------------------------------------------------------------------------
 
 
-def read_pair(left: str | Path, right: str | Path, image_size: tuple[int, int] | None = None) -> tuple[Tensor, Tensor]:
+def read_pair(
+    left: str | Path,
+    right: str | Path,
+    image_size: tuple[int, int] | None = None,
+    *,
+    value_range: Sequence[float] | None = None,
+) -> tuple[Tensor, Tensor]:
     """Read a stereo pair in the form that networks and perturbations accept.
 
     Args:
@@ -309,6 +331,8 @@ def read_pair(left: str | Path, right: str | Path, image_size: tuple[int, int] |
             the three channels.
         right: the right image.
         image_size: (H, W) to resize to, by Lanczos; None keeps the stored size.
+        value_range: the stored values that become 0 and 1 in both views, see
+            :func:`~supcore.data.image_io.read_images`; by default, the upper 8 bits are read.
 
     Returns:
         Left and right view, 1×3×H×W float32 in [0, 1].
@@ -321,6 +345,8 @@ def read_pair(left: str | Path, right: str | Path, image_size: tuple[int, int] |
         (torch.Size([1, 3, 64, 128]), torch.float32)
     """
     sample = StereoSample(left=str(resolve_path(Path(left))), right=str(resolve_path(Path(right))))
+    if value_range is not None:
+        sample = replace(sample, value_range=range_text(value_range))
     return load_pair(sample, image_size).views()
 
 
@@ -332,6 +358,7 @@ def find_pairs(
     disparity_scale: float | None = None,
     focal_length: float | None = None,
     baseline: float | None = None,
+    value_range: Sequence[float] | None = None,
 ) -> list[StereoSample]:
     """Pair the files of two folders, optionally with ground truth in a third.
 
@@ -347,10 +374,11 @@ def find_pairs(
         focal_length: the focal length in pixels, if the maps contain depth. Then ``disparity_scale`` is the value of a
             meter.
         baseline: distance of the cameras in meters, for depth.
+        value_range: the stored values of black and white in all images, see :func:`read_pair`.
 
     Returns:
         The pairs, sorted by the path of the left image. A few of them are read, and a warning says if their views are
-        swapped or not rectified, or the ground truth does not fit them.
+        swapped, not rectified or left with too few gray levels, or the ground truth does not fit them.
 
     Raises:
         SupError: files are missing, or the ground truth has a wrong unit.
@@ -372,13 +400,14 @@ def find_pairs(
     pairs = listed_pairs(root, **patterns)
 
     encoding = listed_pairs_encoding(**stored) if disparity else ""
+    values = "" if value_range is None else range_text(value_range)
     samples = []
     for pair in pairs:
         for file in pair.values():
             if not file.is_file():
                 raise SupError(f"{file}: not found; add it or remove its pair")
         files = {role: str(file) for role, file in pair.items()}
-        samples.append(StereoSample(**files, encoding=encoding))
+        samples.append(StereoSample(**files, encoding=encoding, value_range=values))
     warn_of_doubts(samples, stored_pair)
     return samples
 

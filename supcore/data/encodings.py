@@ -8,10 +8,16 @@ empty           as usual for its format, see :func:`supcore.data.image_io.read_d
 ``meters 500``  depth in meters, in a file of floating-point numbers; the disparity is 500 / depth
 ==============  ====================================================================================================
 
-The images of a pair have a column of their own, ``bits``, with one of :data:`BITS`.
+The images of a pair have columns of their own: ``bits``, with one of :data:`BITS`, and ``value_range``, see
+:func:`range_text`.
 """
 
+import math
 import re
+from collections.abc import Sequence
+from decimal import Decimal
+
+from supcore.errors import SupError
 
 SATURATED = "saturated"
 KITTI_SCALE = 256
@@ -46,6 +52,35 @@ def numbered(encoding: str) -> tuple[str, float] | None:
 def is_encoding(text: str) -> bool:
     """Whether a text is a valid encoding."""
     return text in ("", SATURATED) or numbered(text) is not None
+
+
+def range_text(value_range: Sequence[float]) -> str:
+    """The stored values of black and of white as one word, as in a manifest and on a command line.
+
+    Raises:
+        SupError: these are not two finite numbers, of which the first is lower.
+
+    Examples:
+        >>> range_text((51200.0, 52200)), range_text([-0.00001, 1.5])
+        ('51200:52200', '-0.00001:1.5')
+    """
+    try:
+        low, high = map(float, value_range)
+    except (TypeError, ValueError, OverflowError):
+        low = high = math.nan
+    if isinstance(value_range, str) or not 0 < high - low < math.inf:
+        raise SupError(f"value_range {value_range!r}: must be two numbers, the lower one first; write [0, 4095]")
+    # No exponents, since YAML takes 1e-05 for text.
+    return ":".join(f"{Decimal(repr(end)):f}".removesuffix(".0") for end in (low, high))
+
+
+def parsed_range(text: str) -> tuple[float, float] | None:
+    """The two numbers of a :func:`range_text`; None for any other text."""
+    try:
+        low, high = map(float, text.split(":"))
+    except ValueError:
+        return None
+    return (low, high) if 0 < high - low < math.inf else None
 
 
 def _number(value: float) -> str:

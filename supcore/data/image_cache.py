@@ -13,6 +13,7 @@ from typing import Any
 import numpy as np
 import torch
 
+from supcore.data._gray_levels import TOPIC
 from supcore.data.dataset import StereoDataset, StereoPair, load, pairs_digest
 from supcore.data.file_hashes import Known, known_contents
 from supcore.data.manifest import StereoSample, read_manifest
@@ -105,7 +106,19 @@ def open_pairs(
             return CachedStereoDataset(cache, samples, image_size, known)
         except StaleCacheError as error:
             logger.warning("%s; until then, jobs read the image files instead", error)
-    return StereoDataset(samples, image_size, keep_in_memory=keep_in_memory, known=known)
+    pairs = StereoDataset(samples, image_size, keep_in_memory=keep_in_memory, known=known)
+    pairs._has_warned = _has_warning_of_levels(manifest)
+    return pairs
+
+
+def _has_warning_of_levels(manifest: str | Path) -> bool:
+    """Whether the provenance of a manifest warns of too few gray levels. Tables repeat that, so no job needs to."""
+    try:
+        return any(
+            TOPIC in warning for warning in read_json(Path(manifest).with_suffix(".json"))["settings"]["warnings"]
+        )
+    except (OSError, ValueError, LookupError, TypeError):
+        return False
 
 
 def write_cache(

@@ -5,18 +5,19 @@ Every reader checks the content, and its errors name the file.
 
 import re
 import warnings
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from threading import Lock
-from typing import Any
+from typing import Any, NamedTuple
 
 import cv2
 import numpy as np
 from PIL import Image, ImageFile, ImageOps
 
 from supcore.checking.doubts import Doubt, report
-from supcore.data.encodings import BITS, KITTI_SCALE
+from supcore.data._gray_levels import Levels, doubts_about_levels, measure_levels, stretched
+from supcore.data.encodings import BITS, KITTI_SCALE, range_text
 from supcore.errors import SupError
 from supcore.files import atomic_path, require_regular
 
@@ -33,39 +34,109 @@ ORIENTATION = 0x112  # EXIF tag
 _FILTERS = Lock()  # all threads share Python's filters of warnings, so only one may change them at a time
 
 
-def read_image(path: str | Path) -> np.ndarray:
+class _Pixels(NamedTuple):
+    """The content of an image file.
+
+    Attributes:
+        stored: its values, H×W×3.
+        usual: the same in uint8, if the file says how many bits it uses.
+    """
+
+    stored: np.ndarray
+    usual: np.ndarray | None = None
+
+
+def read_image(path: str | Path, *, value_range: Sequence[float] | None = None) -> np.ndarray:
     """Read an image as H×W×3 uint8 RGB, turned as its EXIF tag says; gray is repeated in the three channels.
 
-    Images of more than 8 bits are scaled as by :func:`read_images`.
+    Images of more than 8 bits are scaled as by :func:`read_images`, which also explains ``value_range``.
     """
-    (image,) = read_images(path)
+    (image,) = read_images(path, value_range=value_range)
     return image
 
 
-def read_images(*paths: str | Path, bits: int | None = None) -> list[np.ndarray]:
+def read_images(
+    *paths: str | Path, bits: int | None = None, value_range: Sequence[float] | None = None
+) -> list[np.ndarray]:
     """Read the views of one scene like :func:`read_image`.
 
     Cameras store 10, 12 or 14 bits in files of 16. The lowest bits are dropped, so that 8 remain. All views lose the
-    same bits, since networks match their brightness.
+    same bits, since networks match their brightness. A warning says if too few gray levels remain.
 
     Args:
         *paths: paths of the images.
         bits: number of bits that the cameras use. By default, the header of a PGM or PPM says it. In other formats, the
             largest value in all views does, which makes a dark scene brighter.
+        value_range: in place of the bits, the stored values that become 0 and 255 in all views. Values beyond them are
+            clipped, and NaN is black. An epsilon is a share of this range. Floating-point images need one.
     """
-    images = [_read_pixels(path) for path in paths]
+    images, levels = _read_views(paths, bits, value_range)
+    report(*doubts_about_levels(levels))
+    return images
+
+
+def comparable_pixels(path: str | Path) -> np.ndarray:
+    """The H×W×3 values by which an image is recognized in other files, whatever range it is read with.
+
+    They are those of :func:`read_image`, or the stored ones if 8 bits would make different images alike.
+    """
+    pixels = _read_pixels(path)
+    if pixels.stored.dtype == np.uint8 or not _fits_16_bits(pixels.stored):
+        return pixels.stored
+    (image,) = _by_bits([path], [pixels], None)
+    levels = measure_levels(str(path), pixels.stored, image, None, None)
+    return pixels.stored if levels and levels.loss else image
+
+
+def _read_views(
+    paths: Sequence[str | Path], bits: int | None, value_range: Sequence[float] | None
+) -> tuple[list[np.ndarray], list[Levels]]:
+    """The images of :func:`read_images`, and what those that had to be scaled have kept."""
+    views = [_read_pixels(path) for path in paths]
+    if value_range is None:
+        images = _by_bits(paths, views, bits)
+    else:
+        range_text(value_range)  # which checks it
+        value_range = [float(end) for end in value_range]
+        images = [stretched(view.stored, value_range) for view in views]
+
+    levels = []
+    for path, view, image in zip(paths, views, images, strict=True):
+        if image is not view.stored:
+            levels.append(measure_levels(str(path), view.stored, image, bits, value_range))
+    return images, list(filter(None, levels))
+
+
+def _by_bits(paths: Sequence[str | Path], views: Sequence[_Pixels], bits: int | None) -> list[np.ndarray]:
+    """The upper 8 bits of some views, see :func:`read_images`."""
+    remedy = "give the values of black and white as --value-range (value_range in a configuration)"
     largest = 0
-    for image in images:
-        if image.dtype != np.uint8:
-            largest = max(largest, int(image.max()))
+    for path, view in zip(paths, views, strict=True):
+        if view.usual is not None:
+            continue
+        if view.stored.dtype.kind == "f":
+            raise SupError(f"{path}: has floating-point values{_extent(view.stored)}; {remedy}")
+        if not _fits_16_bits(view.stored):
+            raise SupError(f"{path}: has values{_extent(view.stored)}; {remedy}")
+        largest = max(largest, int(view.stored.max()))
     if bits is None:
         bits = next(bits for bits in BITS if largest < 2**bits)
     elif largest >= 2**bits:
-        raise SupError(f"{paths[0]}: has values up to {largest}, more than {bits} bits can hold; correct bits")
-    for position, image in enumerate(images):
-        if image.dtype != np.uint8:
-            images[position] = _upper_bits(image, bits)
-    return images
+        raise SupError(
+            f"{paths[0]}: has values up to {largest}, more than {bits} bits can hold; correct bits, or {remedy}"
+        )
+    return [_upper_bits(view.stored, bits) if view.usual is None else view.usual for view in views]
+
+
+def _fits_16_bits(stored: np.ndarray) -> bool:
+    """Whether all values are whole numbers from 0 to 65535."""
+    return bool(stored.dtype.kind != "f" and stored.min() >= 0 and stored.max() <= LARGEST_VALUE)
+
+
+def _extent(stored: np.ndarray) -> str:
+    """The lowest and the highest finite value, for a message; empty if there is none."""
+    finite = stored[np.isfinite(stored)]
+    return f" from {finite.min():g} to {finite.max():g}" if finite.size else ""
 
 
 def _upper_bits(image: np.ndarray, bits: int) -> np.ndarray:
@@ -73,8 +144,8 @@ def _upper_bits(image: np.ndarray, bits: int) -> np.ndarray:
     return (image >> (bits - 8)).astype(np.uint8)
 
 
-def _read_pixels(path: str | Path) -> np.ndarray:
-    """An image as H×W×3: uint8, or uint16 as it is stored if the file does not say how many bits it uses."""
+def _read_pixels(path: str | Path) -> _Pixels:
+    """Decode an image of any depth."""
     with decoding(path, "image") as unread:
         has_deep_colors = _has_deep_colors(unread)
         largest_value = max(_largest_values(unread), default=LARGEST_VALUE)
@@ -87,38 +158,42 @@ def _read_pixels(path: str | Path) -> np.ndarray:
         if colors is None:
             raise SupError(f"{path}: has more than 8 bits per color, which cannot be decoded; convert it to 8 bits")
         colors = np.ascontiguousarray(colors[..., ::-1])
-        return _upper_bits(colors, largest_value.bit_length()) if has_stated_bits else colors
+        return _Pixels(colors, _upper_bits(colors, largest_value.bit_length()) if has_stated_bits else None)
     image = ImageOps.exif_transpose(image)
-    if image.mode in GRAY16:
-        gray = np.asarray(image)
-        if gray.min() < 0 or gray.max() > LARGEST_VALUE:
-            raise SupError(f"{path}: has values from {gray.min()} to {gray.max()}; save it with 8 or 16 bits")
-        gray = gray.astype(np.uint16)
-        if has_stated_bits:
-            gray = _upper_bits(gray, 16)  # Pillow has scaled the numbers to 16 bits
-        return np.repeat(gray[..., None], 3, axis=2)
-    if image.mode == "F":
-        raise SupError(f"{path}: has floating-point values; scale them, and save it with 8 or 16 bits")
+    if image.mode in (*GRAY16, "F"):
+        gray = np.repeat(np.asarray(image)[..., None], 3, axis=2)
+        if image.mode != "F" and _fits_16_bits(gray):
+            gray = gray.astype(np.uint16)
+        if not has_stated_bits:
+            return _Pixels(gray)
+        # Pillow has scaled the numbers to 16 bits.
+        return _Pixels(np.rint(gray * (largest_value / LARGEST_VALUE)).astype(np.uint16), _upper_bits(gray, 16))
     if image.mode not in ("RGB", "L", "1", "P", "RGBA", "LA"):
         raise SupError(f"{path}: expected an RGB or gray image, found Pillow mode {image.mode}; convert it to RGB")
-    return np.array(image if image.mode == "RGB" else image.convert("RGB"))
+    colors = np.array(image if image.mode == "RGB" else image.convert("RGB"))
+    return _Pixels(colors, colors)
+
+
+def _is_deep(image: ImageFile.ImageFile) -> bool:
+    """Whether an image that is not read yet has more than 8 bits a channel."""
+    return image.mode in (*GRAY16, "F") or _has_deep_colors(image)
 
 
 def read_top_rows(path: str | Path, rows: int) -> np.ndarray:
-    """The first rows of :func:`read_image`, at most rows×W×3.
+    """The first rows of :func:`comparable_pixels`, at most rows×W×3.
 
     Only these rows of a PNG are decoded, unless it is interlaced. For 8 of KITTI's 375 rows this takes a twentieth of
     the time.
     """
     with decoding(path, "image") as image:
-        if image.mode not in GRAY16 and not _has_deep_colors(image):
+        if not _is_deep(image):
             top = (0, 0, image.width, min(rows, image.height))
             is_stored_by_row = image.format == "PNG" and not image.info.get("interlace")
             if is_stored_by_row:
                 # A smaller tile makes Pillow decode only these rows.
                 image.tile = [tile._replace(extents=top) for tile in image.tile]
             return np.asarray(image.crop(top).convert("RGB"))
-    return read_image(path)[:rows]
+    return comparable_pixels(path)[:rows]
 
 
 def write_image(path: str | Path, image: np.ndarray) -> None:

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from io import StringIO
 from pathlib import Path
 
-from supcore.data.encodings import BITS, is_encoding
+from supcore.data.encodings import BITS, is_encoding, parsed_range
 from supcore.data.layouts.own import read_pair_rows
 from supcore.data.pairing import check_path
 from supcore.errors import SupError
@@ -14,7 +14,7 @@ from supcore.files import write_text
 from supcore.files.package_files import portable_path, resolve_path
 
 REQUIRED = ("left", "right", "disparity")
-OPTIONAL = ("segmentation", "mask", "visible", "encoding", "fit", "bits")
+OPTIONAL = ("segmentation", "mask", "visible", "encoding", "fit", "bits", "value_range")
 FILES = ("left", "right", "disparity", "segmentation", "mask", "visible")  # columns with paths
 CROP = "crop"  # in the column fit
 
@@ -34,6 +34,7 @@ class StereoSample:
         fit: how the pair is brought to the working size: resized if empty, ``crop`` to crop it at the right and bottom.
         bits: number of bits per channel that the cameras use; empty if unknown, see
             :func:`supcore.data.image_io.read_images`.
+        value_range: in place of the bits, the stored values of black and white in both views, such as ``51200:52200``.
     """
 
     left: str
@@ -45,6 +46,7 @@ class StereoSample:
     encoding: str = ""
     fit: str = ""
     bits: str = ""
+    value_range: str = ""
 
     @property
     def files(self) -> tuple[str, ...]:
@@ -63,6 +65,8 @@ class StereoSample:
             words.append("visible")
         if self.bits:
             words.append(f"{self.bits} bits")
+        if self.value_range:
+            words.append(f"values {self.value_range}")
         return tuple(word for word in words if word)
 
 
@@ -112,6 +116,9 @@ def read_manifest(path: str | Path) -> list[StereoSample]:
         bits = row.get("bits", "")
         if bits and bits not in map(str, BITS):
             raise SupError(f"{place}: bits is {bits[:100]!r}; it must be empty or one of {', '.join(map(str, BITS))}")
+        value_range = row.get("value_range", "")
+        if value_range and parsed_range(value_range) is None:
+            raise SupError(f"{place}: value_range is {value_range[:100]!r}; it must be empty, or rise as 0:4095 does")
         for column in FILES:
             if column in row:
                 row[column] = resolve_path(row[column])

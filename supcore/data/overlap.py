@@ -6,7 +6,7 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-from supcore.data.image_io import read_image, read_image_size, read_top_rows
+from supcore.data.image_io import comparable_pixels, read_image_size, read_top_rows
 from supcore.data.indexing import choose
 from supcore.data.manifest import StereoSample
 from supcore.earlier.adapters import renamed_arguments
@@ -137,5 +137,5 @@ def _top_rows(file: Path) -> Hashable:
 
 
 def _pixels(file: Path) -> Hashable:
-    image = read_image(file)
+    image = comparable_pixels(file)
     return image.shape, hashlib.sha256(image.tobytes()).digest()

@@ -3,6 +3,7 @@
 import logging
 from collections import Counter
 from collections.abc import Callable, Sequence
+from multiprocessing.pool import ThreadPool
 from typing import TypeVar
 
 import numpy as np
@@ -20,13 +21,16 @@ from supcore.checking.correspondence import (
     shows_something,
 )
 from supcore.checking.doubts import Doubt, noting_doubts, report
-from supcore.data.encodings import numbered
+from supcore.data._gray_levels import Levels, doubts_about_levels
+from supcore.data.encodings import numbered, parsed_range
+from supcore.data.image_io import _is_deep, _read_views, decoding
 from supcore.data.manifest import StereoSample
 from supcore.errors import SupError
 
 logger = logging.getLogger(__name__)
 
 CHECKED_PAIRS = 3
+_PAIRS_FOR_RANGE = 100  # a thermal camera drifts, so the range of a few pairs would not suit the others
 LARGEST_VERTICAL_OFFSET = 1.25  # px, of images that are at most 640 px wide
 MANY_POINTS = 300  # in both views. Real pairs match more than a twentieth of them, and two scenes next to none
 SMALLEST_DISPARITY = 0.1  # px; a map with nothing larger shows no depth
@@ -42,8 +46,8 @@ Read = Callable[[StereoSample], tuple[Image, Image, Map]]
 
 def warn_of_doubts(samples: Sequence[StereoSample], read: Read) -> None:
     """Report what is probably wrong with some pairs, as a doubt. Only what most of them show counts."""
-    count = min(len(samples), CHECKED_PAIRS)
-    chosen = [samples[(2 * number + 1) * len(samples) // (2 * count)] for number in range(count)]
+    doubt_gray_levels(_spread(samples, _PAIRS_FOR_RANGE))
+    chosen = _spread(samples, CHECKED_PAIRS)
     try:
         pairs = [read(sample) for sample in chosen]
     except SupError as error:
@@ -76,6 +80,41 @@ def doubts_about(samples: Sequence[StereoSample], read: Read) -> list[str]:
     with noting_doubts(warn=lambda text: None) as doubts:
         warn_of_doubts(samples, read)
     return doubts
+
+
+def doubt_gray_levels(samples: Sequence[StereoSample]) -> None:
+    """Report if reading leaves too few gray levels of any of these pairs, with a range of values for all of them."""
+    levels: list[Levels] = []
+    with ThreadPool(4) as pool:
+        for levels_of_pair in pool.imap(_levels_of, samples):
+            levels += levels_of_pair
+    report(*doubts_about_levels(levels))
+
+
+def _levels_of(sample: StereoSample) -> list[Levels]:
+    """What reading keeps of the views of a pair. Images that need no scaling are not decoded."""
+    try:
+        with decoding(sample.left, "image") as left, decoding(sample.right, "image") as right:
+            if not (sample.value_range or _is_deep(left) or _is_deep(right)):
+                return []
+        return _views_of(sample)[1]
+    except SupError:
+        return []  # whoever reads the pair reports this
+
+
+def _views_of(sample: StereoSample) -> tuple[list[Image], list[Levels]]:
+    """Both views of a pair, H×W×3 uint8, and what they have kept of their files."""
+    bits = int(sample.bits) if sample.bits else None
+    value_range = parsed_range(sample.value_range)
+    if sample.value_range and value_range is None:
+        raise SupError(f"{sample.left}: its value_range is {sample.value_range!r}; write one such as '0:4095'")
+    return _read_views((sample.left, sample.right), bits, value_range)
+
+
+def _spread(samples: Sequence[StereoSample], most: int) -> list[StereoSample]:
+    """At most so many pairs, from all over a data set."""
+    count = min(len(samples), most)
+    return [samples[(2 * number + 1) * len(samples) // (2 * count)] for number in range(count)]
 
 
 def _of_most(findings: Sequence[Finding | None]) -> Finding | None:

@@ -8,7 +8,7 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from supcore.data.dataset import StereoDataset, png_names, read_pair
+from supcore.data.dataset import StereoDataset, png_names
 from supcore.data.image_io import write_image
 from supcore.data.manifest import StereoSample
 from supcore.data.pairing import visible_files
@@ -95,9 +95,13 @@ def write_perturbed(
     _check_originals_stay(samples, files)
     _warn_of_mixture(Path(folder), files)
 
+    images = [
+        StereoSample(sample.left, sample.right, bits=sample.bits, value_range=sample.value_range) for sample in samples
+    ]
+    pairs = StereoDataset(images, image_size)
     with atomic_files(folder) as room:
-        for sample, left_name, right_name in zip(samples, left_names, right_names, strict=True):
-            left, right = read_pair(sample.left, sample.right, image_size)
+        for index, (left_name, right_name) in enumerate(zip(left_names, right_names, strict=True)):
+            left, right = pairs[index].views()
             perturbed_left, perturbed_right = perturbation(left, right)
             _write_png(room / left_name, to_8_bits(left, perturbed_left, perturbation.epsilon))
             _write_png(room / right_name, to_8_bits(right, perturbed_right, perturbation.epsilon))

@@ -270,6 +270,7 @@ COMMON = [
     ({"names": {"psmnet": "Ours"}}, {"study_table"}),
     ({"datasets__streets__fit": "crop"}, {*ALL, "index_dataset"}),
     ({"datasets__streets__layout_options": {"bits": 12}}, {*ALL, "index_dataset"}),
+    ({"datasets__streets__value_range": [0, 200]}, {*ALL, "index_dataset"}),
     ({"datasets__streets__splits__all": ":3"}, {*ALL, "index_dataset"}),
     (
         {

@@ -16,7 +16,7 @@ from torch import nn
 from supcore.attack.options import SupOptions
 from supcore.attack.predictions import spread
 from supcore.attack.sup.optimization import ordered_batches
-from supcore.data.image_io import read_image
+from supcore.data.image_io import comparable_pixels
 from supcore.data.manifest import StereoSample
 from supcore.files.tensors import is_safetensors, read_tensors
 
@@ -79,7 +79,7 @@ def warn_of_seen_pairs(sup: str | Path, samples: Sequence[StereoSample]) -> None
 
 def pair_hash(sample: StereoSample) -> str:
     """The first twelve digits of a hash of the pair's left image."""
-    return pixel_hash(read_image(sample.left))
+    return pixel_hash(comparable_pixels(sample.left))
 
 
 def pixel_hash(image: np.ndarray) -> str:

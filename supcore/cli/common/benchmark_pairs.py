@@ -17,7 +17,12 @@ def check_benchmark_pairs(named: PairOptions, open_data: bool) -> None:
         raise click.UsageError("--open-data: has its own pairs and size; leave it out, or the options that name yours.")
     if (named.left is None) != (named.right is None):
         raise click.UsageError("Give both --left and --right, or neither.")
-    for name, value in {"--image-size": named.image_size, "--disparity": named.disparity}.items():
+    of_own_pairs = {
+        "--image-size": named.image_size,
+        "--disparity": named.disparity,
+        "--value-range": named.value_range,
+    }
+    for name, value in of_own_pairs.items():
         if value and not (named.left or named.dataset):
             raise click.UsageError(f"{name}: needs pairs of yours; give --left and --right.")
 

@@ -35,6 +35,7 @@ class PairOptions:
     split: str | None = None
     layout_options: tuple[str, ...] = ()
     image_size: tuple[int, int] | None = None
+    value_range: tuple[float, float] | None = None
 
     @property
     def encoding(self) -> dict[str, float]:
@@ -84,11 +85,12 @@ class PairOptions:
                 cache=network_arguments["cache"],
                 truth_options=self.encoding,
                 to_attack=to_attack,
+                stored_range=self.value_range,
             )
             if not self.has_paper_size:
                 pairs = StereoDataset(pairs.samples, self.image_size)
         elif self.left and self.right:
-            samples = find_pairs(self.left, self.right, self.disparity, **self.encoding)
+            samples = find_pairs(self.left, self.right, self.disparity, value_range=self.value_range, **self.encoding)
             pairs = StereoDataset(samples, self.image_size)
         else:
             raise click.UsageError("Give --left and --right, or --dataset.")

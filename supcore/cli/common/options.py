@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from supcore.cli.common.streams import STANDARD_OUTPUT, is_streamed, is_streaming, log_line, streamed
+from supcore.data.encodings import parsed_range
 from supcore.data.pairing import IMAGES, as_glob
 from supcore.errors import SupError
 from supcore.files import check_output
@@ -82,6 +83,19 @@ class Epsilon(click.ParamType):
         if not 0 < epsilon <= 1:
             self.fail(f"{value!r}: not a number above 0 and up to 1; write 0.02 or 8/255", param, ctx)
         return epsilon
+
+
+class _ValueRange(click.ParamType):
+    """The stored values of black and white, such as ``51200:52200``."""
+
+    name = "LOW:HIGH"
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> tuple[float, float]:
+        """Two numbers, the lower one first."""
+        value_range = parsed_range(str(value))
+        if value_range is None:
+            self.fail(f"{value!r}: not two numbers, the lower one first; write 51200:52200", param, ctx)
+        return value_range
 
 
 class FileToRead(click.Path):
@@ -198,10 +212,18 @@ def several_networks_options(command: Command) -> Command:
     return network_options(command, several=True)
 
 
+value_range_option = click.option(
+    "--value-range",
+    type=_ValueRange(),
+    help="Stored values of black and white in both views; epsilon is a share of this range. [all that the bits hold]",
+)
+
+
 def pair_options(command: Command, *, required: bool = True) -> Command:
-    """Where the left and the right images are."""
+    """Where the left and the right images are, and which values they have."""
     left = "Left images: a folder, a file or a quoted pattern."
     right = "Right images, matched to the left ones by name or digits."
+    command = value_range_option(command)
     command = click.option("--right", type=PATH, required=required, help=right)(command)
     return click.option("--left", type=PATH, required=required, help=left)(command)
 
@@ -270,10 +292,11 @@ def chosen_dataset(
     cache: Path | None = None,
     truth_options: Mapping[str, float] | None = None,
     to_attack: bool = False,
+    stored_range: tuple[float, float] | None = None,
 ) -> "StereoDataset":
     """The pairs that the values of :func:`dataset_options` name, by default at the paper's size.
 
-    ``cache`` is the folder of downloads. The last two arguments are those of
+    ``cache`` is the folder of downloads. The last three arguments are those of
     :func:`~supcore.evaluation.published.paper_data.paper_pairs`.
     """
     from supcore.evaluation.published.open_data import dataset_root
@@ -291,6 +314,7 @@ def chosen_dataset(
         as_published=as_published,
         truth_options=truth_options,
         to_attack=to_attack,
+        stored_range=stored_range,
         **options,
     )
 

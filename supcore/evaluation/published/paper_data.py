@@ -1,14 +1,14 @@
 """The pairs of the paper's data sets, at its image size."""
 
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import cache
 from pathlib import Path
 from typing import Any
 
 from supcore.data.dataset import StereoDataset, stored_pair
-from supcore.data.encodings import numbered
+from supcore.data.encodings import numbered, range_text
 from supcore.data.indexing import index_pairs
 from supcore.data.layouts import find_layout
 from supcore.data.layouts.own import check_listed_pairs, listed_pairs_encoding
@@ -29,6 +29,7 @@ def paper_pairs(
     as_published: bool = False,
     truth_options: Mapping[str, float] | None = None,
     to_attack: bool = False,
+    stored_range: Sequence[float] | None = None,
     **options: Any,
 ) -> StereoDataset:
     """The pairs of a data set at the paper's image size.
@@ -44,6 +45,7 @@ def paper_pairs(
             :func:`~supcore.data.find_pairs`, in place of what the layout knows of its ground truth.
         to_attack: whether a SUP is made on the pairs. They then need no ground truth, and the split is ``train`` by
             default, if there is one.
+        stored_range: the ``value_range`` of :func:`~supcore.data.find_pairs`.
         **options: options of the layout, in place of those in the configuration.
 
     Raises:
@@ -70,6 +72,8 @@ def paper_pairs(
     samples = [StereoSample(**row) for row in rows]
     if truth_options:
         samples = _with_encoding(samples, truth_options, layout_options)
+    if stored_range is not None:
+        samples = [replace(sample, value_range=range_text(stored_range)) for sample in samples]
     warn_of_doubts(samples, stored_pair)
     return StereoDataset(samples, image_size or tuple(paper["image_size"]))
 

@@ -11,6 +11,7 @@ from supcore._store.changes import Change
 from supcore._store.contents import Contents, file_hash, names_in, note, note_file, recall
 from supcore._store.record import Files, Hashes
 from supcore._store.result import UNLISTED, Result
+from supcore.data.encodings import range_text
 from supcore.data.file_hashes import Known, known_contents, listed_digest, remember_contents
 from supcore.data.manifest import FILES, StereoSample, read_manifest, write_manifest
 from supcore.data.pairing import is_readable_folder
@@ -88,6 +89,8 @@ class WrittenPairs(StereoKind):
 def selection_of(entry: Mapping[str, Any], layout_options: Mapping[str, Any], split: str) -> dict[str, Any]:
     """The keys of a data set's entry in the configuration that choose and read the pairs of a split."""
     keys = {"layout": entry["layout"], "layout_options": layout_options, "frames": entry["splits"][split]}
+    if "value_range" in entry:  # only then, so that the fingerprints of other data sets stay
+        keys["value_range"] = range_text(entry["value_range"])
     return fingerprint_of(keys | {"crop": entry.get("fit") == "crop", "exclude": bool(entry.get("exclude"))})
 
 

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from supcore.checking.options import check_names
+from supcore.data.encodings import range_text
 from supcore.data.layouts import GENERATED_LAYOUTS, check_layout_options, find_layout
 from supcore.data.pairing import is_readable_folder
 from supcore.download.registry import HubSource
@@ -60,6 +61,11 @@ def _check_layouts(datasets: Mapping[str, Any]) -> None:
             check_layout_options(entry["layout"], entry.get("layout_options", {}))
         except SupError as error:
             raise SupError(f"config key datasets.{name}.layout_options: {error}") from None
+        try:
+            if "value_range" in entry:
+                range_text(entry["value_range"])
+        except SupError as error:
+            raise SupError(f"config key datasets.{name}.{error}") from None  # the message begins with the key
 
 
 def _check_split(plan: Plan, key: str, reference: Mapping[str, Any]) -> None:

@@ -7,6 +7,7 @@ from functools import cache, wraps
 from pathlib import Path
 from typing import Any, TypeVar, cast
 
+from supcore.data.encodings import range_text
 from supcore.data.indexing import IndexedPairs, index_pairs
 from supcore.data.layouts.datasets import class_map
 from supcore.data.manifest import CROP
@@ -183,6 +184,9 @@ def listed_pairs(dataset: Mapping[str, Any], split: str, options: Mapping[str, A
     if exclude:
         exclude = resolve_path(exclude)
     pairs = index_pairs(dataset["layout"], dataset["root"], dataset["splits"][split], exclude=exclude, **options)
+    reading = {}
     if dataset.get("fit") == CROP:
-        return replace(pairs, rows=[row | {"fit": CROP} for row in pairs.rows])
-    return pairs
+        reading["fit"] = CROP
+    if "value_range" in dataset:
+        reading["value_range"] = range_text(dataset["value_range"])
+    return replace(pairs, rows=[row | reading for row in pairs.rows])

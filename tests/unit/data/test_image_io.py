@@ -197,7 +197,7 @@ def test_the_header_of_a_pnm_says_how_many_bits_a_dark_image_has(tmp_path, chann
 
 def test_a_value_beyond_the_given_bits_is_refused(tmp_path):
     Image.fromarray(np.array([[800, 4095]], np.uint16)).save(tmp_path / "a.png")
-    with pytest.raises(SupError, match=r"a\.png: has values up to 4095, more than 10 bits can hold; correct bits$"):
+    with pytest.raises(SupError, match=r"a\.png: has values up to 4095, more than 10 bits can hold; correct bits"):
         read_images(tmp_path / "a.png", bits=10)
 
 
@@ -307,8 +307,8 @@ INVALID = [
     (read_image, "169 megapixels in 2 MB.png", black_square, TOO_LARGE),
     (read_image, "81 megapixels in a header.png", content(png(9000, 9000)), "… (too short for 9000x9000 pixels)"),
     (read_image, "CMYK.jpg", saved(Image.new("CMYK", (4, 4))), NOT_RGB.format("CMYK")),
-    (read_image, "fractions.tif", saved(Image.new("F", (4, 4))), "has floating-point values; scale them, and save"),
-    (read_image, "32 bits.tif", saved(Image.new("I", (4, 4), 65536)), "has values from 65536 to 65536; save it with 8"),
+    (read_image, "fractions.tif", saved(Image.new("F", (4, 4))), "has floating-point values from 0 to 0; give"),
+    (read_image, "32 bits.tif", saved(Image.new("I", (4, 4), 65536)), "has values from 65536 to 65536; give the"),
     (read_disparity, "16-bit color.png", lambda path: cv2.imwrite(str(path), DEEP), TOO_DEEP),
     (read_disparity, "16 bits.ppm", content(b"P6\n2 1\n65535\n" + bytes(12)), TOO_DEEP),
     (read_disparity, "16 bits in text.ppm", content(b"P3\n1 1\n65535\n1 2 3\n"), TOO_DEEP),
