@@ -14,8 +14,10 @@ import yaml
 from snakemake.iocontainers import Namedlist
 from supcore.workflow.launch.changed_pairs import ChangedPairs
 
+from supcore.checking.doubts import noting_doubts
 from supcore.data.damage import doubt_damaged_files
 from supcore.data.dataset import StereoDataset
+from supcore.data.image_io import read_image
 from supcore.data.manifest import StereoSample, read_manifest
 from supcore.earlier.first_pairs import record_contents
 from supcore.errors import SupError
@@ -146,6 +148,27 @@ def test_labels_are_shared_only_under_the_same_teacher_and_image_size(listed, tm
         return len(list(tmp_path.glob("results/labels/*/*")))
 
     assert [label(0, (32, 64)), label(0, (32, 64)), label(1, (32, 64)), label(1, (32, 96))] == [1, 1, 2, 3]
+
+
+@pytest.mark.parametrize(
+    "harm", [lambda data: data[:-12], lambda data: data[:-13] + bytes([data[-13] ^ 1]) + data[-12:]]
+)
+@pytest.mark.parametrize(("dtype", "channels"), [(np.uint8, 3), (np.uint16, 1), (np.uint16, 3)])
+def test_a_damaged_png_stops_a_run_only_if_the_readers_refuse_it(tmp_path, harm, dtype, channels):
+    """It lacks its end mark, or has a wrong checksum. OpenCV, which reads colors of 16 bits, refuses that."""
+    file = tmp_path / "a.png"
+    cv2.imwrite(str(file), np.random.default_rng(0).integers(0, 256, (8, 8, channels), dtype))
+    file.write_bytes(harm(file.read_bytes()))
+    samples = [StereoSample(str(file), str(file))]
+    if (dtype, channels) == (np.uint16, 3):
+        for read in (lambda: read_image(file), lambda: doubt_damaged_files(samples)):
+            with pytest.raises(SupError, match="cannot be decoded"):
+                read()
+        return
+    assert read_image(file).shape == (8, 8, 3)
+    with noting_doubts() as doubts:
+        doubt_damaged_files(samples)
+    assert doubts == [f"{file}: is decoded, but lacks its end or has a wrong checksum; look at it"]
 
 
 @pytest.mark.parametrize("suffix", [".png", ".jpg", ".webp", ".ppm", ".pfm"])
