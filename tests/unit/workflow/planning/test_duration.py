@@ -40,13 +40,14 @@ def test_nothing_is_said_of_miniatures_or_of_a_gpu(tmp_path):
 @pytest.mark.promise
 def test_a_network_of_the_user_is_timed_or_named(tmp_path):
     def said(architecture):
-        mine = {"psmnet": {"architecture": architecture, "weights": {"released": {"untrained": True}}}}
         config = merged(FILES)
-        config["networks"] |= mine
+        config["networks"]["mine"] = {"architecture": architecture, "weights": {"mine": {"untrained": True}}}
+        config["networks"]["mine"]["options"] = {"max_disparity": 4}
+        config["evaluation"]["datasets"]["eth3d"]["weights"] = ["released", "mine"]
+        config["sups"]["weights"] = ["released", "mine"]
         duration = Duration(PlannedStudies(planned(config)), lambda **_: tmp_path, timed)
-        duration.times["nvtiny"] = {"prediction": "10"}
-        return duration.sentence([JOB, (JOB[0], JOB[1] | {"network": "nvtiny"})], 1)
+        return duration.sentence([JOB, (JOB[0], JOB[1] | {"network": "mine", "weights": "mine"})], 1)
 
     (tmp_path / "broken.py").write_text("def build():\n    raise ValueError\n")
-    assert said(f"{tmp_path}/broken.py:build").endswith("besides the time of psmnet")
+    assert said(f"{tmp_path}/broken.py:build").endswith("besides the time of mine")
     assert said("examples.foreign_network:build").endswith("depending on the processor")
