@@ -9,14 +9,18 @@ from supcore.evaluation.miniatures import stored_miniature
 
 # The matchers of stored results that are no networks of the library.
 _NAMES = {"hitnet.onnx": "HITNet", "hitnet_int8.onnx": "HITNet int8", "SemiGlobalMatching": "SGM"}
+# Weights that load by name, but are not those of the network's authors.
+_RETRAINED = ("balanced", "defended", "distilled", "zerostereo")
 
 
 def matcher_name(row: Row) -> str:
-    """The printed name of a network, followed by that of its weights if these are a file, or by their recipe.
+    """The printed name of a network, followed by that of its weights if these are a file or retrained, or their recipe.
 
     Examples:
         >>> matcher_name({"target": "anynet", "weights": "runs/fine-tuned.safetensors"})
         'AnyNet, fine-tuned'
+        >>> matcher_name({"target": "aanet", "weights": "distilled"})
+        'AANet, distilled'
         >>> matcher_name({"target": "my_module:MyNetwork", "weights": None})
         'MyNetwork'
         >>> matcher_name({"target": "repositories/GwcNet/mine.py:build", "weights": None})
@@ -33,7 +37,15 @@ def matcher_name(row: Row) -> str:
     if row.get("trainings") or row.get("shipped"):
         return f"{name}, {row['recipe']}"
     weights = PurePath(str(row.get("weights") or ""))
-    return f"{name}, {weights.stem}" if weights.suffix else name
+    is_file = weights.suffix or len(weights.parts) > 1
+    if is_file or retraining(row) not in name:  # a configuration may have put it into the name of the network
+        return f"{name}, {weights.stem}"
+    return name
+
+
+def retraining(row: Row) -> str:
+    """The name of a row's weights if others than the network's authors have trained them; else empty."""
+    return row["weights"] if row.get("weights") in _RETRAINED else ""
 
 
 def name_of_code(target: str) -> str:

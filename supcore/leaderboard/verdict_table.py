@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 import pandas as pd
 
-from supcore.benchmark.network_names import distinct_name, matcher_name, name_of_code
+from supcore.benchmark.network_names import distinct_name, matcher_name, name_of_code, retraining
 from supcore.benchmark.version import PROTOCOLS, stored_table
 from supcore.evaluation.labels import network_label
 from supcore.evaluation.miniatures import stored_miniature
@@ -143,7 +143,7 @@ def _cells(name: str, row: Row, rows: Sequence[Row]) -> dict[str, str]:
     cells["strongest attack"] = row.get("worst_attack", "–")
     cells["caveat"] = "warning" if row["warnings"] else next(iter(caveats(row, rows)), "–")
     miniature = stored_miniature(row["target"], row.get("options"))
-    cells["variant"] = miniature.kind.replace("mini", "miniature") if miniature else "–"
+    cells["variant"] = miniature.kind.replace("mini", "miniature") if miniature else retraining(row) or "–"
     if "trained_on" in row:  # of the open leaderboard
         cells["seeds"] = str(row.get("n_seeds", 1))
         cells["trained on"] = row["trained_on"]

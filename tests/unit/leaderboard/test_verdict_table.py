@@ -3,7 +3,7 @@
 from supcore.benchmark.verdict import VERSION
 from supcore.files import read_json
 from supcore.files.package_files import shipped_file
-from supcore.leaderboard.verdict_table import STORED, printed, stored_rows
+from supcore.leaderboard.verdict_table import STORED, for_terminal, printed, stored_rows
 
 ROW = {
     "target": "my_module:MyDefense",
@@ -46,3 +46,9 @@ def test_only_stored_verdicts_from_the_same_test_are_printed_for_comparison():
 def test_the_path_of_a_file_is_printed_as_it_was_given():
     row = read_json(shipped_file(STORED))[0] | {"target": "my_models/hit_net.onnx"}
     assert printed([row])["network"].tolist() == ["* my_models/hit_net.onnx", "constant map"]
+
+
+def test_retrained_weights_do_not_pass_for_those_of_the_authors():
+    rows = [ROW | {"target": "aanet", "weights": weights} for weights in ("kitti15", "distilled", "runs/best")]
+    assert for_terminal(rows, [], 200)["network"].tolist() == ["* AANet", "* AANet, distilled", "* AANet, best"]
+    assert printed(rows[:2])["variant"].tolist() == ["–", "distilled"]
