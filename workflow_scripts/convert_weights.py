@@ -61,5 +61,6 @@ with job(snakemake) as running:
         header["shipped"] = saved["shipped"]
         if saved["original_share"]:  # unmixed weights keep their bytes, and so all results that follow from them
             header["original_share"] = saved["original_share"]
+    vars(network).pop("_weights_header", None)  # further entries would change the bytes, too
     save_weights(network, snakemake.output.weights, header)
     running.log.info("%s: %d parameters, %d unused entries", architecture, count, len(unused_entries))

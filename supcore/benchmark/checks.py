@@ -165,7 +165,7 @@ def _largest_disparity(network: StereoNetwork, disparities: Tensor) -> float:
     for part in network.modules():
         stated = getattr(getattr(part, "options", None), "max_disparity", None)
         if isinstance(stated, int | float):
-            return USABLE_RANGE * stated
+            return USABLE_RANGE * min(stated, vars(part).get("_learned_range") or stated)
     return max(_quantile(disparities, 0.99), _quantile(disparities, 0.5) + MOVE)
 
 

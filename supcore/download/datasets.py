@@ -116,7 +116,8 @@ def obtain_dataset(layout: str, *, downloads: Path, registry: Registry | None = 
     files = [_remote_file(name, registry) for name in dataset.archives]
     with file_errors(f"{downloads}: cannot be used", "choose another downloads folder"):
         downloads.mkdir(parents=True, exist_ok=True)
-    with FileLock(downloads / f".{folder.name}.lock"), ExitStack() as in_use:
+        lock = FileLock(downloads / f".{folder.name}.lock").acquire()
+    with lock, ExitStack() as in_use:
         if _is_filled(folder):  # by another process, while this one waited
             return folder
         archives = own_archives(layout, root) if root else _published_archives(files, downloads, in_use)

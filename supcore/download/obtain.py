@@ -220,7 +220,9 @@ def _from_hub(source: HubSource, target: Path) -> None:
 def downloaded_file(file: RemoteFile, downloads: Path, retry: Retry = DEFAULT_RETRY) -> Path:
     """The path of a file in the folder ``downloads``. It is downloaded unless it is there."""
     path = downloads / file.name
-    with file_errors(f"{downloads}: cannot be used", "choose another downloads folder"):
+    with file_errors(f"{downloads}: cannot take {file.name}", "choose another downloads folder"):
+        if path.exists():  # it appears whole, so this needs no lock, which a read-only folder would refuse
+            return path
         downloads.mkdir(parents=True, exist_ok=True)
         with FileLock(downloads / f".{file.name}.lock"):  # two processes may want the same archive
             if not path.exists():
@@ -240,11 +242,16 @@ def obtained_file(file: RemoteFile, downloads: Path, retry: Retry = DEFAULT_RETR
     yield path
 
     pins = downloads / PINS
-    if not file.sha256 and file.name not in _read_pins(pins):
-        with FileLock(downloads / f".{PINS}.lock"):
-            # If another process has recorded a hash meanwhile, that one stays.
-            write_json(pins, {file.name: sha256(path), **_read_pins(pins)})
-        logger.warning("%s: no published hash; this copy is trusted from now on, by %s", file.name, pins)
+    lock = downloads / f".{PINS}.lock"
+    if file.sha256 or file.name in _read_pins(pins):
+        return
+    if not (_is_writable(pins) and _is_writable(lock)):
+        logger.warning("%s: no published hash; this copy is trusted, and %s is read-only", file.name, pins)
+        return
+    with FileLock(lock):
+        # If another process has recorded a hash meanwhile, that one stays.
+        write_json(pins, {file.name: sha256(path), **_read_pins(pins)})
+    logger.warning("%s: no published hash; this copy is trusted from now on, by %s", file.name, pins)
 
 
 def checked_file(file: RemoteFile, downloads: Path, retry: Retry) -> Path:
@@ -265,6 +272,30 @@ def _read_pins(path: Path) -> dict[str, str]:
         return dict(read_json(path)) if path.exists() else {}
     except (OSError, ValueError, TypeError) as error:
         raise SupError(f"{path}: cannot be read ({error}); delete it to trust the files anew") from error
+
+
+def _is_writable(file: Path) -> bool:
+    """Whether this user may write a file, and make the folders that it lacks."""
+    if os.access(file, os.F_OK) and not os.access(file, os.W_OK):
+        return False
+    folder = next(folder for folder in file.absolute().parents if os.access(folder, os.F_OK))
+    return os.access(folder, os.W_OK | os.X_OK)
+
+
+@contextmanager
+def checkpoint_place(downloads: Path, name: str) -> Iterator[Path]:
+    """Yield where to write the checkpoint called ``name``, in order to read it within the block.
+
+    That is ``checkpoints/`` in the folder ``downloads`` or, if this is read-only, a temporary folder.
+    """
+    place = downloads / "checkpoints" / name
+    if _is_writable(place):
+        yield place
+        return
+    with file_errors(f"{downloads}: is read-only, and there is no temporary folder", "set TMPDIR"):
+        temporary = tempfile.TemporaryDirectory(prefix="supcore-")
+    with temporary as folder:
+        yield Path(folder, name)
 
 
 # ---- checkpoints -----------------------------------------------------------------------------------------------------
@@ -314,7 +345,7 @@ def obtain_checkpoint(
 
 def retry_of(origin: Origin, entry: Checkpoint, last: Retry = DEFAULT_RETRY) -> Retry:
     """How often to try a source of a checkpoint: only the last one is worth waiting for."""
-    return last if origin == entry.origins[-1] else _ONE_SHORT_ATTEMPT
+    return last if origin.file == entry.origins[-1].file else _ONE_SHORT_ATTEMPT
 
 
 def try_sources(
@@ -388,6 +419,8 @@ def own_copies(entry: Checkpoint, downloads: Path) -> list[tuple[Path, str | Non
         if tensors and find_problem(file, Expected(None, tensors.size)) is None:  # its reader checks the tensors
             copies.insert(0, (file, None))
             continue
+        if tensors and file.name == tensors.file:
+            copies.append((file, tensors.member))
         for origin in entry.origins:
             is_download = file == downloads / origin.file.name
             if file.name in (origin.file.name, origin.file.published_as) and not is_download:

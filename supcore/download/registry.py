@@ -165,6 +165,8 @@ class _Tensors:
     network: Text
     weights: Text
     size: Count
+    file: Text | None = None  # the archive that this entry comes from
+    member: Text | None = None
 
     def remedy(self, downloads: Path) -> str:
         """Advice that ends with a command, after which the folder has these tensors."""

@@ -1,5 +1,6 @@
-"""Can a network reach the ground truth, or are some disparities beyond the range that it searches?"""
+"""Can a network reach the ground truth, or are some disparities beyond the range that it searches or has learned?"""
 
+import math
 from collections.abc import Sequence
 
 from supcore.checking.doubts import Doubt, report
@@ -10,6 +11,37 @@ from supcore.networks.base import stated
 MOST_PAIRS = 50  # that are looked at, spread over all
 # Of the known pixels of a pair. Stray values of a laser scanner stay below it, and an object near the camera does not.
 LARGEST_SHARE = 0.01
+_CHANNELS_ARE_DISPARITIES = ("aanet", "aanet_plus")  # so their weights fit one `max_disparity` only
+
+
+def disparity_limit(network: StereoNetwork) -> float:
+    """The largest disparity that a network finds, in pixels; infinite if no limit is known.
+
+    That is its option ``max_disparity``, unless its iterations leave that range, or its weights have learned less.
+    """
+    return min(_searched(network), _learned(network))
+
+
+def range_remedy(network: StereoNetwork) -> str:
+    """What helps with disparities beyond the :func:`disparity_limit`, as the end of a warning."""
+    learned = _learned(network)
+    if stated(network, "fixed_image_size") is not None:  # it would enlarge smaller images again
+        return "raise its option max_disparity"
+    if learned < math.inf and learned <= _searched(network):
+        return "make the images smaller, since its weights have learned no larger disparities"
+    if network.architecture in _CHANNELS_ARE_DISPARITIES:
+        return "make the images smaller, since its weights fit no other max_disparity"
+    bound = f" up to {learned:g}" if learned < math.inf else ""
+    return f"raise its option max_disparity{bound}, or make the images smaller"
+
+
+def _searched(network: StereoNetwork) -> float:
+    limit = getattr(network.options, "max_disparity", None)
+    return limit if isinstance(limit, int | float) and network.family != "iterative" else math.inf
+
+
+def _learned(network: StereoNetwork) -> float:
+    return vars(network).get("_learned_range") or math.inf
 
 
 def check_range(network: StereoNetwork, pairs: StereoDataset | Sequence[StereoPair]) -> None:
@@ -20,15 +52,15 @@ def check_range(network: StereoNetwork, pairs: StereoDataset | Sequence[StereoPa
 
 
 def range_warning(network: StereoNetwork, pairs: StereoDataset | Sequence[StereoPair]) -> str | None:
-    """A line with its remedy if the ground truth of some pairs exceeds the network's option ``max_disparity``.
+    """A line with its remedy if the ground truth of some pairs exceeds the network's :func:`disparity_limit`.
 
     Such pixels are wrong with and without an attack, so they hide what the attack does.
 
     Returns:
-        None if the range is large enough or unknown, and for iterative networks, whose corrections leave it.
+        None if the range is large enough or unknown.
     """
-    limit = getattr(network.options, "max_disparity", None)
-    if not isinstance(limit, int | float) or network.family == "iterative":
+    limit = disparity_limit(network)
+    if limit == math.inf:
         return None
     if isinstance(pairs, StereoDataset) and not any(sample.disparity for sample in pairs.samples):
         return None
@@ -55,6 +87,5 @@ def range_warning(network: StereoNetwork, pairs: StereoDataset | Sequence[Stereo
     return (
         f"the ground truth reaches {largest:.0f} px, beyond the range of {name}, "
         f"{limit:g} px, at {100 * sum(shares) / len(shares):.1f} % of the pixels (above "
-        f"{100 * LARGEST_SHARE:g} % in {affected} of {len(shares)} pairs looked at); raise its option max_disparity, "
-        "or make the images smaller"
+        f"{100 * LARGEST_SHARE:g} % in {affected} of {len(shares)} pairs looked at); {range_remedy(network)}"
     )

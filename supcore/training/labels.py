@@ -1,5 +1,6 @@
 """Labels for pairs without ground truth: a network's own clean predictions, where both views support them."""
 
+import math
 import shutil
 from collections.abc import Callable
 from dataclasses import replace
@@ -15,6 +16,7 @@ from supcore.checking.correspondence import WIDEST, matched_points
 from supcore.checking.doubts import Doubt, report
 from supcore.data.dataset import StereoDataset, StereoPair
 from supcore.errors import SupError, file_errors
+from supcore.evaluation.disparity_range import disparity_limit, range_remedy
 from supcore.metrics import wrong_pixels
 from supcore.networks import StereoNetwork
 from supcore.networks.base import stated
@@ -95,8 +97,8 @@ def check_labeled_range(network: StereoNetwork, pairs: StereoDataset, count: int
 
     The network errs alike in both views there, so the left-right check passes its wrong disparities.
     """
-    limit = getattr(network.options, "max_disparity", None)
-    if not isinstance(limit, int | float) or network.family == "iterative":
+    limit = disparity_limit(network)
+    if limit == math.inf:
         return
     disparities: list[float] = []
     for index in spread(range(count), _MATCHED_PAIRS):
@@ -109,7 +111,7 @@ def check_labeled_range(network: StereoNetwork, pairs: StereoDataset, count: int
     if beyond > max(_CHANCE_MATCHES, _MOST_BEYOND * len(disparities)):
         text = (
             f"{network_name(network)}: {beyond / len(disparities):.0%} of the matched points lie beyond its range of "
-            f"{limit:g} px, where its labels are wrong; make the images smaller, or raise its option max_disparity"
+            f"{limit:g} px, where its labels are wrong; {range_remedy(network)}"
         )
         report(Doubt(text))
 

@@ -6,6 +6,7 @@ import torch
 
 from supcore.data import StereoDataset, StereoSample, read_pair
 from supcore.download import load_registry
+from supcore.evaluation.disparity_range import disparity_limit
 from supcore.metrics import d1_error
 from supcore.networks import build_network, load_pretrained, load_weights, save_weights
 from supcore.networks.acceleration import accelerate
@@ -88,3 +89,16 @@ def test_align_corners_is_an_option(name, cache, street):
     for align_corners in (True, False):
         maps.append(load_pretrained(name, "kitti15", cache=cache, align_corners=align_corners).predict(left, right))
     assert (maps[0] - maps[1]).abs().mean() > 0.05
+
+
+@pytest.mark.parametrize(
+    ("name", "weights", "limit"),
+    [
+        *(("nvresnet2d", weights, 96) for weights in ("kitti_raw", "defended", "balanced")),
+        ("raft_small", "defended", 144),
+        ("raft_small", "balanced", 168),
+    ],
+)
+def test_weights_that_have_learned_a_limited_range_are_known(name, weights, limit, cache):
+    options = {"max_disparity": 192} if name == "nvresnet2d" else {}
+    assert disparity_limit(load_pretrained(name, weights, cache=cache, **options)) == limit

@@ -103,8 +103,10 @@ def write_registry(path: Path, releases: Path, address: str, *, dead_drive: bool
                 parameters = build_network(network, **OPTIONS[network]).parameters()
                 entry["parameters"] = sum(parameter.numel() for parameter in parameters)
             if "sha256" in entry and (releases / entry["file"]).exists():
-                with zipfile.ZipFile(releases / entry["file"]) as archive:
-                    content = archive.read(entry["member"])
+                content = (releases / entry["file"]).read_bytes()
+                if "member" in entry:
+                    content = zipfile.Path(io.BytesIO(content), entry["member"]).read_bytes()
+                entry.pop("size", None)
                 entry["sha256"] = hashlib.sha256(content).hexdigest()[:8]  # as AANet's authors name their files
     path.write_text(json.dumps(registry, indent=1))
 

@@ -28,16 +28,17 @@ def load_sup(name: str | Path, *, cache: str | Path | None = None) -> StereoPert
         return StereoPerturbation.load(name)
 
     from supcore.download import load_registry, obtain_checkpoint  # needed for released SUPs only
+    from supcore.download.obtain import checkpoint_place
 
     network, size, epsilon = _split_name(str(name))
     height, width = tile_size(size, PUBLISHED_IMAGE_SIZE)
     checkpoint = load_registry(shipped_file(REGISTRY)).collection(COLLECTION).checkpoint(network, size, epsilon)
     downloads = default_cache() if cache is None else Path(cache)
-    file = downloads / "checkpoints" / f"sup_{network}_{size}_eps{epsilon:g}.pth"
-    obtain_checkpoint(checkpoint, file, downloads=downloads, read=read_either)
+    with checkpoint_place(downloads, f"sup_{network}_{size}_eps{epsilon:g}.pth") as file:
+        obtain_checkpoint(checkpoint, file, downloads=downloads, read=read_either)
+        sup = StereoPerturbation.load(file, epsilon=epsilon)
 
     # A file of the release may have tiles of another size than its name says.
-    sup = StereoPerturbation.load(file, epsilon=epsilon)
     if sup.size != (height, width):
         raise SupError(f"{name}: the released file contains tiles of {sup.size[0]}x{sup.size[1]}; ask for that size")
     return sup

@@ -8,6 +8,7 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
+import torch
 from torch import Tensor, nn
 
 from supcore.checking.doubts import Doubt, report
@@ -16,6 +17,7 @@ from supcore.files.tensors import is_safetensors, read_tensors, write_tensors
 from supcore.networks.base import StereoNetwork, folded_error
 from supcore.networks.foreign import Foreign
 from supcore.networks.layers.deformed import deform_as_stored
+from supcore.networks.loading._learned_ranges import note_learned_range
 from supcore.networks.loading.differences import BASE
 from supcore.networks.loading.state_dicts import read_state_dict
 from supcore.networks.own.builders import build_own
@@ -28,6 +30,9 @@ from supcore.running.fingerprint import fingerprint_of
 # Entries whose names end like this count batches. Files from before PyTorch 0.4.1 lack them, and evaluation does not
 # use them.
 _BATCH_COUNTER = "num_batches_tracked"
+# Entries of a header that stay true if the weights are trained further: the pairs of their fine-tunings, and what they
+# were fine-tuned from.
+_HISTORY = ("seen_pairs", "original_hash")
 _PYTORCH_WRAPPERS = re.compile(r"(?<![^.])(module|_orig_mod)\.")
 
 
@@ -35,7 +40,8 @@ def save_weights(network: nn.Module, path: str | Path, metadata: Mapping[str, An
     """Write parameters and buffers as safetensors, atomically.
 
     For a network by :func:`~supcore.networks.build_network`, the file's header has its name and options, from which
-    :func:`~supcore.networks.load_pretrained` builds it again. ``metadata`` is added to the header.
+    :func:`~supcore.networks.load_pretrained` builds it again. ``metadata`` is added to the header. Weights that were
+    loaded from a fine-tuning keep its record of their original and of the pairs that they have seen.
 
     Raises:
         SupError: weights are not finite. A file of this name stays as it is.
@@ -56,6 +62,8 @@ def save_weights(network: nn.Module, path: str | Path, metadata: Mapping[str, An
         header["options"] = _storable(network.options)
     if getattr(network, "_stated_arguments", None):
         header["forward_arguments"] = fingerprint_of(vars(network)["_stated_arguments"])
+    loaded = vars(network).get("_weights_header", {})
+    header.update({key: loaded[key] for key in _HISTORY if key in loaded})
     header.update(metadata or {})
     state = network.state_dict() if foreign.order is None else foreign.order.state_to_save(network)
     part = f"{foreign.saved_part}." if foreign.saved_part else ""
@@ -76,6 +84,7 @@ def load_weights(network: nn.Module, path: str | Path, *, key: str | None = None
     """Load weights into a network, from safetensors or a file as its authors released it: ``.tar``, ``.pth``, ``.bin``.
 
     Names and shapes must match exactly, except for entries that the network declares optional (``optional_weights``).
+    A tensor that has several names in the network needs only one of them in the file.
     For a user's own network, the file may have further entries, or cover only a part; a warning names the difference.
     Such a network gets its weights in the mode that it was built in, and its ``eval()`` is called afterwards.
 
@@ -115,6 +124,8 @@ def _load(network: nn.Module, path: str | Path, key: str | None, prefix: str) ->
         stored = network.convert_released_weights(stored)
     stored = _renamed(path, stored, getattr(network, "renamed_weights", {}))
     weights = _matched(path, stored, expected, prefix)
+    other_names = _under_other_names(weights, expected)
+    weights |= other_names
     deform_as_stored(network, weights)
     expected = network.state_dict()
 
@@ -149,8 +160,9 @@ def _load(network: nn.Module, path: str | Path, key: str | None, prefix: str) ->
     _check_finite(path, loaded, dict(network.named_buffers()))
     network.load_state_dict({**expected, **loaded})
     if isinstance(network, ModuleNetwork):
-        network._follow_names([_PYTORCH_WRAPPERS.sub("", name) for name in stored])
+        network._follow_names([_PYTORCH_WRAPPERS.sub("", name) for name in stored | other_names])
     vars(network)["_weights_header"] = header  # names the seen pairs
+    note_learned_range(network, header)
     return ignored
 
 
@@ -227,18 +239,18 @@ def _without_wrapper(path: str | Path, stored: dict[str, Tensor], expected: Mapp
 
     Entries of the wrapper's other parts are left out. Weights without a wrapper stay as they are.
     """
-    needed = [name for name in expected if not name.endswith(_BATCH_COUNTER)]
+    needed = [names for names in _names_of_tensors(expected) if not names[0].endswith(_BATCH_COUNTER)]
     if not needed or stored.keys() & expected.keys():
         return stored
 
-    # The text before the first needed name is the wrapper's name, if it also stands before all other needed names.
-    first = needed[0]
+    # The text before a name of the first tensor is the wrapper's name, if it also stands before one of every other.
+    candidates = []
+    for first in needed[0]:
+        candidates += [name.removesuffix(first) for name in stored if name.endswith(f".{first}")]
     wrappers = []
-    for name in stored:
-        if name.endswith(f".{first}"):
-            wrapper = name.removesuffix(first)
-            if all(wrapper + other in stored for other in needed):
-                wrappers.append(wrapper)
+    for wrapper in dict.fromkeys(candidates):
+        if all(any(wrapper + name in stored for name in names) for names in needed):
+            wrappers.append(wrapper)
     if not wrappers:
         return stored
     if len(wrappers) > 1:
@@ -261,6 +273,28 @@ def _prefix_of_module(stored: Mapping[str, Tensor], expected: Mapping[str, Tenso
             if all(prefix + other in expected for other in stored):
                 return prefix
     return ""
+
+
+def _names_of_tensors(state: Mapping[str, Any]) -> list[list[str]]:
+    """For each tensor of a state dict, its names. A layer that a network holds in two places gives two."""
+    names: dict[object, list[str]] = {}
+    for name, value in state.items():
+        place: object = name
+        if isinstance(value, Tensor) and value.layout == torch.strided and value.data_ptr():
+            place = (value.device, value.data_ptr(), value.dtype, value.shape, value.stride())
+        names.setdefault(place, []).append(name)
+    return list(names.values())
+
+
+def _under_other_names(weights: Mapping[str, Tensor], expected: Mapping[str, Tensor]) -> dict[str, Tensor]:
+    """The entries that a file lacks only because it has each shared tensor once, as Hugging Face's tools save it."""
+    others = {}
+    for names in _names_of_tensors(expected):
+        present = [name for name in names if name in weights]
+        for name in names:
+            if present and name not in present:
+                others[name] = weights[present[0]]
+    return others
 
 
 # ---- checks ----------------------------------------------------------------------------------------------------------

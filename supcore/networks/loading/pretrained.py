@@ -1,21 +1,30 @@
 """Networks with their weights: demo weights that come with the library, released ones, or a file."""
 
+import atexit
 import functools
-import json
 import logging
 import os
-from collections.abc import Mapping
+from contextlib import ExitStack
+from dataclasses import asdict
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from supcore.checking.doubts import Doubt, report
 from supcore.earlier.adapters import adapted_by
 from supcore.errors import SupError, sanitized
 from supcore.files import is_sha256, read_json, sha256
 from supcore.files.package_files import shipped_file
 from supcore.imports import is_import_path
+from supcore.networks.loading._known_files import UNPACKED, doubt_options, onnx_options, release_in, unpacked_onnx
 from supcore.networks.loading.building import build_network
-from supcore.networks.registry import NETWORKS, find_network, is_onnx_file, is_own, is_same_network
+from supcore.networks.registry import (
+    NETWORKS,
+    find_network,
+    is_onnx_file,
+    is_own,
+    is_same_network,
+    make_options,
+    own_options,
+)
 from supcore.running.provenance import network_options
 
 if TYPE_CHECKING:
@@ -51,6 +60,7 @@ def load_pretrained(
             network. None for a network without weights.
         cache: folder of downloads, by default ``supcore`` in the user's cache folder (``$XDG_CACHE_HOME``, else
             ``~/.cache``). Files are downloaded once and checked by their hashes; you can also put them there yourself.
+            A folder that has them may be read-only.
         registry: list of released weights to use instead of the library's ``config/weights.yaml``.
         as_published: run released weights as the paper's code does, where that differs from how they were trained:
             PSMNet's with ``align_corners=False``, which triples the clean error.
@@ -69,6 +79,8 @@ def load_pretrained(
 
     if weights is not None and is_onnx_file(name):
         return _released_onnx(name, chosen, _registry(registry), downloads, options)
+    if is_onnx_file(name):
+        options = onnx_options(Path(name), _registry(registry)) | options
     if weights is None:
         return _without_weights(name, options)
 
@@ -88,10 +100,8 @@ def load_pretrained(
     # A file. One without a suffix may have the name of released weights, which come first.
     path = Path(chosen)
     if path.is_file() and (path.suffix or chosen not in _registry(registry).weights.get(name, {})):
-        network = _from_file(name, path, options, key, prefix)
-        if name in NETWORKS and path.suffix != ".safetensors":  # those state their options
-            _compare_with_release(network, path, _registry(registry).weights.get(name, {}), as_published, options)
-        return network
+        options = _options_for_file(name, path, registry, as_published, options)
+        return _from_file(name, path, options, key, prefix)
     if path.suffix or len(path.parts) > 1:  # no name of released weights has a suffix or a folder
         problem = "is a folder; give the path of a file in it" if path.is_dir() else "file not found; check the path"
         raise SupError(f"{path}: {problem}")
@@ -103,26 +113,31 @@ def load_pretrained(
     return _released(name, known.entry(name, chosen), chosen, downloads, as_published, options)
 
 
-def _compare_with_release(
-    network: "StereoNetwork",
-    path: Path,
-    releases: Mapping[str, "WeightsEntry"],
-    as_published: bool,
-    given: dict[str, Any],
-) -> None:
-    """Doubt a released file that lacks options which it gets by its name, unless the user has ``given`` them."""
-    digest = sha256(path)
-    for weights, entry in releases.items():
-        if entry.difference or not (entry.sha256 and digest.startswith(entry.sha256)):
-            continue
-        lacking = []
-        for option, value in entry.network_options(as_published=as_published).items():
-            text = json.dumps(value)  # as --option takes it; a list then equals a tuple
-            if option not in given and text != json.dumps(getattr(network.options, option, value)):
-                lacking.append(f"{option}={text}")
-        if lacking:
-            report(Doubt(f"{path}: has the released weights {weights}, which need {', '.join(lacking)}; add --option"))
-        return
+def _options_for_file(
+    name: str, path: Path, registry: str | Path | None, as_published: bool, given: dict[str, Any]
+) -> dict[str, Any]:
+    """The options for a file. If the library has unpacked it, they include those of the name that it came from."""
+    if name not in NETWORKS:
+        return given
+    _, stored = _read_network(name, path)
+    if stored and path.suffix == ".safetensors":
+        return given
+    entry = release_in(path, name, _registry(registry))
+    if entry is None:
+        return given
+    needed = entry.network_options(as_published=as_published)
+    if path.suffix != UNPACKED:
+        open_options = {option: value for option, value in needed.items() if option not in given}
+        doubt_options(path, entry, open_options, _defaults(name) | (stored if isinstance(stored, dict) else {}))
+        return given
+    _tell_of_corrections(entry, as_published, given)
+    return needed | given
+
+
+def _defaults(name: str) -> dict[str, Any]:
+    """The options that a network of the library has unless others are given."""
+    network = find_network(name)
+    return asdict(make_options(name, network, own_options(network), {}))
 
 
 def _awaiting_weights(name: str, options: dict[str, Any]) -> Any:
@@ -145,6 +160,7 @@ def _released(
     name: str, entry: "WeightsEntry", weights: str, downloads: Path, as_published: bool, options: dict[str, Any]
 ) -> "StereoNetwork":
     """Build a network with released weights and the options that they need, after downloading them if necessary."""
+    from supcore.download.obtain import checkpoint_place
     from supcore.networks.loading.checkpoints import load_weights
     from supcore.networks.loading.differences import add_difference
     from supcore.networks.loading.students import obtain_weights
@@ -152,20 +168,24 @@ def _released(
     needed = entry.network_options(as_published=as_published)
     network: StereoNetwork = _awaiting_weights(name, {**needed, **options})
     content = "pretrained" if entry.difference else weights  # users take such files for what their names say
-    checkpoint = obtain_weights(entry, downloads / "checkpoints" / f"{name}_{content}.checkpoint", downloads)
-    load_weights(network, checkpoint)
-    difference = entry.difference
-    if difference:
-        add_difference(network, checkpoint, difference.path, difference.sha256, difference.original_share)
+    with checkpoint_place(downloads, f"{name}_{content}{UNPACKED}") as checkpoint:
+        obtain_weights(entry, checkpoint, downloads)
+        load_weights(network, checkpoint)
+        difference = entry.difference
+        if difference:
+            add_difference(network, checkpoint, difference.path, difference.sha256, difference.original_share)
+    _tell_of_corrections(entry, as_published, options)
+    return network
 
-    # Log the options that differ from those of the paper's code.
-    corrected = [f"{option}={value}" for option, value in entry.corrected.items() if option not in options]
+
+def _tell_of_corrections(entry: "WeightsEntry", as_published: bool, given: dict[str, Any]) -> None:
+    """Log the options that differ from those of the paper's code, unless the user has given them."""
+    corrected = [f"{option}={value}" for option, value in entry.corrected.items() if option not in given]
     if corrected and not as_published:
         _warn_once(
             f"{entry.label}: runs with {', '.join(corrected)}, unlike the paper's code; "
             "for that, as_published=True or --as-published"
         )
-    return network
 
 
 def _released_onnx(
@@ -173,14 +193,20 @@ def _released_onnx(
 ) -> "StereoNetwork":
     """Build a network from a released ONNX file, after downloading it if necessary."""
     from supcore.download import obtain_checkpoint
+    from supcore.download.obtain import checkpoint_place, find_copy
 
     if name not in registry.weights or Path(name).exists():
         raise SupError(f"{name}: an ONNX file has its weights; leave out --weights, or give '' for this network")
-    file = downloads / "checkpoints" / f"{Path(name).stem}_{weights}.onnx"
     entry = registry.entry(name, weights)
-    obtain_checkpoint(entry, file, downloads=downloads)
     needed = entry.network_options(as_published=False)
-    network: StereoNetwork = build_network(name, **{"path": str(file), **needed, **options})
+    with ExitStack() as stack:
+        file = stack.enter_context(checkpoint_place(downloads, unpacked_onnx(name, weights)))
+        obtain_checkpoint(entry, file, downloads=downloads)
+        if not file.is_relative_to(downloads):
+            # The path is an option, which checkpoints record, so a lasting one is better than a temporary one.
+            file = find_copy(entry, downloads / "checkpoints") or find_copy(entry, downloads) or file
+        network: StereoNetwork = build_network(name, **{"path": str(file), **needed, **options})
+        atexit.register(stack.pop_all().close)  # the network reads its file again for gradients
     return network
 
 

@@ -5,6 +5,7 @@ import math
 import torch
 
 from supcore.data.dataset import StereoDataset
+from supcore.evaluation.disparity_range import range_remedy
 from supcore.networks import StereoNetwork
 from supcore.training.validation import validate
 
@@ -45,7 +46,7 @@ class ResultCheck:
         if share_beyond > 50:
             warnings.append(
                 f"{share_beyond:.0f} % of the ground truth is beyond the network's range of {self.limit:g} px, and was "
-                "not trained on; resize the images, or raise the option max_disparity"
+                f"not trained on; {range_remedy(self.network)}"
             )
         before = self._before
         after = validate(self.network, self.pairs)

@@ -1,11 +1,16 @@
 """Released weights in one call: fetched once, checked, with the options of the registry."""
 
 import io
+import json
+import os
+import subprocess
+import sys
 
 import pytest
 import torch
 import yaml
 
+from supcore.checking.doubts import noting_doubts
 from supcore.networks import load_pretrained
 from supcore.networks.loading import pretrained
 from supcore.networks.loading.pretrained import default_cache
@@ -59,3 +64,42 @@ def test_corrected_options_are_the_default_and_logged_once(registry, tmp_path, c
     assert right
     assert line.startswith("psmnet/released: runs with align_corners=True, unlike the paper's code; ")
     assert load() == (True, [])
+
+
+def test_the_unpacked_file_runs_as_its_name_does(registry, tmp_path):
+    for as_published in (False, True):
+        arguments = {"cache": tmp_path, "registry": registry, "as_published": as_published, **REST}
+        named = load_pretrained("psmnet", "released", **arguments)
+        with noting_doubts() as doubts:
+            unpacked = load_pretrained("psmnet", tmp_path / "checkpoints/psmnet_released.checkpoint", **arguments)
+        assert unpacked.options == named.options
+        assert not doubts
+
+
+LOAD = """
+import json, sys
+from supcore import load_pretrained
+load_pretrained("psmnet", "released", cache=sys.argv[1], registry=sys.argv[2], **json.loads(sys.argv[3]))
+load_pretrained("aanet", "distilled", cache=sys.argv[1] + "/missing")
+"""
+
+
+def test_a_full_cache_may_be_read_only(registry, downloads, tmp_path):
+    """Even if its file has no published hash, and none is pinned."""
+    load_pretrained("psmnet", "released", cache=downloads, registry=registry, **REST)
+    content = yaml.safe_load(registry.read_text())
+    del content["files"]["a.zip"]["sha256"]
+    registry.write_text(yaml.safe_dump(content))
+    for path in (downloads, *downloads.rglob("*")):
+        path.chmod(path.stat().st_mode & 0o555)
+
+    # Permissions hold for the administrator only without this capability.
+    as_user = ["setpriv", "--bounding-set", "-dac_override", "--inh-caps", "-dac_override"] if os.getuid() == 0 else []
+    command = [*as_user, sys.executable, "-c", LOAD, downloads, registry, json.dumps(REST)]
+    (tmp_path / "tmp").mkdir()
+    done = subprocess.run(command, capture_output=True, text=True, env=os.environ | {"TMPDIR": str(tmp_path / "tmp")})
+    for folder in (downloads, downloads / "checkpoints"):
+        folder.chmod(0o755)
+    assert done.returncode == 0, done.stderr
+    assert "pinned.json is read-only" in done.stderr
+    assert not list(tmp_path.glob("tmp/supcore-*"))

@@ -42,6 +42,8 @@ def test_the_name_gives_the_tuned_weights_up_to_rounding_and_the_pairs_that_they
     loaded = by_name(tmp_path)
     torch.testing.assert_close(loaded.state_dict(), tuned.state_dict(), atol=2e-3, rtol=0)
     assert tuning_hashes(loaded) == ["abc"]
+    save_weights(loaded, tmp_path / "again.safetensors")
+    assert tuning_hashes(load_pretrained("anynet", tmp_path / "again.safetensors")) == ["abc"]
 
 
 def test_an_entry_may_mix_them_with_the_pretrained_weights(tmp_path):

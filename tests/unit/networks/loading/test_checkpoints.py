@@ -7,9 +7,11 @@ from pathlib import Path
 import numpy as np
 import pytest
 import torch
+from safetensors.torch import save_file
 
+from supcore.checking.doubts import noting_doubts
 from supcore.errors import SupError
-from supcore.networks import load_weights, save_weights
+from supcore.networks import build_network, load_pretrained, load_weights, save_weights
 from supcore.networks.loading.checkpoints import read_state_dict
 from tests.unit.networks.small import untrained
 
@@ -174,3 +176,45 @@ def test_a_wrapper_takes_weights_with_another_prefix_and_names_a_further_entry(t
     torch.save(saved.state_dict() | {"n_averaged": torch.tensor(3)}, tmp_path / "averaged.pth")
     with pytest.raises(SupError, match=r"1 unexpected entries, e.g. net.n_averaged"):
         load_weights(wrapper, tmp_path / "averaged.pth")
+
+
+@pytest.mark.parametrize("wrapper", ["", "model.", "_orig_mod."])
+@pytest.mark.parametrize("left_out", [".norm3.", ".downsample.1."])
+def test_a_shared_tensor_needs_only_one_of_its_names(tmp_path, wrapper, left_out):
+    file = tmp_path / "model.safetensors"
+    trained = load_pretrained("raft_stereo", "demo")
+    state = trained.state_dict()
+    kept = {wrapper + name: value.clone() for name, value in state.items() if left_out not in name}
+    assert len(kept) < len(state)
+    save_file(kept, file)
+
+    network = build_network("raft_stereo", **vars(trained.options))
+    load_weights(network, file)
+    assert all(value.equal(state[name]) for name, value in network.state_dict().items())
+
+    save_file({name: value for name, value in kept.items() if not re.search(r"norm3|downsample\.1", name)}, file)
+    with pytest.raises(SupError, match="missing entries"):
+        load_weights(network, file)
+
+
+TIED = """
+import torch
+
+class Tied(torch.nn.Module):
+    def __init__(self):
+        super().__init__()
+        self.left = self.right = torch.nn.Conv2d(3, 1, 1)
+
+    def forward(self, left, right):
+        return self.left(left) - self.right(right)
+"""
+
+
+@pytest.mark.parametrize("layer", ["left", "model.right"])
+def test_a_shared_tensor_of_a_user_s_module_is_not_missed(tmp_path, layer):
+    (tmp_path / "tied.py").write_text(TIED)
+    save_file({f"{layer}.weight": torch.ones(1, 3, 1, 1), f"{layer}.bias": torch.ones(1)}, tmp_path / "w.safetensors")
+    with noting_doubts() as doubts:
+        network = load_pretrained(f"{tmp_path}/tied.py:Tied", tmp_path / "w.safetensors")
+    assert all((weight == 1).all() for weight in network.parameters())
+    assert not doubts

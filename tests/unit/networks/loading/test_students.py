@@ -1,11 +1,14 @@
 """Packed students load by name, from any file that has the tensors of their teacher."""
 
+import tarfile
+
 import pytest
 import torch
 import yaml
 from safetensors.torch import save_file
 
 from supcore import load_pretrained
+from supcore.checking.doubts import noting_doubts
 from supcore.data import read_disparity, read_pair
 from supcore.download import load_registry
 from supcore.errors import SupError
@@ -33,8 +36,10 @@ def states(tmp_path, monkeypatch):
         "tensors": {"sha256": _tensors_hash(teacher), "network": "psmnet", "weights": "copy", "size": size},
         "student": {"path": "packed", "sha256": _pack(student, teacher, tmp_path / "packed", {})},
     }
+    entry["tensors"] |= {"file": "package.tar", "member": "copy"}
+    of_teacher = {"file": "authors.tar", "tensors": entry["tensors"], "corrected": {"align_corners": True}}
     files = {"authors.tar": {"url": "https://example.invalid/never-asked", "license": "MIT"}}
-    weights = {"psmnet": {"distilled": entry, "copy": {"path": "copy"}}}
+    weights = {"psmnet": {"distilled": entry, "teacher": of_teacher, "copy": {"path": "copy"}}}
     (tmp_path / "weights.yaml").write_text(yaml.safe_dump({"files": files, "weights": weights}))
     return teacher, student
 
@@ -84,3 +89,19 @@ def test_the_shipped_aanet_matches_a_street_without_any_download(tmp_path):
     )
     disparity = load_pretrained("aanet", "distilled", cache=tmp_path).predict(*read_pair(left, right))
     assert d1_error(disparity, torch.from_numpy(read_disparity(truth))[None, None]) < 15
+
+
+def test_the_archive_of_the_known_copy_serves_as_the_teacher(states, tmp_path):
+    torch.save(states[1], "cache/authors.tar")  # which has other tensors
+    with tarfile.open("cache/package.tar", "w") as archive:
+        archive.add("copy")
+    assert load()[FEATURE].equal(states[0][FEATURE])
+
+
+def test_the_file_of_a_teacher_is_known_under_any_name(states, tmp_path):
+    load("teacher")
+    file = (tmp_path / "cache/checkpoints/psmnet_teacher.checkpoint").rename("moved.checkpoint")
+    assert load_pretrained("psmnet", file, registry="weights.yaml", **OPTIONS).options.align_corners
+    with noting_doubts() as doubts:
+        load(file.rename("mine.safetensors"))
+    assert "teacher, which need align_corners=true" in str(doubts)
