@@ -22,7 +22,7 @@ pytestmark = pytest.mark.workflow
 PAGE = (REPOSITORY / "docs/how-to/cluster.md").read_text(encoding="utf-8")
 TABLE = re.search(r"^\| the site sets .*\n.*\n((?:\|.*\n)+)", PAGE, re.MULTILINE)[1]
 (_, *UNCHANGED), *ROWS = ([cell.strip() for cell in row.split("|")[1:-1]] for row in TABLE.splitlines())
-# An option of sbatch replaces the one beside it.
+# Each of these options of sbatch takes the place of another.
 REPLACES = {"--mem-per-cpu": "--mem", "--cpus-per-gpu": "--cpus-per-task", "--gpus": "--ntasks"}
 # Reading all rules for every row would take too long. `test_profiles.py` shows that ours ask for the same as these.
 SNAKEFILE = """
@@ -59,7 +59,7 @@ def settings_in(cell):
     for alternative in cell.split(" or "):
         defaults, _, limits = alternative.partition("and lists")
         entries = [entry if ":" in entry else f"{entry}: 99" for entry in re.findall("`(.+?)`", defaults)]
-        sites.append((yaml.safe_load("\n".join(entries)), yaml.safe_load(limits.strip(" `")) or {}))
+        sites.append((yaml.safe_load("\n".join(entries)) or {}, yaml.safe_load(limits.strip(" `")) or {}))
     return sites
 
 
@@ -123,9 +123,9 @@ def test_jobs_ask_for_what_the_table_says(submitted, row):
     for defaults, limits in settings_in(sets):
         assert submitted(defaults, limits) == expected, defaults
 
-    # Without our profile, where the site's defaults reach the rules directly, and are too low.
-    low = {"runtime": 1} if {"mem", "mem_mib"} & set(defaults or ()) else {"runtime": 1, "mem_mb": 1}
-    assert submitted(low | (defaults or {}), limits, ours="none") == expected
+        # Without our profile, the site's defaults reach the rules directly. Here they are too low.
+        low = {"runtime": 1} if defaults.keys() & {"mem", "mem_mib"} else {"runtime": 1, "mem_mb": 1}
+        assert submitted(low | defaults, limits, ours="none") == expected, defaults
 
 
 def test_the_table_has_every_resource_that_the_plugins_read():
