@@ -1,6 +1,6 @@
 """The verdicts on the paper's claims and the other contrasts, computed from the stored errors of every image.
 
-``result_tables.py`` writes their files, and the table for the marks ``<!-- claims: stored -->`` and ``short``.
+``result_tables.py`` writes their files, and what follows the marks ``<!-- claims: short -->`` and ``counted``.
 """
 
 from functools import cache
@@ -124,10 +124,16 @@ def files() -> dict[Path, str]:
 
 
 def table(description: str) -> str:
-    """The table for the mark, without padding: the columns of evidence are long. ``short`` leaves them out."""
+    """The table for the mark ``short``, without padding, or the sentence for ``counted``."""
     printed = printed_claims(claims())
-    if description == "short":
-        printed = _in_four_columns(printed)
+    if description == "counted":
+        of_the_paper = claims().dropna(subset="published")["number"]
+        counts = printed.loc[printed[""].isin(of_the_paper), "verdict"].value_counts()
+        counts = counts.rename({"not tested": "not tested well enough"})
+        *others, last = (f"{count} {'is' if count == 1 else 'are'} {verdict}" for verdict, count in counts.items())
+        verdicts = ", ".join([*others, f"and {last}"])
+        return f"Of [the paper's {counts.sum()} claims](docs/explanation/results.md#the-claims), {verdicts}."
+    printed = _in_four_columns(printed)
     lines = [printed.columns, ["---"] * printed.shape[1], *printed.to_numpy()]
     return "\n".join(f"| {' | '.join(cells)} |" for cells in lines)
 

@@ -9,6 +9,7 @@ import torch
 from docs.extensions import key_tables, result_tables
 from supcore.evaluation.labels import label
 from supcore.networks import NETWORKS, build_network
+from supcore.networks.loading.pretrained import weights_by_network
 from tests.compatibility.public_names import public_names
 from tests.configurations import REPOSITORY
 from tests.docs.blocks import blocks
@@ -64,6 +65,14 @@ def test_the_map_for_contributors_has_every_package_and_no_other():
     assert sorted(shown) == sorted(str(file.parent.relative_to(library)) for file in library.glob("*/**/__init__.py"))
 
 
+def test_the_weights_in_readme_load_by_name():
+    rows = re.findall(r"^\| (`.+?) \| (`.+?) \|", (REPOSITORY / "README.md").read_text(encoding="utf-8"), re.MULTILINE)
+    assert len(rows) >= 5
+    known = weights_by_network()
+    for networks, names in ([re.findall(r"`(.+?)`", cell) for cell in row] for row in rows):
+        assert [network for network in networks if not set(names) <= set(known[network])] == []
+
+
 def test_ambiguous_cells_are_an_error():
     with pytest.raises(ValueError, match="say more"):
         result_tables.table("demo/transfer.csv source target dataset=synthetic_driving")
@@ -80,7 +89,7 @@ def test_every_page_names_its_networks_and_the_cost_table_has_them_all():
     folder = REPOSITORY / "docs/reference"
     links = re.findall(r"^\| \[`(\w+)`\]\((networks/\w+\.md)\)", NETWORKS_PAGE, re.MULTILINE)
     assert [name for name, page in links if f"`{name}`" not in (folder / page).read_text(encoding="utf-8")] == []
-    costs = (folder / "networks/costs.md").read_text(encoding="utf-8")
+    costs = (REPOSITORY / "reference_results/speed/costs.md").read_text(encoding="utf-8")
     assert re.findall(r"^\| `(\w+)` \|", costs, re.MULTILINE) == list(NETWORKS)
 
 
