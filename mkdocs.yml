@@ -6,7 +6,6 @@ docs_dir: docs
 use_directory_urls: false  # so that site/index.html can be opened from the disk
 exclude_docs: |
   extensions/
-  reference/networks/costs.md
 
 theme:
   name: material
@@ -30,7 +29,6 @@ nav:
       - Start: index.md
       - The demo: tutorial/demo.md
       - Pretrained networks: tutorial/released.md
-      - The studies: tutorial/studies.md
       - The paper:
           - Reproduce the results: how-to/reproduce.md
           - Data sets: how-to/data-sets.md
@@ -52,7 +50,6 @@ nav:
   - Results:
       - The paper, reproduced: explanation/results.md
       - The benchmark and the defense: explanation/benchmark.md
-      - Further measurements: explanation/measurements.md
       - Methods and full tables:
           - reference_results/README.md
           - reference_results/claims/README.md
@@ -60,6 +57,8 @@ nav:
           - reference_results/distilled/README.md
           - reference_results/benchmark/README.md
           - reference_results/sensor/README.md
+          - reference_results/released/README.md
+          - reference_results/stripes/README.md
           - reference_results/exports/README.md
           - reference_results/speed/README.md
   - Reference:
@@ -106,7 +105,9 @@ plugins:
         how-to/make-robust.md: how-to/defense.md
         explanation/stripes.md: explanation/method.md
         explanation/paper-measured.md: explanation/results.md
-        explanation/performance.md: explanation/measurements.md
+        explanation/performance.md: explanation/results.md
+        explanation/measurements.md: explanation/results.md
+        tutorial/studies.md: tutorial/demo.md
   - autorefs
   - mkdocstrings:
       handlers:

@@ -44,6 +44,7 @@ def ranking(name: str) -> str:
         cells["ε = 0.02"] = worst_cell(row)
         if any("whole_clean" in other for other in rows):
             cells |= error_cells(row, ["whole_clean", "whole_attacked"])
+        cells["effort"] = f"{row['effort']:g}"
         limits = training_range(row)
         cells["range of training runs"] = f"{limits[0]:.1f} to {limits[1]:.1f}" if limits else None
         seen = ["trained on ETH3D"] if has_seen_the_data(row) else []
@@ -64,6 +65,7 @@ def details(name: str) -> str:
         cells |= error_cells(row, ["clean", "noise", "waves", "white_box", "found"])
         cells["worst"] = f"{row['worst']:.1f}"
         cells["its bad-1"] = f"{row['worst_bad1']:.1f}"
+        cells["effort"] = f"{row['effort']:g}"
         cells["pool"] = pool_cell(row)
         cells["caveat"] = in_words(", ".join(caveats(row, rows)))
         printed.append(cells)

@@ -110,6 +110,7 @@ def methods(folder: str) -> str:
             cells = {"network": label(network), "fine-tuning": method}
             for heading, key in columns.items():
                 cells[heading] = " / ".join(f"{value:.1f}" for value in trainings[key].dropna())
+            cells["effort"] = " / ".join(f"{effort:g}" for effort in trainings["effort"].unique())
             cells["caveat"] = ", ".join(warning.partition(":")[0] for warning in trainings["warnings"].sum())
             printed.append(cells)
     return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))

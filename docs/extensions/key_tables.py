@@ -40,7 +40,17 @@ def table(path: str, paths: list[str]) -> str:
         lines += rows(SCHEMA, "", "", paths)
     else:
         lines += rows(rule_at(path), f"{path}.", f"{path}.", paths)
-    return "\n".join(lines)
+    return "\n".join(_joined(lines) if path == "studies" else lines)
+
+
+def _joined(lines: list[str]) -> list[str]:
+    """The lines of a table, with one row at its end for the keys that have the same default and meaning."""
+    keys_by_rest: dict[str, list[str]] = {}
+    for line in lines[2:]:
+        key, _, rest = line.removeprefix("| ").partition(" | ")
+        keys_by_rest.setdefault(rest, []).append(key)
+    single_first = sorted(keys_by_rest.items(), key=lambda item: len(item[1]) > 1)
+    return [*lines[:2], *(f"| {', '.join(keys)} | {rest}" for rest, keys in single_first)]
 
 
 def rule_at(path: str) -> Rule:

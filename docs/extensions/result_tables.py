@@ -34,7 +34,7 @@ from supcore.reporting.statistics.intervals import FEWEST_IMAGES
 
 REPOSITORY = Path(__file__).parents[2]
 PAGES = [REPOSITORY / "README.md", REPOSITORY / "tests/benchmarks/README.md", REPOSITORY / "docs/how-to/reproduce.md"]
-PAGES += [REPOSITORY / f"docs/explanation/{page}.md" for page in ("results", "benchmark", "measurements")]
+PAGES += [REPOSITORY / f"docs/explanation/{page}.md" for page in ("results", "benchmark")]
 PAGES += [REPOSITORY / "docs/reference/networks.md"]
 PAGES += sorted(REPOSITORY.glob("reference_results/*/README.md"))
 # A mark, the table below it, and the line that ends the table.

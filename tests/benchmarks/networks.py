@@ -4,7 +4,7 @@ The floor of a step is the time of its convolutions' and matrix products' operat
 reaches on this machine. ``--against COMMIT`` measures an older version of this repository, too, in the same minutes:
 its step, how many times faster ours is, with a stored clean prediction, too, and how many times faster eight SUPs are
 evaluated if the older version predicts clean images anew for each of them. Run ``python tests/benchmarks/networks.py >
-docs/reference/networks/costs.md`` on a quiet machine: docs/reference/networks.md shows that table. Every network runs
+reference_results/speed/costs.md`` on a quiet machine: the README beside it shows that table. Every network runs
 in a process of its own, so that the peak is its own; weights are random. The last networks need envs/zoo.lock.
 """
 

@@ -14,6 +14,7 @@ ALL = [
     *PAGES,
     REPOSITORY / "CONTRIBUTING.md",
     REPOSITORY / "CHANGELOG.md",
+    REPOSITORY / "resources/README.md",
     *sorted(REPOSITORY.glob("reference_results/**/README.md")),
 ]
 
@@ -33,9 +34,10 @@ def anchors(page):
 
 
 def test_sections_that_releases_had_keep_their_addresses():
+    moved = dict(re.findall(r"^ +(\S+\.md): (\S+\.md)$", (REPOSITORY / "mkdocs.yml").read_text(), re.MULTILINE))
     for line in (REPOSITORY / "tests/docs/released_addresses.txt").read_text(encoding="utf-8").splitlines():
         page, *released = line.split()
-        assert set(released) <= anchors(REPOSITORY / "docs" / page), page
+        assert set(released) <= anchors(REPOSITORY / "docs" / moved.get(page, page)), page
 
 
 @pytest.mark.parametrize("page", ALL, ids=lambda page: str(page.relative_to(REPOSITORY)))
