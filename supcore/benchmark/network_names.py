@@ -45,7 +45,8 @@ def matcher_name(row: Row) -> str:
 
 def retraining(row: Row) -> str:
     """The name of a row's weights if others than the network's authors have trained them; else empty."""
-    return row["weights"] if row.get("weights") in _RETRAINED else ""
+    weights = str(row.get("weights"))
+    return weights if weights in _RETRAINED else ""
 
 
 def name_of_code(target: str) -> str:
