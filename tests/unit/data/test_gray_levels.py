@@ -15,6 +15,7 @@ from supcore.data.dataset import pairs_digest
 from supcore.data.image_cache import open_pairs, write_cache
 from supcore.data.overlap import shared_images
 from supcore.errors import SupError
+from supcore.files import write_json
 from tests.unit.cli.command import STREETS, TOY, refused, run, supcore
 
 SIDES = ("left", "right")
@@ -142,6 +143,14 @@ def test_a_data_set_warns_once(tmp_path, caplog):
     pairs = StereoDataset([StereoSample(*map(str, write_pair(tmp_path, band)))] * 2)
     _ = pairs[0], pairs[1]
     assert caplog.text.count("gray levels") == 1
+
+
+def test_jobs_do_not_repeat_the_warning_of_their_manifest(tmp_path):
+    left, right = map(str, write_pair(tmp_path, band))
+    write_manifest(tmp_path / "test.csv", [{"left": left, "right": right}])
+    (warning,) = doubts_of(open_pairs(tmp_path / "test.csv", (32, 64)).__getitem__, 0)
+    write_json(tmp_path / "test.json", {"settings": {"warnings": [warning]}})
+    assert not doubts_of(open_pairs(tmp_path / "test.csv", (32, 64)).__getitem__, 0)
 
 
 def test_a_cache_of_another_range_is_not_taken(tmp_path):
