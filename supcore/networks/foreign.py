@@ -1,8 +1,8 @@
 """All that the library does differently for a network from elsewhere: a user's code, or an ONNX file."""
 
 import re
-from collections.abc import Callable, Mapping, Sequence
-from contextlib import AbstractContextManager, nullcontext
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
@@ -11,7 +11,9 @@ import torch
 from torch import Tensor
 
 from supcore.errors import SupError, sanitized
+from supcore.networks._gpu_limits import sampling_in_parts
 from supcore.networks.backward import image_gradients
+from supcore.networks.registry import NETWORKS
 
 # How PyTorch's layers say that a feature map has too few cells.
 _TOO_SMALL = re.compile("too small|smaller than|Kernel size can't|more than 1 spatial|greater than 0|Padding size")
@@ -45,15 +47,22 @@ class Foreign:
         if hasattr(type(network), "_complete_options"):
             network._complete_options()
 
-    def surrounded(self, network: Any) -> AbstractContextManager[None]:
-        """The context for a user's code."""
-        context: AbstractContextManager[None] = nullcontext()
-        return context if self.surroundings is None else self.surroundings(network.device)
+    @contextmanager
+    def surrounded(self, network: Any) -> Iterator[None]:
+        """The context for code that is not ours."""
+        surroundings = nullcontext() if self.surroundings is None else self.surroundings(network.device)
+        with surroundings, self._within_limits(network):
+            yield
+
+    def _within_limits(self, network: Any) -> AbstractContextManager[None]:
+        """The context for a GPU's limits. It slows every call down, so our own networks keep to them without it."""
+        return nullcontext() if network.architecture in NETWORKS else sampling_in_parts(network.device)
 
     def call(self, network: Any, function: Callable[..., Any], *views: Tensor) -> Any:
         """Call a user's code with some images. It may name a GPU, and open files by paths within its repository."""
         if self.surroundings is None:
-            return function(*views)
+            with self._within_limits(network):
+                return function(*views)
         self.surroundings.note_on_gpu(network, views)
         with self.surrounded(network):
             return self.surroundings.repository.at_home(partial(function, *views))

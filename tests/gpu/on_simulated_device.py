@@ -144,5 +144,22 @@ def test_a_network_whose_pairs_affect_each_other_gets_one_at_a_time(network, pai
     assert Batches.suiting(network.train(), pairs).size == 1  # by the statistics of its batch norms
 
 
+class Wide(Toy):
+    """It has a tensor of 2 ** 28 elements for each pair."""
+
+    def estimate(self, left, right, **options):
+        left[:, 0, 0, :1].expand(-1, 2**28)
+        return super().estimate(left, right, **options)
+
+
+def test_no_tensor_of_a_batch_needs_more_than_32_bits_for_its_indices(pairs):
+    assert Batches.suiting(Wide().eval().to(DEVICE), pairs).size == 7
+
+
+def test_a_network_from_an_onnx_file_gets_one_pair_at_a_time_as_on_the_cpu(network, pairs):
+    network.architecture = "toy.onnx"
+    assert Batches.suiting(network, pairs).size == 1
+
+
 if __name__ == "__main__":
     sys.exit(pytest.main(["-q", "-p", "no:cacheprovider", __file__]))

@@ -12,6 +12,7 @@ from torch import Tensor
 from torchvision.models.optical_flow import raft_small
 from torchvision.models.optical_flow.raft import CorrBlock
 
+from supcore.networks._gpu_limits import sampling_in_parts
 from supcore.networks.base import StereoNetwork, StereoOutput
 from supcore.networks.fast.channels_last import memory_format
 from supcore.networks.options import RAFTSmallOptions
@@ -88,7 +89,7 @@ class RAFTSmall(StereoNetwork):
         for _ in range(self.options.iterations):
             if self.options.detach_flow:
                 flow = flow.detach()
-            with full_precision(left):
+            with full_precision(left), sampling_in_parts(left.device):
                 costs = correlations.index_pyramid(positions + flow).contiguous(memory_format=order)
             state, change = self.update_block(state, context, costs, flow)
             flow = flow + change
