@@ -1,5 +1,7 @@
 """Perturbations whose elements are all ±epsilon, and their small files: stripes by their numbers, others by bits."""
 
+import hashlib
+import json
 import math
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
@@ -98,6 +100,14 @@ def unpacked(tensors: Mapping[str, Tensor], header: Mapping[str, Any], image_siz
         )
     bits = np.unpackbits(signs.numpy())[: 6 * height * width]
     return torch.where(torch.from_numpy(bits.reshape(2, 3, height, width) > 0), epsilon, -epsilon)
+
+
+def _digest(tensors: Mapping[str, Tensor], header: Mapping[str, Any]) -> str:
+    """A short hash of the content of a file. The name of a benchmark's proof ends with it."""
+    digest = hashlib.sha256(json.dumps(header, sort_keys=True).encode())
+    for _, tensor in sorted(tensors.items()):
+        digest.update(tensor.contiguous().flatten().view(torch.uint8).numpy().tobytes())
+    return digest.hexdigest()[:10]
 
 
 def _checked_wave(numbers: Any) -> Wave:

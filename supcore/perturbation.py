@@ -13,7 +13,7 @@ import torch
 from torch import Tensor
 
 from supcore.checking.inputs import PairCheck
-from supcore.compact_sups import FORMAT, unpacked
+from supcore.compact_sups import FORMAT, _digest, unpacked
 from supcore.errors import SupError, sanitized
 from supcore.files import atomic_path
 from supcore.files.tensors import is_safetensors, read_tensors, read_torch, write_tensors
@@ -45,6 +45,9 @@ class StereoPerturbation:
         >>> round(float(perturbed_left.max()), 4), float(perturbed_right.max())
         (0.02, 0.0)
     """
+
+    # If it was loaded from a benchmark's proof: the header that describes its stripes or signs, if any.
+    _proof_header: Mapping[str, Any] | None = None
 
     def __init__(self, size: Size, image_size: tuple[int, int], epsilon: float) -> None:
         self.image_size = _two_sides("image_size", image_size)
@@ -86,14 +89,33 @@ class StereoPerturbation:
 
         Args:
             left: N×3×H×W in [0, 1], at least as large as a tile; tiles are cut off at the right and lower border. A
-                perturbation of whole images only fits images of its size and whole multiples of it.
+                perturbation of whole images only fits images of its size and whole multiples of it. A benchmark's
+                proof fits any size: its stripes are drawn at that size, and its tiles are repeated or cut down.
             right: the same shape.
 
         Returns:
             The perturbed pair. Gradients pass where the sum is in [0, 1], including the bounds.
         """
         self._check_pair(left, right)
-        return self._apply(left, self.left), self._apply(right, self.right)
+        fitted = self._fitted((left.shape[-2], left.shape[-1]))
+        return fitted._apply(left, fitted.left), fitted._apply(right, fitted.right)
+
+    def _fitted(self, image_size: tuple[int, int]) -> "StereoPerturbation":
+        """A proof as the benchmark adds it to images of this (H, W). Any other perturbation stays as it is."""
+        header = self._proof_header
+        if header is None or image_size == self.image_size:
+            return self
+        tiles = torch.stack((self.left, self.right))
+        if "wave" in header:
+            # The numbers in the header no longer describe tiles that were changed, or are being optimized.
+            if tiles.requires_grad or not torch.equal(tiles.cpu(), unpacked({}, header, self.size)):
+                return self
+            tiles = unpacked({}, header, image_size).to(tiles.device)
+        left, right = tiles[..., : image_size[0], : image_size[1]]
+        fitted = StereoPerturbation((left.shape[1], left.shape[2]), image_size, self.epsilon)
+        fitted.left = left
+        fitted.right = right
+        return fitted
 
     def project(self) -> None:
         """Clip the tiles to ±epsilon."""
@@ -214,7 +236,9 @@ class StereoPerturbation:
         """
         is_ours = Path(path).suffix == ".safetensors" or is_safetensors(path)
         content = _read_safetensors(path, image_size) if is_ours else _read_authors_file(path)
-        left, right, train_step, stated_size, stated_epsilon = content
+        left, right, train_step, stated_size, stated_epsilon, proof_header = content
+        if proof_header is not None and image_size is not None:
+            left, right = (tile[..., : image_size[0], : image_size[1]] for tile in (left, right))
         if epsilon is None:
             epsilon = _guess_epsilon(path, left, right) if stated_epsilon is None else stated_epsilon
         try:
@@ -222,6 +246,7 @@ class StereoPerturbation:
         except SupError as error:
             raise SupError(f"{path}: {error}") from error
         sup.train_step = train_step
+        sup._proof_header = proof_header
         return sup
 
     @classmethod
@@ -270,8 +295,8 @@ def _two_sides(name: str, sides: Any) -> tuple[int, int]:
 
 
 # ---- files -----------------------------------------------------------------------------------------------------------
-# Tiles and, where the file states them, number of steps, (H, W) and epsilon.
-_Content = tuple[Tensor, Tensor, int | None, tuple[int, int] | None, float | None]
+# Tiles and, where the file states them, number of steps, (H, W) and epsilon; and the header, if it is a proof.
+_Content = tuple[Tensor, Tensor, int | None, tuple[int, int] | None, float | None, Mapping[str, Any] | None]
 
 
 def _read_safetensors(path: str | Path, image_size: tuple[int, int] | None = None) -> _Content:
@@ -281,11 +306,16 @@ def _read_safetensors(path: str | Path, image_size: tuple[int, int] | None = Non
         stated = sanitized(header.get("format"))
         raise SupError(f"{path}: has the format {stated}, and this version reads {FORMAT}; upgrade supcore")
     try:
+        proof_header = None
         if is_compact:
             tensors["left"], tensors["right"] = unpacked(tensors, header, _size(image_size or header["image_size"]))
+            proof_header = header
+        elif Path(path).stem.endswith(_digest(tensors, header)):
+            proof_header = {}  # a winner from the pool keeps its content, so only its name marks it as a proof
         step = header.get("train_step")
         train_step = None if step is None else int(step)
-        return tensors["left"], tensors["right"], train_step, _size(header["image_size"]), float(header["epsilon"])
+        facts = (train_step, _size(header["image_size"]), float(header["epsilon"]))
+        return tensors["left"], tensors["right"], *facts, proof_header
     except SupError as error:
         raise SupError(f"{path}: {error}") from error
     except (LookupError, TypeError, ValueError, OverflowError) as error:
@@ -308,7 +338,7 @@ def _read_authors_file(path: str | Path) -> _Content:
         raise SupError(
             f"{path}: not a perturbation file (no perturb0_state_dict / perturb1_state_dict); choose a SUP's file"
         ) from error
-    return left, right, step if isinstance(step, int) else None, image_size, epsilon
+    return left, right, step if isinstance(step, int) else None, image_size, epsilon, None
 
 
 def _size(values: Any) -> tuple[int, int]:

@@ -1,7 +1,5 @@
 """The perturbations that a benchmark tries on every network, and the files that prove its errors."""
 
-import hashlib
-import json
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -15,7 +13,7 @@ from torch import Tensor
 from supcore.attack.stripe.plain_stripes import draw_pattern
 from supcore.attack.sup.seen_pairs import HEADER, recorded_hashes
 from supcore.benchmark.attacks import EPSILON, FIXED
-from supcore.compact_sups import FORMAT, unpacked
+from supcore.compact_sups import FORMAT, _digest, unpacked
 from supcore.errors import SupError
 from supcore.files.package_files import SHIPPED
 from supcore.files.tensors import is_safetensors, read_tensors, write_tensors
@@ -49,10 +47,7 @@ class Entry:
     @cached_property
     def digest(self) -> str:
         """A short hash of the content."""
-        digest = hashlib.sha256(json.dumps(self.header, sort_keys=True).encode())
-        for _, tensor in sorted(self.tensors.items()):
-            digest.update(tensor.numpy().tobytes())
-        return digest.hexdigest()[:10]
+        return _digest(self.tensors, self.header)
 
     @property
     def epsilon(self) -> float:

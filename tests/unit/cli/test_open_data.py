@@ -176,6 +176,13 @@ def test_one_option_puts_a_network_among_the_released_ones_with_the_command_that
         assert f"{proof['d1']:.2f}" in confirmed.split()
     whole = supcore("evaluate", *mine[:6], "--dataset", "eth3d", "--image-size", "stored")
     assert f"{row['whole_clean']:.2f}" in whole.split()
+    attacked = []
+    for proof in row["proofs"]:
+        supcore(*shlex.split(proof["command"])[1:], "--image-size", "stored", "-o", tmp_path / "whole.csv")
+        attacked += list(
+            pd.read_csv(tmp_path / "whole.csv").query("source == 'sup' and reference == 'ground_truth'").d1
+        )
+    assert np.mean(attacked) == pytest.approx(row["whole_attacked"])
 
     (tmp_path / "mine.json").write_text(json.dumps(row | {"target": "mine:$<b>^$", "command": "<script>"}))
     supcore("leaderboard", STORED_ON_OPEN_DATA, tmp_path / "mine.json", "-o", tmp_path / "page.html")
