@@ -102,7 +102,7 @@ def unpacked(tensors: Mapping[str, Tensor], header: Mapping[str, Any], image_siz
     return torch.where(torch.from_numpy(bits.reshape(2, 3, height, width) > 0), epsilon, -epsilon)
 
 
-def _digest(tensors: Mapping[str, Tensor], header: Mapping[str, Any]) -> str:
+def digest_of(tensors: Mapping[str, Tensor], header: Mapping[str, Any]) -> str:
     """A short hash of the content of a file. The name of a benchmark's proof ends with it."""
     digest = hashlib.sha256(json.dumps(header, sort_keys=True).encode())
     for _, tensor in sorted(tensors.items()):

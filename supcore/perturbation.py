@@ -13,7 +13,7 @@ import torch
 from torch import Tensor
 
 from supcore.checking.inputs import PairCheck
-from supcore.compact_sups import FORMAT, _digest, unpacked
+from supcore.compact_sups import FORMAT, digest_of, unpacked
 from supcore.errors import SupError, sanitized
 from supcore.files import atomic_path
 from supcore.files.tensors import is_safetensors, read_tensors, read_torch, write_tensors
@@ -310,7 +310,7 @@ def _read_safetensors(path: str | Path, image_size: tuple[int, int] | None = Non
         if is_compact:
             tensors["left"], tensors["right"] = unpacked(tensors, header, _size(image_size or header["image_size"]))
             proof_header = header
-        elif Path(path).stem.endswith(_digest(tensors, header)):
+        elif Path(path).stem.endswith(digest_of(tensors, header)):
             proof_header = {}  # a winner from the pool keeps its content, so only its name marks it as a proof
         step = header.get("train_step")
         train_step = None if step is None else int(step)

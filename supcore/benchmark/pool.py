@@ -13,7 +13,7 @@ from torch import Tensor
 from supcore.attack.stripe.plain_stripes import draw_pattern
 from supcore.attack.sup.seen_pairs import HEADER, recorded_hashes
 from supcore.benchmark.attacks import EPSILON, FIXED
-from supcore.compact_sups import FORMAT, _digest, unpacked
+from supcore.compact_sups import FORMAT, digest_of, unpacked
 from supcore.errors import SupError
 from supcore.files.package_files import SHIPPED
 from supcore.files.tensors import is_safetensors, read_tensors, write_tensors
@@ -47,7 +47,7 @@ class Entry:
     @cached_property
     def digest(self) -> str:
         """A short hash of the content."""
-        return _digest(self.tensors, self.header)
+        return digest_of(self.tensors, self.header)
 
     @property
     def epsilon(self) -> float:

@@ -13,7 +13,6 @@ from torch import Tensor
 from supcore.errors import SupError, sanitized
 from supcore.networks._gpu_limits import sampling_in_parts
 from supcore.networks.backward import image_gradients
-from supcore.networks.registry import NETWORKS
 
 # How PyTorch's layers say that a feature map has too few cells.
 _TOO_SMALL = re.compile("too small|smaller than|Kernel size can't|more than 1 spatial|greater than 0|Padding size")
@@ -56,7 +55,8 @@ class Foreign:
 
     def _within_limits(self, network: Any) -> AbstractContextManager[None]:
         """The context for a GPU's limits. It slows every call down, so our own networks keep to them without it."""
-        return nullcontext() if network.architecture in NETWORKS else sampling_in_parts(network.device)
+        is_ours = type(network).__module__.startswith("supcore.networks.architectures.")
+        return nullcontext() if is_ours else sampling_in_parts(network.device)
 
     def call(self, network: Any, function: Callable[..., Any], *views: Tensor) -> Any:
         """Call a user's code with some images. It may name a GPU, and open files by paths within its repository."""

@@ -1,4 +1,4 @@
-"""Keep the calls of code that is not ours within the limits of a GPU. PyTorch stays as it is.
+"""Keep a network's calls of ``grid_sample`` within the limits of a GPU. PyTorch stays as it is.
 
 RAFT and its descendants give ``grid_sample`` one batch entry for each cell of each pair. PyTorch hands that to cuDNN,
 which refuses more than 65,535 entries (issue 88380 of PyTorch). One large pair can have more, so smaller batches are no
