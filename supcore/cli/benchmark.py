@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from supcore.cli._row_commands import add_commands, training_command
 from supcore.cli.common.benchmark_pairs import check_benchmark_pairs, in_one_size
 from supcore.cli.common.chosen_pairs import take_pair_options
 from supcore.cli.common.doubts import doubts_option
@@ -31,6 +30,7 @@ from supcore.cli.common.options import (
     truth_options,
     unfinished_work,
 )
+from supcore.cli.common.row_commands import add_commands, training_command
 from supcore.cli.common.streams import counted, is_streaming, log_line, say_written
 from supcore.cli.common.terminal import terminal_width
 from supcore.errors import SupError

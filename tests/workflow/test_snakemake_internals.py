@@ -126,7 +126,7 @@ def test_no_newer_version_is_admitted_than_the_tested_one():
 
 def test_no_other_file_reaches_into_snakemake():
     reaching = r"sys\.argv|(?<![\w./])workflow\.(?!rst|include)\w|snakemake\.(cli|persistence|settings)\b(?!\.main\")"
-    patterns = ("Snakefile", "rules/*.smk", "workflow_scripts/*.py", "supcore/workflow/**/*.py", "supcore/cli/run.py")
+    patterns = ("Snakefile", "rules/*.smk", "workflow_scripts/*.py", "supcore/workflow/**/*.py", "supcore/cli/run/*.py")
     files = [file for pattern in patterns for file in REPOSITORY.glob(pattern)]
     found = [file.name for file in files if re.search(reaching, file.read_text(encoding="utf-8"))]
     assert found == ["snakemake_internals.py"]

@@ -10,7 +10,7 @@ import torch
 import torch.nn.functional as F
 
 from supcore.attack.sup.seen_pairs import searched_pairs_header
-from supcore.cli._defense_defaults import default_settings
+from supcore.cli.defend._defaults import default_settings
 from supcore.data import read_disparity
 from supcore.data.manifest import StereoSample
 from supcore.errors import SupError
@@ -197,7 +197,7 @@ def test_the_weights_outlive_a_check_that_fails(tmp_path):
 
 
 def test_every_stage_shows_its_progress_and_the_suggested_benchmark_runs_on_such_pairs(tmp_path, monkeypatch):
-    monkeypatch.setattr("supcore.cli._defense_check.STEPS", 2)
+    monkeypatch.setattr("supcore.cli.defend._check.STEPS", 2)
     small = (*TOY, *PAIRS, "--image-size", "32x64", "--despite-doubts")
     done = run("defend", *small, "--steps", 1, "-o", tmp_path / "made.safetensors")
     stages = r"take 67\.6kB in .*supcore-.*pair 3 of 3.*step 1 of 1.*Attack before.*2 of 2.*Attack after.*2 of 2"
@@ -210,7 +210,7 @@ def test_every_stage_shows_its_progress_and_the_suggested_benchmark_runs_on_such
 
 
 def test_a_finished_file_gives_the_weights_and_the_printed_errors_of_any_other_share(tmp_path, monkeypatch):
-    monkeypatch.setattr("supcore.cli._defense_check.STEPS", 2)
+    monkeypatch.setattr("supcore.cli.defend._check.STEPS", 2)
     train = ("defend", *TOY, *SHORT, *TRUTH, "--method", "universal", "--learning-rate", 0.1)
     plain, half, mixed = (tmp_path / f"{name}.safetensors" for name in ("plain", "half", "half_mixed"))
     first = run(*train, "-o", plain)
@@ -236,7 +236,7 @@ def test_a_full_temporary_folder_gets_one_line(tmp_path, monkeypatch):
 
 def test_of_too_many_pairs_the_header_records_those_that_were_trained_on(tmp_path, monkeypatch):
     monkeypatch.setattr("supcore.training.labels.MOST_PAIRS", 2)
-    monkeypatch.setattr("supcore.cli._defense_check.STEPS", 2)
+    monkeypatch.setattr("supcore.cli.defend._check.STEPS", 2)
     made = tmp_path / "made.safetensors"
     supcore("defend", *TOY, *SHORT, *TRUTH, "--method", "universal", "--held-out", 0, "-o", made)
     names = ["street_0.png", "street_2.png"]
@@ -257,7 +257,7 @@ def test_a_thorough_training_is_longer_and_has_stripes_also_with_ground_truth(tm
 
 @pytest.mark.promise
 def test_without_ground_truth_it_checks_its_work_and_says_when_it_has_done_harm(tmp_path, monkeypatch):
-    monkeypatch.setattr("supcore.cli._defense_check.STEPS", 8)
+    monkeypatch.setattr("supcore.cli.defend._check.STEPS", 8)
     harmful = ("--image-size", "64x64", "--steps", 3, "--learning-rate", 0.03)
     said = run("defend", *DEMO, *PAIRS, *harmful, "-o", tmp_path / "a.safetensors").output
     before, after = map(float, re.search(r"D1 on clean images +([\d.]+) % +([\d.]+) %", said).groups())

@@ -1,4 +1,7 @@
-"""``supcore run`` runs the workflow in any folder, and ``supcore plan`` prints what it would make."""
+"""``supcore run`` runs the workflow in any folder, and ``supcore plan`` prints what it would make.
+
+``_planned_jobs`` counts the jobs of a dry run, and ``_job_lines`` prints those of a real one.
+"""
 
 import logging
 import os
@@ -53,8 +56,8 @@ def run(arguments: tuple[str, ...]) -> None:
     --unlock after a run was killed, and others. Bundled configurations such as paper.yaml need no folder.
     """
     require_workflow("supcore run", "snakemake", "matplotlib", "seaborn", "skimage", "tabulate")
-    from supcore.cli._job_lines import JobLines
-    from supcore.cli._planned_jobs import JobTable
+    from supcore.cli.run._job_lines import JobLines
+    from supcore.cli.run._planned_jobs import JobTable
     from supcore.files.package_files import shipped_file
     from supcore.workflow.config.experiments import Experiment
     from supcore.workflow.config.schema import check_config_files

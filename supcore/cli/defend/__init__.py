@@ -1,4 +1,7 @@
-"""``supcore defend``: make a network robust by fine-tuning it on perturbed pairs."""
+"""``supcore defend``: make a network robust by fine-tuning it on perturbed pairs.
+
+``_defaults`` chooses its settings, ``_check`` tests the result, and ``_mixing`` mixes finished weights anew.
+"""
 
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -9,7 +12,6 @@ from typing import TYPE_CHECKING, Any
 import click
 from click.core import ParameterSource
 
-from supcore.cli._row_commands import COMMAND, benchmark_command, command_without_output, mixing_command
 from supcore.cli.common.chosen_pairs import take_pair_options
 from supcore.cli.common.doubts import doubts_option, recorded_doubts
 from supcore.cli.common.options import (
@@ -26,6 +28,7 @@ from supcore.cli.common.options import (
     truth_options,
     unfinished_work,
 )
+from supcore.cli.common.row_commands import COMMAND, benchmark_command, command_without_output, mixing_command
 from supcore.cli.common.streams import counted, is_streaming, log_line, say_written
 from supcore.errors import SupError, lack_of_memory, sanitized
 
@@ -146,8 +149,8 @@ def defend(
     from supcore.attack.sup.seen_pairs import tuning_header
     from supcore.checking.doubts import Doubt
     from supcore.checking.doubts import report as report_doubts
-    from supcore.cli._defense_check import DefenseCheck
-    from supcore.cli._defense_defaults import default_crop_size, default_settings
+    from supcore.cli.defend._check import DefenseCheck
+    from supcore.cli.defend._defaults import default_crop_size, default_settings
     from supcore.data.augmentation import AugmentationOptions
     from supcore.data.dataset import StereoDataset, whole_tiles
     from supcore.evaluation.disparity_range import check_range
@@ -263,7 +266,7 @@ def defend(
 
 def _mix(finished: str, share: float, output: Path, given: dict[str, Any]) -> None:
     """Check the options beside ``--finished``, and write the mix."""
-    from supcore.cli._defense_mix import write_mix
+    from supcore.cli.defend._mixing import write_mix
 
     if not _is_given("original_share"):
         raise click.UsageError("--finished needs a share; add --original-share")

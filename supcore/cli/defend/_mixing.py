@@ -5,8 +5,8 @@ from typing import Any
 
 from supcore.attack.sup.seen_pairs import tuning_header
 from supcore.checking.doubts import Doubt, report
-from supcore.cli._row_commands import COMMAND, command_without_output
 from supcore.cli.common.options import chosen_network
+from supcore.cli.common.row_commands import COMMAND, command_without_output
 from supcore.errors import SupError
 from supcore.networks import save_weights
 from supcore.networks.loading.differences import origin_header
