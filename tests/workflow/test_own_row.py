@@ -112,6 +112,7 @@ def test_a_module_gets_its_column_and_row_and_the_teachers_cell_once_the_teacher
 
     done = run(theirs, "--configfile", "own_row.yaml", "small.yaml")
     assert (done.returncode != 0, "psmnet under new SUPs" in done.stdout) == (True, True), done.stdout[-3000:]
+    assert "Expect " in done.stdout
     stored = (ours / "reference_results/distilled/transfer.csv").read_text().splitlines()
     assert set(stored) < set((made / "tables/transfer.csv").read_text().splitlines())
     column = {(source, "mine") for source in ("psmnet", "student", "horizontal_stripes", "noise", "mine")}

@@ -52,8 +52,12 @@ class Fetching:
 
     def warn_of_missing_files(self) -> None:
         """Name the data sets and weights of the configuration that are not there, whether or not a job needs them."""
-        if self._missing:
-            LOGGER.warning(f"Warning: {_not_found(self._missing)}")
+        # A stored run is meant to work without its data, and the planner says that these are absent.
+        datasets = self._plan.config["datasets"]
+        stored = {f"datasets.{name}.root" for name in datasets if self._plan.is_stored(f"manifests/{name}")}
+        missing = {key: path for key, path in self._missing.items() if key not in stored}
+        if missing:
+            LOGGER.warning(f"Warning: {_not_found(missing)}")
 
     def refuse_missing_files(self, jobs: Sequence[PlannedJob]) -> None:
         """Stop if one of the jobs reads a data set or weights that are not there."""

@@ -35,7 +35,7 @@ class Duration:
         studies: the studies of the run, with its plan.
         kept: takes the wildcards of an evaluation, and returns the folder with its errors of earlier runs.
         timer: takes what builds a network, and returns a row for it as in ``TIMES``, or None. It is asked about the
-            networks that the table lacks, but only if the other networks alone take a minute.
+            networks that the table lacks, but only if one joins a stored run, or the others alone take a minute.
     """
 
     def __init__(
@@ -57,9 +57,12 @@ class Duration:
         """What to expect of jobs, each given by its rule and wildcards; None if that is unknown or under a minute."""
         jobs = list(jobs)
         try:
-            if self.plan.config["device"] != "cpu" or sum(self._seconds(*job) for job in jobs) < 60:
-                return None
+            is_long = sum(self._seconds(*job) for job in jobs) >= 60
         except (UnknownTimeError, SupError):  # the latter for pairs that cannot be counted; their job says why
+            return None
+        has_stored_run = self.plan.is_stored("sups")
+        is_new = any(not self.plan.is_stored(f"evaluations/*/{network}") for network in self._other_times)
+        if self.plan.config["device"] != "cpu" or not (is_long or (has_stored_run and is_new)):
             return None
         for network in self._other_times:
             weights = next(iter(self.plan.config["networks"][network]["weights"]))
@@ -70,7 +73,7 @@ class Duration:
         untimed = [network for network, row in self._other_times.items() if row is None]
         if untimed:
             text += f", besides the time of {', '.join(untimed)}"
-        if self.plan.is_stored("sups") and _MAIN_EPSILON in self.plan.config["sups"]["epsilons"]:
+        if has_stored_run and _MAIN_EPSILON in self.plan.config["sups"]["epsilons"]:
             fewer = self._minutes(jobs, cores, only=_MAIN_EPSILON)
             if fewer < 0.8 * minutes:
                 text += f". With sups.epsilons set to [{_MAIN_EPSILON}], expect {_span(fewer)}"
