@@ -68,6 +68,8 @@ class Encoder:
         for name, views in seen.items():
             if len(views) < 2 or views[0].shape != views[1].shape:
                 raise NotExaminable(f"{name} does not give features of one size for both views")
+            if views[0].shape[1:] == (1, 1):
+                raise NotExaminable(f"{name} gives one vector for a whole view; leave it out of the stages")
             maps = torch.stack(views[:2])
             features[name] = maps - maps.mean(dim=(2, 3), keepdim=True)
         return features

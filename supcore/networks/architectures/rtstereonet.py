@@ -26,7 +26,7 @@ class RTStereoNet(CascadeNetwork):
     """Separable convolutions, attention-aware aggregation of three scales, and distance volumes from coarse to fine."""
 
     year = 2020
-    encoder_stages = ("firstconv", "stage2", "stage3", "stage4", "fusion")
+    encoder_stages = ("firstconv", "stage2", "stage3", "fusion")
 
     def __init__(self, options: RTStereoNetOptions = RTStereoNetOptions()) -> None:
         super().__init__()

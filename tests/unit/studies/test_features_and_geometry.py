@@ -36,10 +36,11 @@ class Brightness(StereoNetwork):
         self.padding_side = side
         self.batched = batched
         self.wrapped = nn.ModuleDict({"encoder": nn.Identity(), "context": nn.Identity()})
+        self.pool = nn.AdaptiveAvgPool2d(1)
 
     def estimate(self, left, right, **_):
         for images in [torch.cat((left, right))] if self.batched else [left.clone(), right.clone()]:
-            self.wrapped.encoder(images).zero_()
+            self.pool(self.wrapped.encoder(images).zero_())
         return [100 * self.wrapped.context(left)[:, :1]]
 
     def loss(self, output, target):
@@ -76,7 +77,9 @@ def test_views_correlate_at_their_matches_until_one_is_inverted(tmp_path, side, 
     assert cells.loc["own SUP", "encoder"].startswith(("-1.00 /", "-0.99 /"))
 
 
-@pytest.mark.parametrize(("stages", "reason"), [(None, "names no stages"), (["context"], "for both views")])
+@pytest.mark.parametrize(
+    ("stages", "reason"), [(None, "names no stages"), (["context"], "for both views"), (["pool"], "one vector")]
+)
 def test_a_network_that_cannot_be_examined_gets_a_line_with_the_reason(tmp_path, stages, reason):
     table, (cells,) = printed_and_drawn(*features(Brightness(), [CLEAN], stages), tmp_path)
     assert (len(table), reason in table["reason"].item(), reason in cells["reason"].item()) == (1, True, True)
