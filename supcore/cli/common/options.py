@@ -175,7 +175,9 @@ def _warn_of_repetition(option: click.Parameter, count: int, last: object) -> No
 
 def warn_of_repeated_options(command: click.Command, words: Sequence[str]) -> None:
     """Warn of every option that takes one value, but is given several times."""
-    context = click.Context(command, resilient_parsing=True, **command.context_settings)
+    # The command keeps the option for help that its first parser makes, whose names come from the parent.
+    parent = click.get_current_context(silent=True)
+    context = click.Context(command, parent, resilient_parsing=True, **command.context_settings)
     values, _, order = command.make_parser(context).parse_args(list(words))
     for option, count in Counter(order).items():
         if count > 1 and isinstance(option, click.Option) and not (option.multiple or option.is_flag):

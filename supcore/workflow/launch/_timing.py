@@ -20,9 +20,12 @@ def timed(description: Mapping[str, Any]) -> dict[str, float] | None:
     Args:
         description: the ``architecture``, ``options`` and ``precision`` of the network.
     """
-    command = [sys.executable, "-m", __name__, json.dumps(description, default=str)]
+    command = [sys.executable, "-m", __name__]
+    text = json.dumps(description, default=str)
     try:
-        done = subprocess.run(command, capture_output=True, text=True, timeout=_PATIENCE_SECONDS, check=True)
+        done = subprocess.run(
+            command, input=text, capture_output=True, text=True, timeout=_PATIENCE_SECONDS, check=True
+        )
         return dict(json.loads(done.stdout.splitlines()[-1]))
     except (subprocess.SubprocessError, ValueError, IndexError):
         return None
@@ -60,4 +63,4 @@ def _measure(description: dict[str, Any]) -> dict[str, float]:
 
 
 if __name__ == "__main__":
-    print(f"\n{json.dumps(_measure(json.loads(sys.argv[1])))}")  # the user's code may print, too
+    print(f"\n{json.dumps(_measure(json.load(sys.stdin)))}")  # the user's code may print, too

@@ -42,7 +42,7 @@ def test_the_list_of_commands_has_whole_sentences():
 
 @pytest.mark.parametrize("name", main.commands)
 def test_every_command_shows_an_example_of_itself(name):
-    shown = supcore(name, "--help")
+    shown = supcore(name, "--help" if name == "run" else "-h")
     assert f"  supcore {name}" in shown.partition("Examples:")[2]
 
 
