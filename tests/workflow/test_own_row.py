@@ -135,5 +135,6 @@ def test_beside_the_real_experiment_it_repeats_no_stored_work_and_says_how_long_
     planned = Plan(done.stdout).rules
     assert (planned["train_sup"], planned["evaluate_clean"], planned["draw_scenes"]) == (6, 1, 1)
     assert planned["evaluate_study"] == 3  # corruptions, geometry and features
-    whole, part = re.search(r"Expect (\d+) to .* sups.epsilons set to \[0.02\], expect (\d+) to", done.stdout).groups()
+    said = run(tmp_path, "--configfile", "own_row.yaml", "-n").stdout
+    whole, part = re.search(r"Expect (\d+) to .* sups.epsilons set to \[0.02\], expect (\d+) to", said).groups()
     assert int(whole) > int(part)

@@ -2,6 +2,7 @@
 
 import logging
 from collections import Counter
+from pathlib import Path
 
 from tabulate import tabulate  # type: ignore[import-untyped]
 
@@ -31,7 +32,7 @@ class JobTable:
                     self._counts[planned.rule_name, words] += 1
                     self._changes.setdefault((planned.rule_name, words), []).extend(changes)
             return False
-        is_own = record.pathname.endswith(".smk")
+        is_own = record.pathname.endswith(".smk") or Path(record.pathname).parent.name == "launch"
         return is_own or record.levelno > logging.INFO or says_nothing_to_do(record)
 
     def text(self) -> str:

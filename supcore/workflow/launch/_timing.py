@@ -5,8 +5,10 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable, Mapping
+from pathlib import Path
 from typing import Any
 
+from supcore.checking.doubts import noting_doubts
 from supcore.workflow.planning.cost import STEP_SIZE
 
 _PATIENCE_SECONDS = 120
@@ -18,7 +20,7 @@ def timed(description: Mapping[str, Any]) -> dict[str, float] | None:
     A process of its own keeps PyTorch and the user's code out of Snakemake's. A job reports a failure, with its remedy.
 
     Args:
-        description: the ``architecture``, ``options`` and ``precision`` of the network.
+        description: the network's ``architecture``, ``options`` and ``precision``, and the entry of its ``weights``.
     """
     command = [sys.executable, "-m", __name__]
     text = json.dumps(description, default=str)
@@ -43,16 +45,24 @@ def _seconds(action: Callable[[], object]) -> float:
 
 
 def _measure(description: dict[str, Any]) -> dict[str, float]:
-    """What :func:`timed` returns, measured in this process. The time does not depend on the weights."""
+    """What :func:`timed` returns, measured in this process."""
     import torch
 
     from supcore.attack.sup.universal import UniversalAttack
+    from supcore.files.package_files import resolve_path
+    from supcore.networks import load_weights
     from supcore.networks.acceleration import accelerate
     from supcore.perturbation import StereoPerturbation
     from supcore.workflow.jobs.networks import new_network
 
     torch.set_num_threads(1)
-    network = accelerate(new_network(description, "cpu", awaits_weights=True))
+    # The time does not depend on the weights, but the conventions of a user's module can only be probed with them.
+    entry = description["weights"]
+    network = new_network(description, "cpu", awaits_weights="bundled" in entry)
+    if "bundled" in entry:
+        choices = {name: entry[name] for name in ("key", "prefix") if name in entry}
+        load_weights(network, resolve_path(Path(entry["bundled"])), **choices)
+    network = accelerate(network)
     left, right = torch.rand(2, 1, 3, *STEP_SIZE)
     prediction = _seconds(lambda: network.predict(left, right))
 
@@ -63,4 +73,6 @@ def _measure(description: dict[str, Any]) -> dict[str, float]:
 
 
 if __name__ == "__main__":
-    print(f"\n{json.dumps(_measure(json.load(sys.stdin)))}")  # the user's code may print, too
+    with noting_doubts(despite_doubts=True):  # the jobs report them
+        times = _measure(json.load(sys.stdin))
+    print(f"\n{json.dumps(times)}")  # the user's code may print, too

@@ -65,8 +65,8 @@ class Duration:
         if self.plan.config["device"] != "cpu" or not (is_long or (has_stored_run and is_new)):
             return None
         for network in self._other_times:
-            weights = next(iter(self.plan.config["networks"][network]["weights"]))
-            self._other_times[network] = self._timer(self.plan.built(network, weights))
+            weights, entry = next(iter(self.plan.config["networks"][network]["weights"].items()))
+            self._other_times[network] = self._timer(self.plan.built(network, weights) | {"weights": entry})
 
         minutes = self._minutes(jobs, cores)
         text = f"Expect {_span(minutes)} on {cores} {'core' if cores == 1 else 'cores'}, depending on the processor"
