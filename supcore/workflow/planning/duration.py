@@ -20,6 +20,8 @@ START_SECONDS = 8
 SPREAD = 1.5
 # The epsilon of the paper's main table, to which a user may restrict a stored experiment.
 _MAIN_EPSILON = 0.02
+# Timing a network delays the run by ten seconds or more.
+_MOST_TIMED = 3
 
 Wildcards = Mapping[str, str]
 
@@ -63,6 +65,8 @@ class Duration:
         has_stored_run = self.plan.is_stored("sups")
         is_new = any(not self.plan.is_stored(f"evaluations/*/{network}") for network in self._other_times)
         if self.plan.config["device"] != "cpu" or not (is_long or (has_stored_run and is_new)):
+            return None
+        if len(self._other_times) > _MOST_TIMED:
             return None
         for network in self._other_times:
             weights, entry = next(iter(self.plan.config["networks"][network]["weights"].items()))
