@@ -25,7 +25,7 @@ paper_psmnet_longer:
 distilled:
   about: The paper's table and claims 5 and 6 on the students that we ship
   data: none; KITTI raw and 2015 and DrivingStereo to measure it again
-  time: 1 minute; 5 hours to measure it again
+  time: 5 minutes; 5 hours to measure it again
   files: [shipped_students.yaml, overlays/frames/kitti_raw.yaml]
   makes: [tables/transfer.csv, tables/corruptions.csv, tables/offsets.csv, tables/image_errors.csv, tables/overlap.csv, tables/geometry.csv, tables/features.csv, figures/paper_summary.png, leaderboard.html, index.html]
 
