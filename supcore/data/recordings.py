@@ -96,8 +96,9 @@ def _zipped(left: Path, right: Path, every: int | None, value_range: Sequence[fl
         kept_counts = {sum(frame.is_kept for frame in _frames(source, every)) for source in (left, right)}
         text += ", so they may be of different moments; cut both to the same start and end"
         report(Doubt(text, is_strong=len(kept_counts) > 1))
-    kept = ((frame for frame in _frames(source, every, value_range) if frame.is_kept) for source in (left, right))
-    for left_frame, right_frame in zip(*kept, strict=False):
+    left_frames = (frame for frame in _frames(left, every, value_range) if frame.is_kept)
+    right_frames = (frame for frame in _frames(right, every, value_range) if frame.is_kept)
+    for left_frame, right_frame in zip(left_frames, right_frames, strict=False):
         left_view = left_frame.read()[0]
         right_view = right_frame.read()[0]
         if left_view.shape != right_view.shape:

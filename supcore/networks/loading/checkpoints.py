@@ -249,7 +249,8 @@ def _without_wrapper(path: str | Path, stored: dict[str, Tensor], expected: Mapp
         candidates += [name.removesuffix(first) for name in stored if name.endswith(f".{first}")]
     wrappers = []
     for wrapper in dict.fromkeys(candidates):
-        if all(any(wrapper + name in stored for name in names) for names in needed):
+        inner_names = {name.removeprefix(wrapper) for name in stored if name.startswith(wrapper)}
+        if all(inner_names.intersection(names) for names in needed):
             wrappers.append(wrapper)
     if not wrappers:
         return stored
