@@ -54,7 +54,7 @@ class Partitions:
         return [size for size in largest if isinstance(size, int) and size > 0]
 
     def file_for(self, cluster: str) -> str | Path | None:
-        """The list for jobs that name a cluster, for which the plugin ignores all partitions that name none."""
+        """The list with this cluster added to each partition, since the plugin skips partitions of other clusters."""
         names_clusters = any(limits.keys() & CLUSTER_KEYS for limits in self.limits.values())
         if names_clusters or not self.limits or set(self.limits) == _EXAMPLE:
             return self.file

@@ -75,7 +75,7 @@ class Site:
             return None
         if name == "nodes":
             return 1
-        if name == "gpu_model":  # with a model, the plugin asks for a GPU, or for `--gpus=a100:0`
+        if name == "gpu_model":  # the plugin takes a model as a request for GPUs, even in a job that needs none
             return _if_job_has(value, "gpu", resources)
         if name == "gres" and "gpu" in _text(value):
             # The plugin rejects `gres` beside `gpu`. So a user who wants the site's `gres` sets `gpu: 0`.
