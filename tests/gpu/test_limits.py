@@ -80,6 +80,10 @@ def maps_of(network, size, device):
 
 def predict_on_fake_gpu(network, *sizes):
     with FakeTensorMode(allow_non_fake_inputs=True), torch.no_grad():
+        try:
+            torch.empty(1, device="cuda")[0]
+        except RuntimeError:
+            pytest.skip("this PyTorch cannot index a fake tensor on cuda without a driver")
         network._apply(lambda tensor: torch.empty(tensor.shape, dtype=tensor.dtype, device="cuda"))
         for size in sizes:
             with Limits():
