@@ -77,7 +77,9 @@ def test_the_unpacked_file_runs_as_its_name_does(registry, tmp_path):
 
 
 LOAD = """
-import json, sys
+import ctypes, json, os, struct, sys
+if os.getuid() == 0:  # permissions hold for root only without capabilities; 0x20080522 is capset's version 3
+    assert ctypes.CDLL(None).capset(struct.pack("Ii", 0x20080522, 0), bytes(24)) == 0
 from supcore import load_pretrained
 load_pretrained("psmnet", "released", cache=sys.argv[1], registry=sys.argv[2], **json.loads(sys.argv[3]))
 load_pretrained("aanet", "distilled", cache=sys.argv[1] + "/missing")
@@ -93,9 +95,7 @@ def test_a_full_cache_may_be_read_only(registry, downloads, tmp_path):
     for path in (downloads, *downloads.rglob("*")):
         path.chmod(path.stat().st_mode & 0o555)
 
-    # Permissions hold for the administrator only without this capability.
-    as_user = ["setpriv", "--bounding-set", "-dac_override", "--inh-caps", "-dac_override"] if os.getuid() == 0 else []
-    command = [*as_user, sys.executable, "-c", LOAD, downloads, registry, json.dumps(REST)]
+    command = [sys.executable, "-c", LOAD, downloads, registry, json.dumps(REST)]
     (tmp_path / "tmp").mkdir()
     done = subprocess.run(command, capture_output=True, text=True, env=os.environ | {"TMPDIR": str(tmp_path / "tmp")})
     for folder in (downloads, downloads / "checkpoints"):
