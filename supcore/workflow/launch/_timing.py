@@ -11,7 +11,7 @@ from typing import Any
 from supcore.checking.doubts import noting_doubts
 from supcore.workflow.planning.cost import STEP_SIZE
 
-_PATIENCE_SECONDS = 120
+_PATIENCE_SECONDS = 180
 
 
 def timed(description: Mapping[str, Any]) -> dict[str, float] | None:
@@ -34,14 +34,14 @@ def timed(description: Mapping[str, Any]) -> dict[str, float] | None:
 
 
 def _seconds(action: Callable[[], object]) -> float:
-    """The processor time of an action. A short one is repeated, since its first call prepares kernels."""
-    for _ in range(2):
-        started = time.process_time()
-        action()
-        seconds = time.process_time() - started
-        if seconds > 5:
-            break
-    return seconds
+    """The CPU time of the second call of an action.
+
+    The first call is never typical, however long it takes: it prepares kernels, and tries a user's module at this size.
+    """
+    action()
+    started = time.process_time()
+    action()
+    return time.process_time() - started
 
 
 def _measure(description: dict[str, Any]) -> dict[str, float]:
