@@ -5,6 +5,8 @@
 #           Hugging Face Hub, with file and revision, a branch, tag or commit). If no sha256 is published, the first valid
 #           copy is trusted and its hash recorded in downloads/pinned.json.
 #           published_as: the name that its authors gave it. A copy with either name is found anywhere below downloads/.
+#           page: its authors' web page, which the message about a failed download refers to.
+#           reported_dead: the source is tried after all others, once and with a short timeout.
 #           without: an overlay that does without the file; a run that cannot get the file names it.
 # weights:  network -> name -> checkpoint: a file, a member of an archive, or `path: my/checkpoint.tar` for your own copy,
 #           which needs no network access. The format, PyTorch's or safetensors, is detected.
@@ -24,8 +26,9 @@
 #           unlike_paper: why the paper's numbers do not apply to these weights; tables say so.
 #           sha256: hash of the checkpoint, or at least its first eight digits, as in the names of AANet's files. With
 #           `size`, too, a copy in downloads/ or in any folder or link below it is found under any name, and not downloaded.
-#           mirrors: copies, tried next; they may not be byte-identical. They are from the networks' original authors
-#           unless their entry says otherwise. With `same_bytes`, a new mirror makes no finished result again.
+#           mirrors: copies, tried next, or first if the file is reported dead; they may not be byte-identical. They are
+#           from the networks' original authors unless their entry says otherwise. With `same_bytes`, a new mirror makes no
+#           finished result again.
 #           The name of a network that ends in .onnx stands for a released ONNX file.
 
 files:
@@ -33,31 +36,47 @@ files:
   # answers 404.
   pretrained_psmnet.zip:
     drive: 108z1Pp8_AARgFB2MJ3I0gGLUEBA9m_vg
+    reported_dead: true
+    page: &sup_page https://github.com/alexklwong/stereoscopic-universal-perturbations
     license: &sup UCLA Academic Software License, no commercial use
     without: &upstream config/overlays/paper/upstream.yaml
   pretrained_psmnet_deform6.zip:
     drive: 1eWcusdX3KPZzDiptvI8l9HG51W1Pv_hM
+    reported_dead: true
+    page: *sup_page
     license: *sup
     without: *upstream
   pretrained_psmnet_deform25.zip:
     drive: 1PooPzrBCcSNMXXOqemy33wzE0ucOJ0v9
+    reported_dead: true
+    page: *sup_page
     license: *sup
     without: *upstream
   pretrained_psmnet_deform25_patchmatch.zip:
     drive: 13EhbBLZGWpbdntP2nIjXGRn94zf48eyg
+    reported_dead: true
+    page: *sup_page
     license: UCLA Academic Software License and Uber Non-Commercial License, no commercial use
     without: *upstream
   pretrained_deeppruner.zip:
     drive: 1VHsPqmfrZBs2d7IjwzKX4D-2uvhlMLxp
+    reported_dead: true
+    page: *sup_page
     license: &deeppruner CC BY-NC-SA 3.0 (DeepPruner weights), no commercial use
   pretrained_aanet.zip:
     drive: 1R_sv0mZ4zcFNOnRoVUlYY7VLqkwonORV
+    reported_dead: true
+    page: *sup_page
     license: &aanet Apache-2.0 (AANet)
   pretrained_perturbations.zip:  # the authors' SUPs
     drive: 1owtxBsbL-AEJzzet0CcwofA1vnqRSVwZ
+    reported_dead: true
+    page: *sup_page
     license: *sup
   kitti_segmentation.zip:  # class maps of KITTI 2015 for the class-wise error, see the rule download_class_maps
     drive: 1sMP18O0u3C96-GjQgzeKG91RDl0Ykuck
+    reported_dead: true
+    page: *sup_page
     license: *sup
     without: *upstream
 
@@ -65,47 +84,71 @@ files:
   psmnet_upstream_KITTI2015.tar:
     published_as: pretrained_model_KITTI2015.tar
     drive: 1pHWjmhKMG4ffCrpcsp_MTXMJXhgl3kF9
+    page: &psmnet_page https://github.com/JiaRenChang/PSMNet
     license: &psmnet MIT (PSMNet)
   psmnet_upstream_KITTI2012.tar:
     published_as: pretrained_model_KITTI2012.tar
     drive: 1p4eJ2xDzvQxaqB20A_MmSP9-KORBX1pZ
+    page: *psmnet_page
     license: *psmnet
   psmnet_upstream_sceneflow.tar:
     drive: 1xoqkQ2NXik1TML_FMUTNZJFAHrhLdKZG
+    page: *psmnet_page
     license: *psmnet
   psmnet_upstream_sceneflow_2021.tar:  # untested, with the hash that the project fastforks states
     published_as: pretrained_sceneflow_new.tar
     drive: 1NDKrWHkwgMKtDwynXVU12emK3G5d5kkp
+    page: *psmnet_page
     license: *psmnet
   deeppruner_upstream_best_kitti.tar:
+    published_as: DeepPruner-best-kitti.tar
     drive: 1mSendpKq0vdQMr5XVp5zAHm37dwEgcun
+    page: &deeppruner_page https://github.com/uber-research/DeepPruner
     license: *deeppruner
   deeppruner_upstream_best_sceneflow.tar:
+    published_as: DeepPruner-best-sceneflow.tar
     drive: 1y6V9A4B4LlrkIMflgcykNgD0oQwUf7AC
+    page: *deeppruner_page
     license: *deeppruner
   deeppruner_upstream_fast_kitti.tar:
+    published_as: DeepPruner-fast-kitti.tar
     drive: 1jJAawAUcTpmhj8YdG7BWonglKpfQ8oMN
+    page: *deeppruner_page
     license: *deeppruner
   deeppruner_upstream_fast_sceneflow.tar:
+    published_as: DeepPruner-fast-sceneflow.tar
     drive: 1n5lhhFDb07s6NtlLG8_pnnfwI7bLnSVx
+    page: *deeppruner_page
     license: *deeppruner
   aanet_upstream_kitti15.pth:
+    published_as: aanet_kitti15-fb2a0d23.pth
     drive: 1Qa1rSWQDBcW4D6LvvjDztfTLNGA_rgGn
+    page: &aanet_page https://github.com/haofeixu/aanet
     license: *aanet
   aanet_upstream_kitti12.pth:
+    published_as: aanet_kitti12-e20bb24d.pth
     drive: 1G2M6w0RIe6kZU_iHpOyrYg_cVd1Jc34Q
+    page: *aanet_page
     license: *aanet
   aanet_upstream_sceneflow.pth:
+    published_as: aanet_sceneflow-5aa5a24e.pth
     drive: 1_OuMEE5v5DcSUuKUZeCBZ17TZgxi4--h
+    page: *aanet_page
     license: *aanet
   aanet_plus_upstream_kitti15.pth:
+    published_as: aanet+_kitti15-2075aea1.pth
     drive: 1m0z8e2Ndau_eFR3BETffzjkNXhJNHAiS
+    page: *aanet_page
     license: *aanet
   aanet_plus_upstream_kitti12.pth:
+    published_as: aanet+_kitti12-56157808.pth
     drive: 1a2P41zmaNVVcU-Yux1AMXtgMS1fPlsGj
+    page: *aanet_page
     license: *aanet
   aanet_plus_upstream_sceneflow.pth:
+    published_as: aanet+_sceneflow-d3e13ef0.pth
     drive: 1m3Wo2k7w3OlVaDYdIm-x9K8_frQ4Vq9u
+    page: *aanet_page
     license: *aanet
   aanet_sceneflow_third_party_copy.pth:  # this and the next: untested, as are the hashes that fastforks states for them
     hub: fastforks/mirrors
@@ -125,14 +168,17 @@ files:
   # are those of the authors' files as the project fastforks states them.
   gwcnet_sceneflow.zip:
     drive: 1qiOTocPfLaK9effrLmBadqNtBKT4QX4S
+    page: &gwcnet_page https://github.com/xy-guo/GwcNet
     license: &gwcnet MIT (GwcNet)
     sha256: 24a44903daf43c8b1fb5dad3d18f8e16868431ad6a2dad662892158e57dad45c
     size: 297833080
   gwcnet_kitti.zip:
     drive: 1fOw2W7CSEzvSKzBAEIIeftxw6CuvH9Hl
+    page: *gwcnet_page
     license: *gwcnet
   raft_stereo_models.zip:
     url: https://www.dropbox.com/scl/fi/5khx1bhz84dapi8vtwapg/models.zip?rlkey=ggddrn1du1iiq6mgc2dsdpmwi&dl=1
+    page: &raft_stereo_page https://github.com/princeton-vl/RAFT-Stereo
     license: &raft_stereo MIT (RAFT-Stereo)
     sha256: 95c5dbbbbb6dd49e71c3fbe42d9e2252f9898666cfffb7ae2c9b68e5e8aa6455
     size: 201799175
@@ -144,6 +190,7 @@ files:
     license: *raft_stereo
   raft_stereo_kitti.pth:
     drive: 1DRCIR2s43nlwU1LOf9V8XY-iYVrjhg4d
+    page: *raft_stereo_page
     license: *raft_stereo
   raft_stereo_sceneflow.pth:  # this and the next two: uploads by the author of the package stereo-matching
     hub: &raft_stereo_hub shriarul5273/RAFT-Stereo
@@ -163,26 +210,31 @@ files:
     license: *raft_stereo
   igev_stereo_sceneflow.pth:
     drive: 16e9NR_RfzFdYT5mPaGwpjccplCi82C2e
+    page: &igev_stereo_page https://github.com/gangweiX/IGEV
     license: &igev_stereo MIT (IGEV-Stereo)
     sha256: ce482e600c5c08f647b2728553bec73e212ed965be43f7ec41ac6cfd2b11916d
     size: 50808741
   igev_stereo_kitti15.pth:
     drive: 1VG47N7gPzkg-FIhge0XHtlOVHDVmMdek
+    page: *igev_stereo_page
     license: *igev_stereo
     sha256: 5764931a3ab94ece06d917fe6dd75498cf8452d5f07942b4c6657e6d84552a8f
     size: 50808741
   igev_stereo_kitti12.pth:
     drive: 1RpymdFO9sjtwDdjHk-PzSwb7h-qPbpis
+    page: *igev_stereo_page
     license: *igev_stereo
     sha256: b940a96d4c7e10080c527c20470a91e59e8c91474a7d1d66f5d4868bb741f513
     size: 50808741
   igev_stereo_middlebury.pth:
     drive: 12VFCIo6hiVbaTfpk2xOP_olQVTjQbl-B
+    page: *igev_stereo_page
     license: *igev_stereo
     sha256: 018b6788a3c2d998aa6384d19fa2f511004c1b46c83b100125a0af26ac445dc5
     size: 50812261
   igev_stereo_eth3d.pth:
     drive: 19wL74xlvwCVsS0ZbotYDJ7B7K_BCpYzi
+    page: *igev_stereo_page
     license: *igev_stereo
     sha256: de31bb775757f214c0783c8dc8d59c5aca57d30cca8a00cbf87fbbf0259fcb0a
     size: 50812261
@@ -275,6 +327,7 @@ files:
   # states a license of its own. The hashes of AnyNet's, RTStereoNet's and RAFT's checkpoints are those of the copies.
   anynet_checkpoints.zip:  # reported dead in issue 45 of the authors' repository
     drive: 18Vi68rQO-vcBn3882vkumIWtGggZQDoU
+    page: https://github.com/mileyan/AnyNet
     license: MIT (AnyNet)
   anynet_kitti2015_third_party_copy.tar:
     url: https://github.com/AmrElsersy/Stereo-3D-Detection/raw/0a2b99e18930d067f8da4d800cc8aa4eadf75358/checkpoint/kitti2015_ck/checkpoint.tar
@@ -308,6 +361,7 @@ files:
     size: 575496
   rtstereonet_kitti2015.tar:  # reported dead in issue 21 of the authors' repository
     drive: 12EQKjntE_Vi6m9vpSzJRtuzDCRJRmYoV
+    page: https://github.com/JiaRenChang/RealtimeStereo
     license: GPL-3.0 (RTStereoNet)
   rtstereonet_third_party_copy.tar:
     url: https://github.com/Lovegood-1/DanMuCanShu/raw/939d78ea55b33d4fe3cc5d9ee65f2ac410f13daf/pretrain/pretrained_Kitti2015_realtime.tar
@@ -316,16 +370,19 @@ files:
     size: 134778
   nvtiny_trt_weights.bin:
     url: https://github.com/NVIDIA-AI-IOT/redtail/raw/b328b1f6110e110efeaa0d94fd208d1903732954/stereoDNN/models/NVTiny/TensorRT/trt_weights.bin
+    page: &redtail_page https://github.com/NVIDIA-AI-IOT/redtail
     license: &redtail BSD-3-Clause (NVIDIA Redtail)
     sha256: &nvtiny a7ec2ec1dd3605dd4f7689d91ab16498e4c9069f8fd5945e5c72404d4b9eeb28
     size: 1978137
   nvresnet2d_trt_weights.bin:
     url: https://github.com/NVIDIA-AI-IOT/redtail/raw/b328b1f6110e110efeaa0d94fd208d1903732954/stereoDNN/models/ResNet-18_2D/TensorRT/trt_weights.bin
+    page: *redtail_page
     license: *redtail
     sha256: &nvresnet2d bf2438c1051afd6c0c09f78a69f2b7d98c4207d8d9c6c7a7f8a780b09cbfd75e
     size: 3570439
   raft_models.zip:
     url: https://dl.dropboxusercontent.com/s/4j4z58wuv8o0mfz/models.zip
+    page: https://github.com/princeton-vl/RAFT
     published_as: models.zip
     license: BSD-3-Clause (RAFT)
   raft_small_third_party_copy.pth:

@@ -157,11 +157,13 @@ def _from_web(url: str, target: Path, retry: Retry) -> None:
     """Download from an http(s) address, also of Google Drive."""
     import gdown
     import requests
+    from gdown.exceptions import FileURLRetrievalError
 
     # gdown poses as an old browser. Google Drive needs that, and some other servers refuse it.
     is_drive = (urlsplit(url).hostname or "").endswith(".google.com")
     # gdown tries again after a lost connection, but not after an error of the server, such as 503.
     for attempt in range(retry.attempts):
+        is_last = attempt + 1 == retry.attempts
         try:
             gdown.download(
                 url,
@@ -174,8 +176,10 @@ def _from_web(url: str, target: Path, retry: Retry) -> None:
             )
             return
         except requests.HTTPError as error:
-            is_last = attempt + 1 == retry.attempts
             if is_last or error.response is None or error.response.status_code < 429:
+                raise
+        except FileURLRetrievalError:  # for Google Drive, gdown reports every error page like this, without its status
+            if is_last:
                 raise
         time.sleep(retry.backoff * 2**attempt)
 
@@ -318,7 +322,7 @@ def obtain_checkpoint(
         destination: where to write it.
         downloads: folder of downloaded files.
         read: function that reads the checkpoint. If it raises a SupError, the hash of the file is not recorded.
-        retry: how often to try the last source.
+        retry: how often to try a source. One that has an alternative, or is reported dead, is usually tried once.
 
     Returns:
         The destination.
@@ -339,13 +343,21 @@ def obtain_checkpoint(
         if len(entry.origins) == len(problems) == 1 and not isinstance(problems[0], DownloadError):
             raise problems[0]  # it names the file
         if problems:
-            raise SupError(f"{entry.label}: {'; '.join(map(str, problems))}")
+            raise SupError(f"{entry.label}: {entry._failure_text(problems, downloads)}")
     return destination
 
 
 def retry_of(origin: Origin, entry: Checkpoint, last: Retry = DEFAULT_RETRY) -> Retry:
-    """How often to try a source of a checkpoint: only the last one is worth waiting for."""
-    return last if origin.file == entry.origins[-1].file else _ONE_SHORT_ATTEMPT
+    """How often to try a source of a checkpoint: as ``last`` says if it is worth waiting for, else once.
+
+    Worth waiting for are the source that replaces a dead first one, and the last one that is not reported dead.
+    """
+    live_files = [other.file for other in entry.origins if not other.file._reported_dead]
+    if origin.file not in live_files:
+        return _ONE_SHORT_ATTEMPT
+    if origin.file == live_files[0] and entry.origins[0].file._reported_dead:
+        return last
+    return last if origin.file == live_files[-1] else _ONE_SHORT_ATTEMPT
 
 
 def try_sources(
@@ -364,8 +376,9 @@ def try_sources(
     """
     attempts = [partial(take, file, member) for file, member in own_copies(entry, downloads)]
     # What has been downloaded, or saved by the user, comes before all downloads.
-    for origin in sorted(entry.origins, key=lambda origin: not (downloads / origin.file.name).exists()):
-        attempts.append(partial(download, origin))
+    present = [origin for origin in entry.origins if (downloads / origin.file.name).exists()]
+    absent = [origin for origin in entry._download_order() if origin not in present]
+    attempts += [partial(download, origin) for origin in present + absent]
 
     problems = []
     for attempt in attempts:
@@ -407,7 +420,7 @@ def take_checkpoint(
 def own_copies(entry: Checkpoint, downloads: Path) -> list[tuple[Path, str | None]]:
     """Files below ``downloads`` that should have a checkpoint, each with its name in the file if that is an archive.
 
-    A file with the right hash is the only one. Without it, these are the files with the names of its sources.
+    A file with the right hash is the only one. Without it, these are the files that match one of its sources.
     """
     copy = find_copy(entry, downloads)
     if copy is not None:
@@ -423,11 +436,20 @@ def own_copies(entry: Checkpoint, downloads: Path) -> list[tuple[Path, str | Non
             copies.append((file, tensors.member))
         for origin in entry.origins:
             is_download = file == downloads / origin.file.name
-            if file.name in (origin.file.name, origin.file.published_as) and not is_download:
+            if not is_download and _is_copy(file, origin.file):
                 copies.append((file, origin.member))
             elif origin.member and file.as_posix().endswith(f"/{origin.member}"):
                 copies.append((file, None))
     return copies
+
+
+def _is_copy(path: Path, file: RemoteFile) -> bool:
+    """Whether a user's file has one of the names of a released file, or its size and hash."""
+    if path.name in (file.name, file.published_as):
+        return True
+    if file.sha256 is None or file.size is None:
+        return False
+    return find_problem(path, Expected(file.sha256, file.size)) is None
 
 
 def find_copy(entry: Checkpoint, downloads: Path) -> Path | None:

@@ -4,7 +4,7 @@ import json
 import re
 import shlex
 import sys
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import field
 from pathlib import Path
 from typing import Annotated, Any
@@ -106,6 +106,8 @@ class RemoteFile:
     size: Count | None = None
     without: Text | None = None
     published_as: Text | None = None
+    _page: Text | None = field(default=None, repr=False)  # the authors' web page, for messages
+    _reported_dead: bool = field(default=False, repr=False)  # such a source is tried last, and only once
 
 
 @dataclass(frozen=True, config=_STRICT)
@@ -127,7 +129,7 @@ class Checkpoint:
 
     Attributes:
         label: its name in messages.
-        origins: where to download it, in this order: the file that the paper used, then mirrors.
+        origins: where to download it: the file that the paper used, then mirrors. Dead sources are tried last.
         path: the user's own copy, which is used instead.
         sha256: hash of the file; the beginning is enough.
         size: size of the file in bytes.
@@ -146,6 +148,22 @@ class Checkpoint:
             if not origin.same_bytes:
                 origins.append((origin.file.name, str(origin.file.source), origin.member))
         return {"origins": origins, "path": None if self.path is None else str(self.path)}
+
+    def _download_order(self) -> list[Origin]:
+        """The origins, with those reported dead last. ``origins`` keeps its order, which is part of fingerprints."""
+        return sorted(self.origins, key=lambda origin: origin.file._reported_dead)
+
+    def _failure_text(self, problems: Sequence[SupError], downloads: Path) -> str:
+        """Why each source failed and, if a download is among them, how to get the file by hand."""
+        summaries = [getattr(problem, "summary", None) for problem in problems]  # only failed downloads have one
+        text = ", and ".join(summary or str(problem) for summary, problem in zip(summaries, problems, strict=True))
+        if not any(summaries):
+            return text
+
+        file = self._download_order()[0].file
+        origin = f"from its authors' page, {file._page}," if file._page else "yourself,"
+        place = (downloads / file.name).absolute()
+        return f"{text}; try again later, or download {file.published_as or 'the file'} {origin} and save it as {place}"
 
 
 @dataclass(frozen=True, config=_STRICT)
@@ -285,6 +303,8 @@ def load_registry(path: str | Path) -> Registry:
         for name, entry in content.pop("files", {}).items():
             place = f"files.{name}"
             source, properties = _source(**entry)
+            for key in properties.keys() & {"page", "reported_dead"}:
+                properties[f"_{key}"] = properties.pop(key)
             registry.files[name] = RemoteFile(name=name, source=source, **properties)
 
         for network, entries in content.pop("weights", {}).items():
@@ -352,5 +372,5 @@ def _origins(
 def _first_error(error: ValidationError) -> str:
     """The key of the first error, and what is wrong."""
     first = error.errors()[0]
-    key = ".".join(map(str, first["loc"]))
+    key = ".".join(map(str, first["loc"])).removeprefix("_")  # the YAML key of a private field
     return f"{key}: {sanitized(first['msg'], 200)}; correct this key"

@@ -86,7 +86,8 @@ def test_a_run_goes_on_without_a_file_that_cannot_be_had(own, program):
 def test_a_run_without_any_network_stops_and_lists_the_files_once(own):
     own.write_entry(path="gone.bin")
     command = ["run", "results/weights/psmnet/mine.safetensors", "all", "--configfile", "changed.yaml"]
-    ended = forked_snakemake(own.folder, [*command, "--config", 'networks={"aanet": null}'], main=supcore)
+    control = 'sups={"sources": {"each_network": {}, "horizontal": {"pattern": {"period": 8}}}}'  # it needs no network
+    ended = forked_snakemake(own.folder, [*command, "--config", 'networks={"aanet": null}', control], main=supcore)
     assert ended.returncode != 0
     assert ended.stdout.count("gone.bin is not there") == 1, ended.stdout
     assert "Going on" not in ended.stdout

@@ -144,15 +144,20 @@ class Fetching:
         return sources
 
     def _has_remaining_work(self, needs: Sequence[Need]) -> bool:
-        """Whether a network to attack, and pairs to measure it on, remain without the files that cannot be had."""
+        """Whether a source of SUPs, a network and pairs to evaluate it on remain without the missing files."""
         lost: set[tuple[str, ...]] = set()
         for need in needs:
             lost.update(need.entries)
-        has_pairs = any(("datasets", name) not in lost for name in self._plan.evaluated)
+        # A fixed pattern needs no network, so it remains even if there is no network left to evaluate.
+        has_evaluation = False
+        for dataset in self._plan.evaluated:
+            has_network = any(("networks", network) not in lost for network in self._plan.targets(dataset))
+            if has_network and ("datasets", dataset) not in lost:
+                has_evaluation = True
         for name in self._plan.sources:
             entries = [("networks", network) for network in self._plan.source(name).networks]
             if lost.isdisjoint([*entries, ("sups", "sources", name)]):
-                return has_pairs
+                return has_evaluation
         return False
 
 

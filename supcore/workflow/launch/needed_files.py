@@ -138,10 +138,12 @@ def _problem(checkpoint: Checkpoint, downloads: Path, failures: dict[str, Downlo
         check(file, origin.member)
 
     errors = try_sources(checkpoint, downloads, check, download)
-    problems = [error.summary if isinstance(error, DownloadError) else str(error) for error in errors]
-    if problems and isinstance(checkpoint, WeightsEntry) and checkpoint.tensors:
-        problems[-1] += f"; {checkpoint.tensors.remedy(downloads)}"
-    return ", and ".join(problems) or None
+    if not errors:
+        return None
+    problem = checkpoint._failure_text(errors, downloads)
+    if isinstance(checkpoint, WeightsEntry) and checkpoint.tensors:
+        return f"{problem}; {checkpoint.tensors.remedy(downloads)}"
+    return problem
 
 
 def _reader(checkpoint: Checkpoint) -> Callable[[Path], object] | None:

@@ -13,11 +13,14 @@ from pathlib import Path
 import pytest
 import requests
 import torch
+import yaml
+from gdown.exceptions import FileURLRetrievalError
 from huggingface_hub import constants
 
-from supcore.download import Origin, RemoteFile, Retry, extract_member, fetch, unpack
+from supcore.download import Origin, RemoteFile, Retry, extract_member, fetch, load_registry, unpack
 from supcore.download.registry import DriveSource, HubSource, PypiSource
 from supcore.errors import SupError
+from supcore.files.package_files import shipped_file
 from supcore.networks.loading.checkpoints import read_state_dict
 from supcore.workflow.launch.needed_files import MissingFilesError, Need, fetch_all
 from tests.refusal import check_refusal
@@ -92,6 +95,19 @@ def test_gdown_gets_the_address_of_a_file_on_google_drive(downloads, monkeypatch
     monkeypatch.setattr("gdown.download", lambda url, output, **_: Path(output).write_text(url))
     path = obtained(RemoteFile("a.zip", DriveSource("abc"), "MIT"), downloads)
     assert path.read_text() == "https://drive.google.com/uc?id=abc"
+
+
+def test_an_error_page_of_google_drive_is_tried_again(tmp_path, monkeypatch):
+    errors = [FileURLRetrievalError("Cannot retrieve the public link of the file")]
+
+    def download(url, output, **_):
+        if errors:
+            raise errors.pop()
+        Path(output).write_bytes(CHECKPOINT)
+
+    monkeypatch.setattr("gdown.download", download)
+    fetch(DriveSource("abc"), tmp_path / "file", retry=Retry(2, 0))
+    assert (tmp_path / "file").read_bytes() == CHECKPOINT
 
 
 def test_a_source_distribution_is_found_on_pip_s_index(server, downloads, monkeypatch):
@@ -199,9 +215,76 @@ def test_without_a_hash_a_copy_is_found_by_its_authors_name(server, downloads, o
     assert server.requests == []
 
 
-def test_the_error_names_every_source_that_failed(server, obtain):
-    with pytest.raises(SupError, match=r"^psmnet/kitti15: a\.zip: 404 .*; mirror\.tar: 404 [^\n]*$"):
+def test_the_error_names_every_source_that_failed(server, downloads, obtain):
+    line = rf"^psmnet/kitti15: a\.zip \(404 .*, and mirror\.tar \(404 .* yourself, and save it as {downloads}/a\.zip$"
+    with pytest.raises(SupError, match=line):
         obtain(with_mirror(server))
+
+
+def on_server(server, folder, network, weights="kitti15"):
+    """A checkpoint of the shipped registry, with every address on the test's server and without hashes."""
+    content = yaml.safe_load(shipped_file("config/weights.yaml").read_text())
+    for name, file in content["files"].items():
+        kept = {key: file[key] for key in ("license", "page", "published_as", "reported_dead") if key in file}
+        content["files"][name] = kept | {"url": f"{server.address}/{name}"}
+    (folder / "weights.yaml").write_text(yaml.safe_dump(content))
+    return entry(*load_registry(folder / "weights.yaml").entry(network, weights).origins)
+
+
+@pytest.mark.parametrize(
+    ("network", "weights", "repository", "authors_name"),
+    [
+        ("psmnet", "kitti15", "JiaRenChang/PSMNet", "pretrained_model_KITTI2015.tar"),
+        ("deeppruner", "kitti15", "uber-research/DeepPruner", "DeepPruner-best-kitti.tar"),
+        ("aanet", "kitti15", "haofeixu/aanet", "aanet_kitti15-fb2a0d23.pth"),
+        ("aanet", "sceneflow", "haofeixu/aanet", "aanet_sceneflow-5aa5a24e.pth"),  # a third party's copy follows
+    ],
+)
+def test_the_original_authors_are_tried_first_and_repeatedly_and_the_dead_drive_last_and_once(
+    server, tmp_path, downloads, obtain, network, weights, repository, authors_name
+):
+    wanted = on_server(server, tmp_path, network, weights)
+    drive, authors, *_ = (origin.file.name for origin in wanted.origins)
+    assert wanted.plain()["origins"][0][0] == drive == f"pretrained_{network}.zip"
+    for name in (drive, authors):
+        server.serve(f"/{name}", b"", status=503)
+    with pytest.raises(SupError) as caught:
+        obtain(wanted, retry=Retry(3, 0))
+    asked = [path[1:] for path, _ in server.requests]
+    assert (asked[:3], asked[-1], asked.count(drive)) == ([authors] * 3, drive, 1)
+    advice = f"{authors_name} from its authors' page, https://github.com/{repository}, and save it as "
+    assert str(caught.value).endswith(f"{advice}{downloads / authors}")
+
+    # The check before the first job of a run does the same.
+    server.answers.clear()
+    with pytest.raises(MissingFilesError, match=re.escape(f"{advice}{downloads / authors}\n")):
+        fetch_all([Need(wanted, ["transfer.csv"])], downloads)
+    assert server.requests[-1][0] == f"/{drive}"
+
+    server.requests.clear()
+    for name in (authors_name, authors):
+        (downloads / name).write_bytes(CHECKPOINT)
+        fetch_all([Need(wanted, ["transfer.csv"])], downloads)
+        assert obtain(wanted).read_bytes() == CHECKPOINT
+        (downloads / name).unlink()
+    assert server.requests == []
+
+
+def test_an_archive_from_the_dead_drive_still_takes_precedence_once_it_is_there(server, downloads, obtain):
+    """Otherwise an upgrade could change the weights behind finished results."""
+    (downloads / "a.zip").write_bytes(zipped(kitti=CHECKPOINT))
+    (downloads / "mirror.tar").write_bytes(b"other bytes")
+    wanted = entry(
+        Origin(remote(server, _reported_dead=True), "psmnet/kitti.tar"), Origin(remote(server, "mirror.tar"))
+    )
+    assert obtain(wanted).read_bytes() == CHECKPOINT
+
+
+def test_an_archive_with_the_right_hash_is_found_under_any_name(server, downloads, obtain):
+    archive = zipped(kitti=CHECKPOINT)
+    (downloads / "models (1).zip").write_bytes(archive)
+    file = remote(server, sha256=digest(archive), size=len(archive))
+    assert obtain(entry(Origin(file, "psmnet/kitti.tar"))).read_bytes() == CHECKPOINT
 
 
 def test_a_checkpoint_at_a_path_of_the_user_needs_no_download(server, tmp_path, obtain):
