@@ -82,10 +82,13 @@ class Foreign:
 
     def gradients(self, network: Any, loss: Tensor, images: Sequence[Tensor]) -> Sequence[Tensor | None]:
         """The gradients of a scalar with respect to images; None for the images that it ignores."""
-        if self.surroundings is None or not all(image.is_leaf for image in images):
+        if self.surroundings is None:
             return torch.autograd.grad(loss, images, allow_unused=True)
+        # With gradient checkpointing, the backward pass runs the user's code again.
         with self.surrounded(network):
-            return image_gradients(loss, images, network)
+            if all(image.is_leaf for image in images):
+                return image_gradients(loss, images, network)
+            return torch.autograd.grad(loss, images, allow_unused=True)
 
     def move_constants(self, network: Any, move: Callable[[Tensor], Tensor]) -> None:
         """Let the tensors that a user's layers have not registered follow the network to another device."""

@@ -168,6 +168,7 @@ def _around_module(
 
 
 def _arguments_after_images(module: nn.Module) -> list[str]:
+    module = getattr(module, "_orig_mod", module)  # the wrapper of torch.compile accepts any arguments
     try:
         return list(inspect.signature(module.forward).parameters)[2:]
     except ValueError:  # of compiled code

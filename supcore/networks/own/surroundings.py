@@ -1,4 +1,4 @@
-"""What a user's code finds while it runs: the modules of its own repository, and the chosen device in place of CUDA."""
+"""What a user's code finds while it runs: its repository's modules, the chosen device, and no ``torch.compile``."""
 
 import logging
 import re
@@ -16,6 +16,7 @@ import torch
 from supcore.errors import SupError, lack_of_memory, sanitized
 from supcore.imports.opened_files import noting_opened_files
 from supcore.networks.own._copies import note_on_gpu
+from supcore.networks.own._eager import running_eagerly
 from supcore.networks.own.cuda import redirected
 from supcore.networks.own.repositories import Repository
 
@@ -72,7 +73,7 @@ class Surroundings:
             on_device = redirected(device, names_cuda=self.names_cuda)
             with self.repository.entered(), warnings.catch_warnings(record=True) as caught, on_device:
                 warnings.filterwarnings("ignore", "None of the inputs have requires_grad")  # in every prediction
-                with noting_opened_files(self.name):
+                with noting_opened_files(self.name), running_eagerly():
                     yield
             # Code for an older PyTorch would repeat them in every pass.
             for warning in caught:

@@ -1,0 +1,55 @@
+"""A user's code under ``torch.compile`` runs eagerly, and the user's own program still compiles."""
+
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+import torch
+
+from supcore import StereoPerturbation, UniversalAttack
+from supcore.attack.attacked_networks import gradients_of
+from supcore.networks import build_network
+from tests.configurations import REPOSITORY
+
+NAME = f"{Path(__file__).with_name('compiled.py')}:build"
+HABITS = f"{Path(__file__).with_name('habits.py')}:Matcher"
+
+
+def check_eager_run(reentrant):
+    """Build, predict and attack without one compilation, and then compile a function of the caller."""
+    network = build_network(NAME, reentrant=reentrant, offset=10)
+    source = sys.modules[type(network.net.smoothing).__module__]
+    left, right = torch.rand(2, 1, 3, 16, 32, generator=torch.Generator().manual_seed(0))
+    assert network.predict(left, right).min() >= 10
+    UniversalAttack(network, StereoPerturbation((8, 8), (16, 32), 0.02)).step(left, right)
+    if not reentrant:  # which supports only leaves
+        computed = 0.5 * left.requires_grad_()
+        assert gradients_of(network(computed, right).disparity.mean(), [computed], network)[0].any()
+    assert source.COMPILED == []
+
+    torch.compile(lambda values: values + 1, backend=source.recording)(right)
+    assert len(source.COMPILED) == 1
+    source.COMPILED.clear()
+
+
+@pytest.mark.parametrize("reentrant", [False, True])
+def test_nothing_is_compiled_if_the_compiler_is_already_loaded(reentrant):
+    torch.compiler.reset()
+    check_eager_run(reentrant)
+
+
+@pytest.mark.promise
+def test_the_compiler_is_imported_only_by_code_that_uses_it():
+    script = f"""
+import sys, torch
+from {__name__} import build_network, check_eager_run
+
+finders = list(sys.meta_path)
+network = build_network({HABITS!r}, values="0..1", output=0, factor=1, padding_unit=2)
+network.predict(*torch.rand(2, 1, 3, 32, 64))
+assert "torch._dynamo" not in sys.modules and sys.meta_path == finders
+check_eager_run(reentrant=False)
+"""
+    done = subprocess.run([sys.executable, "-c", script], cwd=REPOSITORY, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stderr
