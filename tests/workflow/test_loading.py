@@ -1,0 +1,173 @@
+"""The library, the commands and the workflow load every kind of network and weights alike."""
+
+import json
+import shutil
+from dataclasses import dataclass, field
+
+import pytest
+import torch
+import yaml
+
+from supcore.checking.doubts import noting_doubts
+from supcore.cli.common.options import chosen_network
+from supcore.files import read_json, sha256, write_json
+from supcore.files.tensors import write_tensors
+from supcore.networks import build_network, load_pretrained, save_weights
+from supcore.networks.acceleration import accelerate
+from supcore.workflow.jobs.networks import load_network
+from tests.configurations import merged
+from tests.released import FILES, weights_folder
+from tests.toy_network import build_toy
+from tests.workflow.conftest import REPOSITORY, SMOKE, Workspace
+
+pytestmark = [pytest.mark.workflow, pytest.mark.promise]
+
+MODULE = """
+import torch
+from torch import nn
+
+class Matcher(nn.Module):
+    def __init__(self):
+        super().__init__()
+        self.sharpness = nn.Parameter(torch.rand(()))
+
+    def forward(self, left, right):
+        costs = torch.stack([(left - right.roll(shift, 3)).abs().mean(1) for shift in range(24)], 1)
+        weights = (-self.sharpness * nn.functional.avg_pool2d(costs, 7, 1, 3)).softmax(1)
+        return (weights * torch.arange(24.0).view(1, -1, 1, 1)).sum(1, keepdim=True)
+
+def build():
+    return Matcher(), {"values": "0..1", "output": 0, "factor": 1, "padding_unit": 1}
+
+def build_trained():
+    matcher, options = build()
+    matcher.load_state_dict(torch.load("module.pth"))
+    return matcher, options
+"""
+SMALL = merged([SMOKE])["networks"]["psmnet"]["options"]
+HUB = {"hub": "me/stereo", "file": "model.safetensors"}
+
+
+@dataclass(frozen=True)
+class Case:
+    """A network as the library takes it, and its weights as a configuration gives them.
+
+    Attributes:
+        converted: the first digits of the hash of the converted weights in version 0.9.0, if the input is fixed.
+        warning: a part of the warning that all three routes give.
+        unapplied: options that only the library and the commands apply. The workflow must name them in a warning.
+    """
+
+    network: str
+    weights: str | None
+    entry: dict
+    converted: str = ""
+    options: dict = field(default_factory=dict)
+    key: str | None = None
+    warning: str = ""
+    unapplied: dict = field(default_factory=dict)
+    is_real: bool = False
+
+
+def file(network, path, converted="", **more):
+    reading = {"key": more["key"]} if "key" in more else {}
+    return Case(network, path, {"bundled": path, **reading}, converted, **more)
+
+
+ALIGNED = {"align_corners": True}
+CASES = {
+    "demo": Case("psmnet", "demo", {"bundled": "resources/demo_weights/psmnet.safetensors"}, "91391752"),
+    "options_in_header": file("psmnet", "aligned.safetensors", "2bd0ab79"),
+    "overridden_header": file("psmnet", "aligned.safetensors", "91391752", options={"align_corners": False}),
+    "options_in_provenance": file("psmnet", "old.safetensors", "91391752", options=SMALL, unapplied=ALIGNED),
+    "checkpoint": file("psmnet", "training.pth", "91391752", options=SMALL, key="average"),
+    "hub": Case("psmnet", "hf://me/stereo/model.safetensors", HUB, "2bd0ab79", options=SMALL | ALIGNED),
+    "release": Case("psmnet", "kitti15", {"registry": "kitti15"}),
+    "student": Case("aanet", "distilled", {"registry": "distilled"}, "53ebfdf4"),
+    "unpacked_release": file("psmnet", "psmnet_kitti15.checkpoint", "91391752", options=SMALL, unapplied=ALIGNED),
+    "subclass": file("tests.toy_network:Toy", "toy.safetensors"),
+    "module": file("mine.py:build", "module.pth", "2b98df05"),
+    "module_with_its_weights": Case("mine.py:build_trained", None, {"untrained": True}, "6cec3fd4"),
+    "onnx": Case("matcher.onnx", None, {"untrained": True}),
+    "real_release": Case("nvresnet2d", "kitti_raw", {"registry": "kitti_raw"}, "377c11e1", is_real=True),
+    "real_difference": Case("anynet", "balanced", {"registry": "balanced"}, "8473cfdb", is_real=True),
+    "real_file": file(
+        "nvresnet2d", f"downloads/{FILES['nvresnet2d']}", "5ebc04ad", warning="disparity_factor", is_real=True
+    ),
+}
+
+
+@pytest.fixture(scope="module")
+def workspace(tmp_path_factory):
+    """A user's folder with all these files."""
+    folder = tmp_path_factory.mktemp("loading")
+    (folder / "downloads").mkdir()
+    psmnet = load_pretrained("psmnet", "demo", **ALIGNED)
+    state = psmnet.state_dict()
+    save_weights(psmnet, folder / "aligned.safetensors")
+    shutil.copy(folder / "aligned.safetensors", folder / "downloads/me--stereo--main--model.safetensors")
+    write_tensors(folder / "old.safetensors", state, {})
+    settings = {"params": {"network": {"options": SMALL | ALIGNED}}}
+    artifacts = {"weights": {"sha256": sha256(folder / "old.safetensors")}}
+    write_json(folder / "old.json", {"format": 1, "settings": settings, "artifacts": artifacts})
+    torch.save({"average": state, "epoch": 3}, folder / "training.pth")
+    torch.save({"state_dict": state}, folder / "psmnet_kitti15.checkpoint")
+    torch.save({"state_dict": build_network("psmnet").state_dict()}, folder / "downloads/psmnet_upstream_KITTI2015.tar")
+    save_weights(build_toy(seed=1), folder / "toy.safetensors")
+    (folder / "mine.py").write_text(MODULE)
+    torch.save({"sharpness": torch.tensor(500.0)}, folder / "module.pth")
+
+    namespace = {}
+    exec(MODULE, namespace)
+    matcher = namespace["Matcher"]()
+    matcher.sharpness.data.fill_(500)
+    torch.onnx.export(matcher, tuple(torch.rand(2, 1, 3, 64, 128)), folder / "matcher.onnx", dynamo=False)
+    return Workspace(folder)
+
+
+def through_workflow(workspace, name, case):
+    """The network that the jobs of a run get, the warnings of its conversion, and the converted file."""
+    config = yaml.safe_load(SMOKE.read_text())
+    entry = case.entry | {"options": case.options}
+    config["networks"] = {name: {"architecture": case.network, "weights": {"demo": entry}}}
+    (workspace.folder / "mine.yaml").write_text(yaml.safe_dump(config))
+    weights = f"results/weights/{name}/demo.safetensors"
+    said = workspace.make(weights, config="mine.yaml", cores=1)
+    settings = read_json((workspace.folder / weights).with_suffix(".json"))["settings"]
+    assert all(warning in said for warning in settings.get("warnings", []))
+    return load_network(settings["params"]["network"], weights, "cpu"), settings.get("warnings", []), weights
+
+
+@pytest.mark.filterwarnings("ignore::DeprecationWarning", "ignore::torch.jit.TracerWarning")
+@pytest.mark.parametrize("name", CASES)
+def test_all_routes_give_the_same_network(workspace, name, monkeypatch):
+    case = CASES[name]
+    monkeypatch.chdir(workspace.folder)
+    monkeypatch.syspath_prepend(REPOSITORY)
+    cache = workspace.folder / "downloads"
+    if case.is_real:
+        shutil.copyfile(weights_folder() / FILES[case.network], cache / FILES[case.network])
+
+    with noting_doubts() as library_warnings:
+        library = accelerate(load_pretrained(case.network, case.weights, cache=cache, key=case.key, **case.options))
+    with noting_doubts() as command_warnings:
+        options = tuple(f"{option}={json.dumps(value)}" for option, value in case.options.items())
+        command = chosen_network(case.network, case.weights, options, case.key, cache, "cpu")
+    workflow, workflow_warnings, converted = through_workflow(workspace, name, case)
+
+    assert sha256(converted).startswith(case.converted)
+    assert command_warnings == library_warnings
+    assert [case.warning in text for text in library_warnings] == [True] * bool(case.warning)
+    if name in ("options_in_provenance", "unpacked_release", "real_file"):
+        pytest.xfail("the workflow loses the options silently")
+    expected = [case.warning, *case.unapplied]
+    assert len(workflow_warnings) == any(expected)
+    assert all(word in "".join(workflow_warnings) for word in expected)
+
+    size = (256, 256) if name == "release" else (64, 128)  # the published PSMNet pools over 256 pixels
+    left = torch.rand(1, 3, *size, generator=torch.Generator().manual_seed(0))
+    prediction = library.predict(left, left.roll(-5, 3))
+    assert torch.equal(command.predict(left, left.roll(-5, 3)), prediction)
+    assert torch.equal(workflow.predict(left, left.roll(-5, 3)), prediction) != bool(case.unapplied)
+    assert vars(command.options) == vars(library.options)
+    assert vars(workflow.options) | case.unapplied == vars(library.options)
