@@ -5,6 +5,7 @@ from supcore.checking.doubts import Doubt, report
 from supcore.errors import SupError
 from supcore.files.package_files import resolve_path
 from supcore.networks import load_weights, save_weights
+from supcore.networks._spec.origin import WeightsOrigin, origin_of, record_origin
 from supcore.networks.loading.differences import add_difference
 from supcore.networks.loading.pretrained import verify_hash
 from supcore.networks.own.builders import check_conventions
@@ -40,8 +41,8 @@ with job(snakemake) as running:
         remedy = f"add them to networks.{snakemake.wildcards.network}.options"
         report(Doubt(f"{checkpoint}: was saved with the options {{{', '.join(overlooked)}}}; {remedy}", is_strong=True))
 
-    saved = vars(network).get("_weights_header", {})
-    running.settings["saved_with"] = {key: saved.get(key) for key in ("architecture", "options")}
+    origin = origin_of(network)
+    running.settings["saved_with"] = {"architecture": origin.architecture, "options": origin.options}
 
     # For released weights, the registry states the number of parameters.
     count = sum(parameter.numel() for parameter in network.parameters())
@@ -58,9 +59,9 @@ with job(snakemake) as running:
         header["open_ranges"] = network._foreign.open_ranges
     if params.get("difference"):
         header |= tuning_header(network, [])
-        header["shipped"] = saved["shipped"]
-        if saved["original_share"]:  # unmixed weights keep their bytes, and so all results that follow from them
-            header["original_share"] = saved["original_share"]
-    vars(network).pop("_weights_header", None)  # further entries would change the bytes, too
+        header["shipped"] = origin.shipped
+        if origin.original_share:  # unmixed weights keep their bytes, and so all results that follow from them
+            header["original_share"] = origin.original_share
+    record_origin(network, WeightsOrigin())  # further entries would change the bytes, too
     save_weights(network, snakemake.output.weights, header)
     running.log.info("%s: %d parameters, %d unused entries", architecture, count, len(unused_entries))

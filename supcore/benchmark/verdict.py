@@ -41,6 +41,7 @@ from supcore.evaluation.disparity_range import check_range
 from supcore.evaluation.guessed_range import choose_range, cost_of_guess
 from supcore.evaluation.predictions import judge_matcher
 from supcore.networks import StereoNetwork
+from supcore.networks._spec.origin import WeightsOrigin, origin_of
 from supcore.networks.base import precision_of, stated
 from supcore.networks.registry import is_onnx_file
 from supcore.running.device import forked_random_state, seed_everything
@@ -215,12 +216,12 @@ def _description(network: StereoNetwork, identity: dict[str, Any], name: str, we
         "year": network.year,
         "license": network.license,
     }
-    header = vars(network).get("_weights_header", {}) if weights else {}
-    if header.get("shipped"):
+    origin = origin_of(network) if weights else WeightsOrigin()
+    if origin.shipped:
         description["shipped"] = True
-        description["recipe"] = "balanced" if header.get("original_share") else "defended"
-    if "original_hash" in header:
-        description["original_hash"] = str(header["original_hash"])
+        description["recipe"] = "balanced" if origin.original_share else "defended"
+    if origin.original_hash is not None:
+        description["original_hash"] = str(origin.original_hash)
     return description
 
 

@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from supcore.earlier.names import todays_network
+from supcore.networks._spec.origin import WeightsOrigin
 from supcore.networks.registry import ZOO, find_network, own_options
 
 if TYPE_CHECKING:
@@ -40,6 +41,14 @@ def read_earlier_network(todays: Callable[[str, Path], tuple[str, Any]], name: s
     if str(name).startswith(ZOO) and isinstance(options, dict):
         return todays_options(name, options)
     return name, options
+
+
+def find_earlier_origin(todays: Callable[[Any], WeightsOrigin], network: Any) -> WeightsOrigin:
+    """Adapts ``origin_of``. A network that version 0.9.0 or earlier saved whole contains the header of its weights."""
+    attributes = vars(network)
+    if "_weights_header" in attributes and "_weights_origin" not in attributes:
+        return WeightsOrigin.from_header(attributes["_weights_header"])
+    return todays(network)
 
 
 def todays_options(name: str, stored: Mapping[str, Any]) -> tuple[str, dict[str, Any]]:

@@ -7,7 +7,9 @@ import torch
 from torch import nn
 from torch.nn.utils import prune
 
-from supcore.networks import base, load_pretrained
+from supcore.files.tensors import read_tensors
+from supcore.networks import base, load_pretrained, save_weights
+from tests.toy_network import build_toy
 from tests.unit.networks.small import random_pair
 
 
@@ -56,3 +58,12 @@ def test_a_class_that_the_user_allows_is_allowed_by_its_earlier_path_and_no_othe
         assert torch.load(tmp_path / "earlier.pt", weights_only=True) == Doubt("saved")
     with pytest.raises(pickle.UnpicklingError, match=r"supcore\.doubts\.Doubt"):
         torch.load(tmp_path / "earlier.pt", weights_only=True)
+
+
+def test_a_network_keeps_the_history_that_version_0_9_0_recorded_on_it(tmp_path):
+    network = build_toy()
+    history = {"seen_pairs": ["0123456789ab"], "original_hash": "fedcba9876543210"}
+    vars(network)["_weights_header"] = history | {"format": 6}
+    torch.save(network, tmp_path / "network.pt")
+    save_weights(torch.load(tmp_path / "network.pt", weights_only=False), tmp_path / "weights.safetensors")
+    assert read_tensors(tmp_path / "weights.safetensors")[1] == history

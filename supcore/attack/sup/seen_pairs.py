@@ -19,6 +19,7 @@ from supcore.attack.sup.optimization import ordered_batches
 from supcore.data.image_io import comparable_pixels
 from supcore.data.manifest import StereoSample
 from supcore.files.tensors import is_safetensors, read_tensors
+from supcore.networks._spec.origin import origin_of
 
 logger = logging.getLogger(__name__)
 
@@ -97,5 +98,5 @@ def tuning_hashes(network: nn.Module) -> list[str]:
     """The hashes in the files of weights that were loaded into a network, or into a part of it."""
     hashes = []
     for part in network.modules():
-        hashes += recorded_hashes(vars(part).get("_weights_header", {}))
+        hashes += [str(value) for value in origin_of(part).seen_pairs or ()]
     return hashes

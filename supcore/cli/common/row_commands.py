@@ -12,6 +12,7 @@ from supcore.cli.common.chosen_pairs import PairOptions
 from supcore.data.encodings import range_text
 from supcore.errors import SupError
 from supcore.files import read_json, sha256
+from supcore.networks._spec.origin import origin_of
 
 if TYPE_CHECKING:
     from supcore.benchmark.result import Row
@@ -57,7 +58,7 @@ def training_command(network: Any, weights: str | None) -> str | None:
     """The command that has made a file of weights, if the file or its provenance tells."""
     if not weights or not Path(weights).is_file():
         return None
-    command = vars(network).get("_weights_header", {}).get(COMMAND)
+    command = origin_of(network).command
     with suppress(OSError, ValueError, LookupError, TypeError, AttributeError, SupError):  # anybody may have written it
         if command is None:
             provenance = read_json(Path(weights).with_suffix(".json"))

@@ -9,6 +9,7 @@ from supcore.cli.common.options import chosen_network
 from supcore.cli.common.row_commands import COMMAND, command_without_output
 from supcore.errors import SupError
 from supcore.networks import save_weights
+from supcore.networks._spec.origin import origin_of
 from supcore.networks.loading.differences import origin_header
 from supcore.training.finetuning import mixed_weights
 
@@ -28,20 +29,20 @@ def write_mix(finished: str, share: float, output: Path, network_arguments: dict
     original = chosen_network(**network_arguments, trains=True)
     tuned = chosen_network(**network_arguments | {"weights": finished, "key": None}, trains=True)
     header = origin_header(original, share)
-    recorded = vars(tuned).get("_weights_header", {})
+    recorded = origin_of(tuned)
     before = original.state_dict()
     after = tuned.state_dict()
 
     mismatch = f"{finished}: was not fine-tuned from these --weights; give the weights that its training began with"
     if any(name not in before or before[name].shape != value.shape for name, value in after.items()):
         raise SupError(mismatch)
-    if "original_hash" not in recorded:
+    if recorded.original_hash is None:
         report(Doubt(f"{finished}: does not record its original weights; check that --weights names them"))
-    elif recorded["original_hash"] != header["original_hash"]:
+    elif recorded.original_hash != header["original_hash"]:
         report(Doubt(mismatch, is_strong=True))
-    if "original_share" not in recorded:
+    if recorded.original_share is None:
         report(Doubt(f"{finished}: counts as unmixed, which is too low if it was trained against stripes"))
-    present_share = recorded.get("original_share", 0.0)
+    present_share = 0.0 if recorded.original_share is None else recorded.original_share
     if not (isinstance(present_share, int | float) and 0 <= present_share < 1):
         raise SupError(f"{finished}: its original_share is not from 0 to below 1; restore the file")
 

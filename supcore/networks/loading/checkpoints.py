@@ -14,6 +14,7 @@ from torch import Tensor, nn
 from supcore.checking.doubts import Doubt, report
 from supcore.errors import SupError, sanitized
 from supcore.files.tensors import is_safetensors, read_tensors, write_tensors
+from supcore.networks._spec.origin import WeightsOrigin, origin_of, record_origin
 from supcore.networks.base import StereoNetwork, folded_error
 from supcore.networks.foreign import Foreign
 from supcore.networks.layers.deformed import deform_as_stored
@@ -30,9 +31,6 @@ from supcore.running.fingerprint import fingerprint_of
 # Entries whose names end like this count batches. Files from before PyTorch 0.4.1 lack them, and evaluation does not
 # use them.
 _BATCH_COUNTER = "num_batches_tracked"
-# Entries of a header that stay true if the weights are trained further: the pairs of their fine-tunings, and what they
-# were fine-tuned from.
-_HISTORY = ("seen_pairs", "original_hash")
 _PYTORCH_WRAPPERS = re.compile(r"(?<![^.])(module|_orig_mod)\.")
 
 
@@ -62,8 +60,7 @@ def save_weights(network: nn.Module, path: str | Path, metadata: Mapping[str, An
         header["options"] = _storable(network.options)
     if getattr(network, "_stated_arguments", None):
         header["forward_arguments"] = fingerprint_of(vars(network)["_stated_arguments"])
-    loaded = vars(network).get("_weights_header", {})
-    header.update({key: loaded[key] for key in _HISTORY if key in loaded})
+    header.update(origin_of(network).inherited_header())
     header.update(metadata or {})
     state = network.state_dict() if foreign.order is None else foreign.order.state_to_save(network)
     part = f"{foreign.saved_part}." if foreign.saved_part else ""
@@ -161,7 +158,7 @@ def _load(network: nn.Module, path: str | Path, key: str | None, prefix: str) ->
     network.load_state_dict({**expected, **loaded})
     if isinstance(network, ModuleNetwork):
         network._follow_names([_PYTORCH_WRAPPERS.sub("", name) for name in stored | other_names])
-    vars(network)["_weights_header"] = header  # names the seen pairs
+    record_origin(network, WeightsOrigin.from_header(header))
     note_learned_range(network, header)
     return ignored
 

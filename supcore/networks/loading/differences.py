@@ -15,6 +15,7 @@ from supcore.errors import SupError
 from supcore.files import sha256
 from supcore.files.package_files import resolve_path
 from supcore.files.tensors import read_tensors, write_tensors
+from supcore.networks._spec.origin import WeightsOrigin, record_origin
 from supcore.networks.loading._learned_ranges import note_learned_range
 from supcore.running.resume import network_identity
 
@@ -74,6 +75,5 @@ def add_difference(
             if name in differences:
                 # In two steps, since only some processors would fuse them, and round once.
                 weight.add_((1 - original_share) * differences[name].to(weight))
-    header["shipped"] = path.startswith("resources/defended_weights/")
-    vars(network)["_weights_header"] = header
+    record_origin(network, WeightsOrigin.from_header(header), shipped=path.startswith("resources/defended_weights/"))
     note_learned_range(network, header)

@@ -14,6 +14,7 @@ from supcore.errors import SupError, sanitized
 from supcore.files import is_sha256, read_json, sha256
 from supcore.files.package_files import shipped_file
 from supcore.imports import is_import_path
+from supcore.networks._spec.origin import origin_of, record_origin
 from supcore.networks.loading._known_files import UNPACKED, doubt_options, onnx_options, release_in, unpacked_onnx
 from supcore.networks.loading.building import build_network
 from supcore.networks.registry import (
@@ -243,7 +244,7 @@ def _from_file(name: str, path: Path, options: dict[str, Any], key: str | None, 
         vars(network)["_taken_from_file"] = sorted(stored.keys() - options.keys())
     load_weights(network, path, key=key, prefix=prefix)
     if "values" in options:  # which is then no guess
-        vars(network)["_weights_header"].pop("open_ranges", None)
+        record_origin(network, origin_of(network), open_ranges={})
     return network
 
 

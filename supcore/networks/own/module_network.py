@@ -11,6 +11,7 @@ from torch import Tensor, nn
 
 from supcore.checking.doubts import Doubt, report
 from supcore.errors import SupError
+from supcore.networks._spec.origin import WeightsOrigin, origin_of, record_origin
 from supcore.networks.base import StereoNetwork, StereoOutput
 from supcore.networks.layers.losses import masked_smooth_l1
 from supcore.networks.modes import evaluation_mode
@@ -153,22 +154,24 @@ class ModuleNetwork(StereoNetwork):
     def _complete_options(self) -> None:
         if self._is_complete:
             return
-        header = vars(self).get("_weights_header", {})
-        if is_same_network(str(header.get("architecture")), str(self.architecture)):
-            changed = self._changed_since(header)
+        origin = origin_of(self)
+        if is_same_network(str(origin.architecture), str(self.architecture)):
+            changed = self._changed_since(origin)
             if changed:
-                self._probe_again(header, changed)
-            self._fill(header.get("options", {}))
-            if self.options.values == header.get("options", {}).get("values"):
-                self._foreign.open_ranges = header.get("open_ranges", {})
+                self._probe_again(origin, changed)
+            stored = origin_of(self).options or {}
+            self._fill(stored)
+            if self.options.values == stored.get("values"):
+                self._foreign.open_ranges = origin.open_ranges
         self._probe()
         self.padding_unit = self.options.padding_unit
         self._is_complete = True
 
-    def _changed_since(self, header: Mapping[str, Any]) -> list[str]:
+    def _changed_since(self, origin: WeightsOrigin) -> list[str]:
         """The options that are not those under which the conventions in the header of its weights were found."""
-        stored = header.get("options", {})
-        before = {**header.get("forward_arguments", self._stated_arguments), **stored.get("arguments", {})}
+        stored = origin.options or {}
+        stated = self._stated_arguments if origin.forward_arguments is None else origin.forward_arguments
+        before = {**stated, **stored.get("arguments", {})}
         now = fingerprint_of({**self._stated_arguments, **self.options.arguments})
         before = fingerprint_of(before)
         for name in ("right_first", "output", "channel", "is_depth"):
@@ -177,9 +180,9 @@ class ModuleNetwork(StereoNetwork):
                 now[name] = getattr(self.options, name)
         return [name for name in before | now if before.get(name) != now.get(name)]
 
-    def _probe_again(self, header: dict[str, Any], changed: list[str]) -> None:
-        """Find the conventions of the output anew, and take those of the file out of its header."""
-        stored = header.get("options", {})
+    def _probe_again(self, origin: WeightsOrigin, changed: list[str]) -> None:
+        """Detect the conventions of the output again, and remove the outdated ones from the weights' origin."""
+        stored = origin.options or {}
         outdated = [name for name in _OF_OUTPUT if name in self._taken_from_file or getattr(self.options, name) is None]
         if "output" in outdated and (stored.get("output") or 0) < 0:  # counted from the end, so by the user
             outdated.remove("output")
@@ -194,7 +197,7 @@ class ModuleNetwork(StereoNetwork):
             self.options = given
             report(Doubt(f"{subject}, and it cannot be probed again; check the options output and factor"))
             return
-        header["options"] = valid
+        record_origin(self, origin, options=valid)
         logger.warning("%s, so its output was probed again. It keeps values=%s", subject, self.options.values)
 
     def _use_range(self, values: str) -> None:

@@ -8,6 +8,7 @@ import torch
 from supcore.earlier.adapters import renamed_arguments
 from supcore.imports import make_own_code_importable
 from supcore.networks import StereoNetwork, build_network, load_weights
+from supcore.networks._spec.origin import origin_of
 from supcore.networks.acceleration import accelerate
 from supcore.networks.own.surroundings import building_on
 from supcore.networks.registry import is_same_network
@@ -35,11 +36,9 @@ def overlooked_options(network: StereoNetwork, description: dict[str, Any]) -> l
 
     A network is built from the configuration alone. Options that its ``description`` names are the user's choice.
     """
-    header = vars(network).get("_weights_header", {})
-    stored = header.get("options")
-    if not isinstance(stored, dict) or not is_same_network(
-        str(header.get("architecture")), description["architecture"]
-    ):
+    origin = origin_of(network)
+    stored = origin.options
+    if not isinstance(stored, dict) or not is_same_network(str(origin.architecture), description["architecture"]):
         return []
     chosen = _with_arguments(description["options"])
     if "factor" in chosen:  # the stored width belongs to the stored factor

@@ -1,0 +1,69 @@
+"""The record that a loaded network keeps of the file that its weights came from."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field, fields, replace
+from typing import TYPE_CHECKING, Any
+
+from supcore.earlier.adapters import adapted_by
+
+if TYPE_CHECKING:
+    from torch import nn
+
+_ATTRIBUTE = "_weights_origin"
+
+
+@dataclass(frozen=True)
+class WeightsOrigin:
+    """What the header of a weights file states. An attribute is None or empty if the header does not state it.
+
+    Attributes:
+        architecture: name of the network that the weights were saved from.
+        options: options of that network.
+        forward_arguments: arguments that the builder of a user's module specified for its ``forward``.
+        open_ranges: if the input range was guessed, each possible range with its error in pixels.
+        seen_pairs: hashes of the stereo pairs that the weights were fine-tuned on.
+        original_hash: hash of the weights before fine-tuning.
+        original_share: fraction of the original weights in a blend, in [0, 1). A file may contain any value here.
+        shipped: whether these are defended weights that supcore ships.
+        command: the command that wrote the file.
+    """
+
+    architecture: str | None = None
+    options: Mapping[str, Any] | None = None
+    forward_arguments: Mapping[str, Any] | None = None
+    open_ranges: Mapping[str, float] = field(default_factory=dict)
+    seen_pairs: list[str] | None = None
+    original_hash: str | None = None
+    original_share: Any = None
+    shipped: bool = False
+    command: str | None = None
+
+    @classmethod
+    def from_header(cls, header: Mapping[str, Any]) -> "WeightsOrigin":
+        """Select the known entries of a header. Entries of a wrong type are ignored, since anyone may write a file."""
+        entries = {}
+        for attribute in fields(cls):
+            value = header.get(attribute.name)
+            if value is not None and isinstance(value, _TYPES.get(attribute.name, object)):
+                entries[attribute.name] = value
+        return cls(**entries)
+
+    def inherited_header(self) -> dict[str, Any]:
+        """The header entries that remain true if the weights are trained further."""
+        entries = {"seen_pairs": self.seen_pairs, "original_hash": self.original_hash}
+        return {name: value for name, value in entries.items() if value is not None}
+
+
+_TYPES = {"options": Mapping, "forward_arguments": Mapping, "open_ranges": Mapping, "seen_pairs": list, "command": str}
+
+
+@adapted_by("networks.find_earlier_origin")
+def origin_of(network: "nn.Module") -> WeightsOrigin:
+    """The origin of the weights that were last loaded into a module; an empty record if none were loaded."""
+    return WeightsOrigin(**vars(network).get(_ATTRIBUTE, {}))
+
+
+def record_origin(network: "nn.Module", origin: WeightsOrigin, **changes: Any) -> None:
+    """Store an origin on a module, with ``changes`` to its attributes."""
+    # Plain values keep a module that is saved whole readable without this class.
+    vars(network)[_ATTRIBUTE] = dict(vars(replace(origin, **changes)))
