@@ -84,14 +84,15 @@ class Progress:
 
 @contextmanager
 def _counting_passes(network: StereoNetwork, progress: Progress) -> Iterator[None]:
-    """Count every pass through a network within the block, and close the progress at its end."""
+    """Count the passes through a network within the block, except trial calls. Close the progress at the end."""
     estimate = network.estimate
     is_method = "estimate" not in vars(network)
 
     def counted(left: Tensor, right: Tensor, **options: Any) -> list[Tensor]:
         maps = estimate(left, right, **options)
-        work = Work(gradients=len(left)) if left.requires_grad else Work(predictions=len(left))
-        progress.advance(*work)
+        if not network._foreign._is_trial():
+            work = Work(gradients=len(left)) if left.requires_grad else Work(predictions=len(left))
+            progress.advance(*work)
         return maps
 
     # A forward hook would miss `predict`, and a module around the network would hide its class from the attacks.

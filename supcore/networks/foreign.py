@@ -3,6 +3,7 @@
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext
+from contextvars import ContextVar
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
@@ -13,9 +14,12 @@ from torch import Tensor
 from supcore.errors import SupError, sanitized
 from supcore.networks._gpu_limits import sampling_in_parts
 from supcore.networks.backward import image_gradients
+from supcore.running.device import forked_random_state
 
 # How PyTorch's layers say that a feature map has too few cells.
 _TOO_SMALL = re.compile("too small|smaller than|Kernel size can't|more than 1 spatial|greater than 0|Padding size")
+# Not an attribute of a network, since a trial of one network also runs the networks within it.
+_IS_TRIAL = ContextVar("whether a trial call is running", default=False)
 
 
 @dataclass
@@ -40,6 +44,29 @@ class Foreign:
     saved_part: str = ""
     open_ranges: Mapping[str, float] = field(default_factory=dict)
     was_repeated: bool = False
+
+    @staticmethod
+    @contextmanager
+    def _trial(device: torch.device, seed: int | None = None) -> Iterator[None]:
+        """The context for calls that only try a network out, which may happen within any prediction.
+
+        Such calls do not consume the caller's random numbers. Hooks and counters must ignore them by :meth:`_is_trial`.
+
+        Args:
+            device: of the network.
+            seed: of the random numbers within the block; None continues the caller's.
+        """
+        token = _IS_TRIAL.set(True)
+        try:
+            with forked_random_state(device, seed):
+                yield
+        finally:
+            _IS_TRIAL.reset(token)
+
+    @staticmethod
+    def _is_trial() -> bool:
+        """Whether the running call is a :meth:`_trial`, and therefore not part of any measurement."""
+        return _IS_TRIAL.get()
 
     def complete_options(self, network: Any) -> None:
         """Find the conventions of a plain module, which need its weights. Other networks know theirs."""

@@ -25,11 +25,17 @@ class _Complete(Exception):  # noqa: N818
 
 
 class Encoder:
-    """Some submodules of a network that take the left view and then the right one, or a batch of both.
+    """Some submodules of a network that take the left view and then the right one, or both views at once.
+
+    A stage that takes both views returns them as a batch, or as two elements of a tuple, list or dictionary.
 
     Args:
         network: the network.
         stages: the names of the submodules, or the last parts of these names. None takes ``encoder_stages``.
+
+    Attributes:
+        layers: the position of each stage, from 1.
+        problems: for each stage that could not be measured on some pair, the reason.
 
     Raises:
         NotExaminable: it has no stages.
@@ -42,36 +48,45 @@ class Encoder:
             raise NotExaminable("it names no stages; if it is a PyTorch module, name them in studies.features.stages")
         self._network = network
         self._stages = {name: _submodule(network, name) for name in names}
+        self.layers = {name: layer for layer, name in enumerate(names, start=1)}
+        self.problems: dict[str, str] = {}
 
     def features(self, left: Tensor, right: Tensor) -> dict[str, Tensor]:
         """For each stage, the 2×C×h×w features of both views of one pair, without the mean of each channel.
 
+        A stage that does not return such features is moved to :attr:`problems`, and is not measured again.
+
         Raises:
-            NotExaminable: a stage gives no such features.
+            NotExaminable: no stage is left.
         """
         seen: dict[str, list[Tensor]] = {name: [] for name in self._stages}
 
-        def note(name: str, module: nn.Module, inputs: Any, output: Any) -> None:
-            maps = max(_maps_in(output), key=lambda maps: maps[0, 0].numel(), default=None)
-            if maps is not None:
-                seen[name] += maps.to(torch.float32, copy=True).unbind()  # later layers may work in place
+        def note(name: str, module: nn.Module, args: Any, kwargs: Any, output: Any) -> None:
+            if self._network._foreign._is_trial():
+                return
+            for view in _views_in(output, inputs=(args, kwargs)):
+                seen[name].append(view.to(torch.float32, copy=True))  # later layers may work in place
             # A user's code may catch exceptions, or need its end.
             if all(len(views) >= 2 for views in seen.values()) and is_of_library(self._network):
                 raise _Complete
 
         with ExitStack() as hooks, suppress(_Complete):
             for name, module in self._stages.items():
-                hooks.enter_context(module.register_forward_hook(partial(note, name)))
+                hooks.enter_context(module.register_forward_hook(partial(note, name), with_kwargs=True))
             self._network.predict(left, right)
 
         features = {}
         for name, views in seen.items():
             if len(views) < 2 or views[0].shape != views[1].shape:
-                raise NotExaminable(f"{name} does not give features of one size for both views")
-            if views[0].shape[1:] == (1, 1):
-                raise NotExaminable(f"{name} gives one vector for a whole view; leave it out of the stages")
-            maps = torch.stack(views[:2])
-            features[name] = maps - maps.mean(dim=(2, 3), keepdim=True)
+                self.problems[name] = f"{name} does not return feature maps of one size for both views"
+            elif views[0].shape[1:] == (1, 1):
+                self.problems[name] = f"{name} returns one vector for a whole view"
+            else:
+                maps = torch.stack(views[:2])
+                features[name] = maps - maps.mean(dim=(2, 3), keepdim=True)
+        self._stages = {name: self._stages[name] for name in features}
+        if not features:
+            raise NotExaminable("; ".join(self.problems.values()))
         return features
 
     def at_matches(self, maps: Tensor, truth: Tensor) -> tuple[Tensor, Tensor]:
@@ -103,11 +118,34 @@ def correlation(first: Tensor, second: Tensor) -> float:
 
 def _submodule(network: nn.Module, name: str) -> nn.Module:
     modules = dict(network.named_modules(remove_duplicate=False))
-    paths = [path for path in modules if f".{path}".endswith(f".{name}")]
+    # torch.compile inserts a name of its own, which the user may write or leave out.
+    ending = f".{name}".replace("._orig_mod", "")
+    paths = [path for path in modules if f".{path}".replace("._orig_mod", "").endswith(ending)]
     if not paths:
         known = known_names(name, [path for path in modules if path])
         raise SupError(f"config key studies.features.stages: {name}: no submodule of the network; {known}")
     return modules[min(paths, key=lambda path: path.count("."))]
+
+
+def _views_in(output: Any, inputs: Any) -> list[Tensor]:
+    """The C×h×w features of each view in the output of one call of a module."""
+    outputs = _largest_maps(output)
+    if not outputs:
+        return []
+    # Two maps from a single view are something else, such as the state and the context of a recurrent network.
+    has_one_view = sum(len(maps) for maps in _largest_maps(inputs)) == 1
+    if len(outputs) == 2 and len(outputs[0]) == 1 and not has_one_view:
+        return [maps[0] for maps in outputs]
+    return list(outputs[0].unbind())
+
+
+def _largest_maps(values: Any) -> list[Tensor]:
+    """The first N×C×h×w tensor with the most cells among some nested values, and all others of its shape."""
+    candidates = list(_maps_in(values))
+    if not candidates:
+        return []
+    shape = max((maps.shape for maps in candidates), key=lambda shape: shape[2] * shape[3])
+    return [maps for maps in candidates if maps.shape == shape]
 
 
 def _maps_in(output: Any) -> Iterator[Tensor]:

@@ -8,6 +8,7 @@ import pandas as pd
 from matplotlib.figure import Figure
 
 from supcore import reporting
+from supcore.checking.doubts import Doubt, report
 from supcore.evaluation.columns import CLEAN
 from supcore.evaluation.conditions import Condition
 from supcore.evaluation.labels import label, ordered
@@ -32,15 +33,28 @@ class Features(FeaturesPlan, Study):
     def measure(self, target: Target, conditions: Sequence[Condition]) -> pd.DataFrame:
         """Both correlations are cosines, from -1 to 1, after the mean of each channel is removed from each view.
 
-        ``layer`` counts the stages from 1. A network that cannot be examined has a single row, with the ``reason``.
+        ``layer`` counts the stages from 1. A stage that cannot be measured is left out, with a warning. A network
+        without any measured stage has a single row, with the ``reason``.
         """
         try:
             encoder = Encoder(target.network, self.settings.get("stages", {}).get(target.name))
-            rows = list(self._rows(replace(target, batch=1), encoder, conditions))
+            rows = self._rows_of_measurable_stages(replace(target, batch=1), encoder, conditions)
         except NotExaminable as reason:
             row = _row(Condition(CLEAN), image=0, layer=0, stage="", reason=str(reason))
             rows = [row | dict.fromkeys(self.measures) | {"n_valid": 0}]
         return records_table(rows, target, ["size", "epsilon", "seed", "layer", "image"])
+
+    def _rows_of_measurable_stages(
+        self, target: Target, encoder: Encoder, conditions: Sequence[Condition]
+    ) -> list[Row]:
+        """The rows of the stages that could be measured on every pair. Each other stage is reported."""
+        try:
+            rows = list(self._rows(target, encoder, conditions))
+        finally:
+            for problem in encoder.problems.values():
+                key = f"studies.{self.name}.stages.{target.name}"
+                report(Doubt(f"network {target.name}: stage {problem}, so it is not measured; change {key}"))
+        return [row for row in rows if row["stage"] not in encoder.problems]
 
     def _rows(self, target: Target, encoder: Encoder, conditions: Sequence[Condition]) -> Iterator[Row]:
         for batch in target.batches():
@@ -48,8 +62,8 @@ class Features(FeaturesPlan, Study):
             count = int(valid_pixels(batch.truth).sum())
             for condition in conditions:
                 features = encoder.features(*condition.perturb(batch)) if condition.perturb else clean
-                for layer, (stage, maps) in enumerate(features.items(), start=1):
-                    row = _row(condition, image=batch.images[0], layer=layer, stage=stage, reason="")
+                for stage, maps in features.items():
+                    row = _row(condition, image=batch.images[0], layer=encoder.layers[stage], stage=stage, reason="")
                     row["between_views"] = correlation(*encoder.at_matches(maps, batch.truth)) if count else None
                     row["with_clean"] = correlation(maps, clean[stage]) if count else None
                     yield row | {"n_valid": count}

@@ -8,7 +8,7 @@ from statistics import fmean
 
 import pandas as pd
 from matplotlib.figure import Figure
-from torch import Tensor, nn
+from torch import Tensor
 
 from supcore import reporting
 from supcore.evaluation.columns import CLEAN
@@ -17,6 +17,7 @@ from supcore.evaluation.labels import label, ordered
 from supcore.evaluation.predictions import Target, predict_attacked
 from supcore.evaluation.records import image_errors, metrics_of, records_table
 from supcore.evaluation.study_job import StudyJob
+from supcore.networks import StereoNetwork
 from supcore.networks.layers.blocks import DeformableConvolution
 from supcore.networks.layers.deformed import Deformed
 from supcore.studies.base import Study
@@ -88,12 +89,14 @@ class Offsets(OffsetsPlan, Study):
 
 
 @contextmanager
-def _recorded_offsets(network: nn.Module) -> Iterator[dict[int, list[float]]]:
+def _recorded_offsets(network: StereoNetwork) -> Iterator[dict[int, list[float]]]:
     """Note the mean length of the offsets whenever a deformable convolution runs, by its number in the network."""
     layers = [module for module in network.modules() if isinstance(module, DeformableConvolution | Deformed)]
     lengths: dict[int, list[float]] = defaultdict(list)
 
     def note(layer: DeformableConvolution | Deformed, inputs: tuple[Tensor]) -> None:
+        if network._foreign._is_trial():
+            return
         offsets = layer._offsets_and_logits(inputs[0])[0].unflatten(1, (-1, 2))  # pairs (dy, dx)
         lengths[1 + layers.index(layer)].append(float(offsets.float().norm(dim=2).mean()))
 

@@ -21,7 +21,6 @@ from supcore.networks.acceleration.plain_layout import Convolutions
 from supcore.networks.base import StereoNetwork
 from supcore.networks.fast.compiled_convolution import kernels_apply
 from supcore.ops.convolution_kernels import VARIABLE
-from supcore.running.device import forked_random_state
 
 logger = logging.getLogger(__name__)
 
@@ -108,11 +107,12 @@ class _Trial(NamedTuple):
     def run(self, context: AbstractContextManager[Any]) -> _Outcome:
         views = [view.detach().clone().requires_grad_(self.needs_gradient) for view in (self.left, self.right)]
         started = time.process_time()
-        with forked_random_state(self.left.device), context:
-            maps = self.network.estimate(*(view.clone() for view in views), **copy.deepcopy(self.options))
-        values = torch.cat([disparity.flatten() for disparity in maps])
-        gradient = torch.zeros(1)
-        if self.needs_gradient:
-            parts = self.network._foreign.gradients(self.network, values.mean(), views)
-            gradient = torch.cat([torch.zeros_like(self.left) if part is None else part for part in parts])
+        with self.network._foreign._trial(self.left.device):
+            with context:
+                maps = self.network.estimate(*(view.clone() for view in views), **copy.deepcopy(self.options))
+            values = torch.cat([disparity.flatten() for disparity in maps])
+            gradient = torch.zeros(1)
+            if self.needs_gradient:
+                parts = self.network._foreign.gradients(self.network, values.mean(), views)
+                gradient = torch.cat([torch.zeros_like(self.left) if part is None else part for part in parts])
         return _Outcome(values.detach(), gradient, time.process_time() - started)

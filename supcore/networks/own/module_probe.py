@@ -15,13 +15,13 @@ from supcore.checking.doubts import Doubt, report
 from supcore.errors import SupError, lack_of_memory, sanitized
 from supcore.networks.backward import operations
 from supcore.networks.base import StereoNetwork, stated
+from supcore.networks.foreign import Foreign
 from supcore.networks.modes import evaluation_mode
 from supcore.networks.output_checks import network_name
 from supcore.networks.own.surroundings import place_of
 from supcore.networks.probe.conventions import RANGES, Feeding, Reading
 from supcore.networks.probe.inputs import FREE_SIZE, Input
 from supcore.networks.probe.probing import MOST_ERROR, RIVAL, SAME_OUTPUT, UNRELATED_ERROR, KnownPair, known_pairs
-from supcore.running.device import forked_random_state
 
 logger = logging.getLogger(__name__)
 
@@ -70,7 +70,7 @@ class ProbedCode:
 
     def _call(self, tensors: Sequence[Tensor]) -> list[Tensor]:
         try:
-            with forked_random_state(self._device, seed=0):
+            with Foreign._trial(self._device, seed=0):
                 return list(tensors_in(self._function(*(view.to(self._device).clone() for view in tensors))))
         except Exception as error:  # of any class, in a user's code
             if type(error) is SupError or lack_of_memory(error):

@@ -1,9 +1,17 @@
 """The settings, jobs and figures of the study of features."""
 
+from collections.abc import Mapping
+from typing import Any
+
 from supcore.checking.options import check_names
+from supcore.networks.registry import is_own
 from supcore.studies.plans._under_own_sups import SOURCES, UnderOwnSups
 from supcore.studies.plans.base import COMMON_KEYS
 from supcore.workflow.planning.plan import Plan
+
+# Raise this number if the features of users' modules are measured differently. Only their jobs then run again.
+_VERSION_FOR_MODULES = 2
+_MODULES = "_modules"  # the entry of the settings that lists these networks; not a key of the configuration
 
 
 class FeaturesPlan(UnderOwnSups):
@@ -23,6 +31,25 @@ class FeaturesPlan(UnderOwnSups):
         "Correlation of features by the stage of the encoder: between the two views at the points that ground truth "
         "matches, and with the features of clean images. Bands are 95 % intervals over images."
     )
+
+    @classmethod
+    def settings_in(cls, name: str, plan: Plan) -> Mapping[str, Any] | None:
+        """The study's settings, and the names of the networks that are a user's code, if there are any."""
+        settings = super().settings_in(name, plan)
+        if settings is None:
+            return None
+        chosen = [network for network in plan.networks if network in settings.get("networks", plan.networks)]
+        modules = [network for network in chosen if is_own(plan.architecture(network))]
+        if not modules:
+            return settings
+        return {**settings, _MODULES: modules}
+
+    def job_settings(self, network: str) -> dict[str, Any]:
+        """The settings of one job. That of a user's module includes the version of the measurement."""
+        settings = super().job_settings(network)
+        if network in settings.pop(_MODULES, []):
+            settings["version"] = _VERSION_FOR_MODULES
+        return settings
 
     def check(self, plan: Plan) -> None:
         """Check that the networks with stages exist."""

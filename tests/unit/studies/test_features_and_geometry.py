@@ -6,6 +6,7 @@ import pytest
 import torch
 from torch import nn
 
+from supcore.checking.doubts import noting_doubts
 from supcore.data.dataset import StereoPair
 from supcore.errors import SupError
 from supcore.evaluation.conditions import Condition
@@ -18,7 +19,9 @@ from supcore.reporting.tabular.stored_tables import read_csv
 from supcore.reproduction.published import load_published
 from supcore.studies import make_study
 from supcore.studies._encoders import Encoder
-from tests.configurations import REPOSITORY
+from supcore.workflow.planning.planned_studies import PlannedStudies
+from tests.configurations import REPOSITORY, merged, planned
+from tests.unit.networks.own.plain import as_users_module
 from tests.unit.networks.small import SMALL, random_pair, sides, untrained
 
 CLEAN = Condition("none")
@@ -85,6 +88,81 @@ def test_a_network_that_cannot_be_examined_gets_a_line_with_the_reason(tmp_path,
     assert (len(table), reason in table["reason"].item(), reason in cells["reason"].item()) == (1, True, True)
     with pytest.raises(SupError, match="stages: encodr: no submodule"):
         features(Brightness(), [CLEAN], ["encodr"])
+
+
+class Joint(nn.Module):
+    """An encoder that takes both views at once, as RAFT's does, and packs their features in some way."""
+
+    def __init__(self, pack):
+        super().__init__()
+        self.pack = pack
+        self.layer = nn.Identity()
+
+    def forward(self, views):
+        return self.pack(*self.layer(torch.cat(views)).chunk(2))
+
+
+class Context(nn.Module):
+    def forward(self, image):
+        return image.tanh(), image.relu()
+
+
+class Recurrent(nn.Module):
+    """A plain module with the parts of RAFT that matter for the study."""
+
+    def __init__(self, pack=lambda *views: views):
+        super().__init__()
+        self.encoder = Joint(pack)
+        self.context = Context()
+        self.shared = Context()
+
+    def forward(self, left, right):
+        self.encoder(views=[left, right])
+        self.shared(left)
+        self.shared(right)
+        return 100 * self.context(left)[1][:, :1]
+
+
+@pytest.mark.parametrize(
+    "pack",
+    [
+        lambda left, right: (left, right),
+        lambda left, right: {"left": left, "right": right},
+        lambda left, right: [[view[..., ::2, ::2], view] for view in (left, right)],
+    ],
+    ids=["tuple", "dictionary", "pyramids"],
+)
+def test_the_first_pair_of_a_users_module_is_measured_and_not_the_trial_call(pack):
+    same = Condition("mine", "tile8", "0.02", "0", lambda batch: (batch.left, batch.right))
+    inverted = Condition("mine", "tile8", "0.02", "1", lambda batch: (batch.left, 1 - batch.right))
+    _, records = features(as_users_module(Recurrent(pack)), [same, inverted], ["encoder.layer", "encoder", "shared"])
+    assert records["between_views"].tolist() == pytest.approx(3 * [1] + 3 * [-1], abs=0.03)
+    assert records["with_clean"].tolist()[:3] == pytest.approx([1, 1, 1])
+
+
+def test_a_stage_that_cannot_be_measured_gets_a_warning_and_the_others_stay(tmp_path):
+    with noting_doubts() as warnings:
+        study, records = features(as_users_module(Recurrent()), [CLEAN], ["encoder.layer", "context", "encoder"])
+    table, _ = printed_and_drawn(study, records, tmp_path)
+    assert dict(zip(table["layer"], table["stage"], strict=True)) == {1: "encoder.layer", 3: "encoder"}
+    assert [text.partition(" does not")[0] for text in warnings] == ["network mine: stage context"]
+
+
+def test_stages_are_named_without_the_wrapper_of_torch_compile():
+    module = Recurrent()
+    module.encoder = nn.ModuleDict({"_orig_mod": module.encoder})
+    assert Encoder(as_users_module(module), ["encoder.layer"]).layers == {"encoder.layer": 1}
+
+
+def test_only_the_jobs_of_users_modules_have_other_settings_than_in_release_0_9():
+    mine = {"architecture": "examples.foreign_network:build", "weights": {"demo": {"bundled": "mine.pth"}}}
+    stages = {"mine": ["encoder"], "aanet": ["fpn"]}
+    studies = {"features": {"stages": stages}, "geometry": {}}
+    plans = PlannedStudies(planned(merged(["config/config.yaml"], networks={"mine": mine}, studies=studies))).by_name
+    assert plans["features"].job_settings("mine") == {"stages": {"mine": ["encoder"]}, "version": 2}
+    assert plans["features"].job_settings("aanet") == {"stages": {"aanet": ["fpn"]}}
+    assert plans["features"].job_settings("psmnet") == {}
+    assert plans["geometry"].job_settings("mine") == plans["geometry"].job_settings("psmnet")
 
 
 @pytest.mark.parametrize(
