@@ -67,7 +67,9 @@ class StepProgress:
         self._interval = interval
         self._bar = tqdm(total=total, desc=description, unit=unit, disable=None)
         self._pace = Pace(seconds, clock)
-        self._earlier_steps: int | None = None  # of an interrupted run; unknown before the first call
+        self._clock = clock
+        self._earlier_steps = 0  # of an interrupted run; known after the first call
+        self._first_report: tuple[int, float] | None = None  # its step and its time
 
     def begin(self) -> None:
         """Count the time from now on, since what came before the first step says nothing of their rate."""
@@ -76,22 +78,41 @@ class StepProgress:
 
     def __call__(self, step: int, note: str = "") -> None:
         """Report that ``step`` steps are done; a note is logged at once."""
-        if self._earlier_steps is None:
+        if self._first_report is None:
+            self._first_report = (step, self._clock())
             # The last call comes early if the interval does not divide the total.
             recent_steps = (step - 1) % self._interval + 1 if step == self._total else self._interval
             self._earlier_steps = max(step - recent_steps, 0)
             if self._earlier_steps > 0:
                 self._log(f"resuming from step {self._earlier_steps}")
+            # The bar, too, measures its rate from here on.
+            self._bar.reset()
+            self._bar.initial = self._bar.n = self._bar.last_print_n = step
+            self._bar.refresh()
         self._bar.update(step - self._bar.n)
 
         if self._pace.takes_line(is_urgent=bool(note) or step == self._total):
-            line = self._line(step, self._pace.rate(step - self._earlier_steps))
+            line = self._line(step, self._rate(step, *self._first_report))
             self._log(f"{line}: {note}" if note else line)
         if step == self._total:
             self._bar.close()
 
-    def _line(self, step: int, rate: float) -> str:
-        """The line of a step, at this rate in steps per second."""
+    def _rate(self, step: int, first_step: int, first_time: float) -> float | None:
+        """Steps per second since the first report; None if only one step is done, and more will follow.
+
+        The first step is not typical: it also compiles kernels, and includes the trial calls of a user's module.
+        """
+        seconds = self._clock() - first_time
+        if step > first_step and seconds > 0:
+            return (step - first_step) / seconds
+        if step - self._earlier_steps == 1 and step < self._total:
+            return None
+        return self._pace.rate(step - self._earlier_steps)
+
+    def _line(self, step: int, rate: float | None) -> str:
+        """The line of a step, with the rate in steps per second if that is known."""
+        if rate is None:
+            return f"{self._unit} {step} of {self._total}"
         speed = f"{rate:.2f} {self._unit}s/s" if rate >= 1 else f"{1 / rate:.1f} s/{self._unit}"
         if step == self._total:
             return f"{self._unit} {step} of {self._total} ({speed})"

@@ -230,6 +230,11 @@ def test_lines_come_at_intervals_and_at_the_end():
     ]
 
 
+def test_a_slow_first_step_does_not_count_for_the_rate():
+    steps = [(58.0 + 2 * step, step) for step in range(1, 7)]
+    assert lines(steps, 100, seconds=10) == ["step 1 of 100", "step 6 of 100 (2.0 s/step, 03:08 left)"]
+
+
 def test_a_note_is_logged_at_once():
     assert lines([(0.25, 1), (0.5, 2, "loss 3")], 4) == ["step 2 of 4 (4.00 steps/s, 00:00 left): loss 3"]
 
