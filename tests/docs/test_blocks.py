@@ -1,15 +1,17 @@
 """The Python and YAML of the documentation works as written, page by page in the order of its blocks."""
 
+import importlib
 import shutil
 import sys
 from pathlib import Path
 
 import pytest
+import torch
 import yaml
 
 from supcore.download.registry import load_registry
 from supcore.evaluation import labels
-from supcore.networks import build_network, save_weights
+from supcore.networks import build_network, load_pretrained, save_weights
 from supcore.reporting.plots import style
 from tests.configurations import REPOSITORY, merged, planned
 from tests.docs.blocks import blocks
@@ -17,6 +19,24 @@ from tests.unit.cli.command import write_short_transfer_table
 
 BLOCKS = blocks("python", "yaml")
 PAGES = sorted({block.page for block in BLOCKS if not block.skipped})
+# The authors' code for the examples of own-network.md. Its disparity is its only weight.
+AUTHORS_MODEL = """
+import torch
+
+
+class PairModel(torch.nn.Module):
+    def __init__(self):
+        super().__init__()
+        self.disparity = torch.nn.Parameter(torch.ones(()))
+
+    def forward(self, left, right, iters, test_mode=False):
+        return self.disparity.expand_as(left[:, :1])
+
+
+class StereoModel(PairModel):
+    def forward(self, batch):
+        return {"disp_pred": super().forward(batch["left"], batch["right"], iters=1)}
+"""
 
 
 @pytest.fixture(autouse=True)
@@ -48,6 +68,7 @@ def network_of_ones_own():
     package.mkdir()
     (package / "__init__.py").touch()
     (package / "my_module.py").write_text(source)
+    (package / "model.py").write_text(AUTHORS_MODEL)
     save_weights(build_network("my_package.my_module:MyNetwork", max_disparity=192), "weights.safetensors")
 
 
@@ -71,6 +92,22 @@ def test_blocks_of_a_page_work(page):
             except Exception as error:
                 error.add_note(f"in {block}")
                 raise
+
+
+@pytest.mark.parametrize("marker", ["disp_pred", "weights_only=False"])
+def test_the_build_functions_of_the_manual_load_the_authors_files(marker, tmp_path):
+    network_of_ones_own()
+    (block,) = [block for block in BLOCKS if block.page == "docs/how-to/own-network.md" and marker in block.code]
+    Path("mine.py").write_text(block.code)
+    trained = importlib.import_module("my_package.model").PairModel()
+    trained.disparity.data.fill_(7)
+    Path("weights").mkdir()
+    torch.save(trained, "weights/model_best_bp2_serialize.pth")
+    torch.save(trained.state_dict(), "checkpoint.pth")
+
+    weights = ["checkpoint.pth"] if marker == "disp_pred" else []
+    network = load_pretrained(f"{tmp_path}/mine.py:build", *weights, output=0, factor=1, padding_unit=1)
+    assert network.predict(*torch.rand(2, 1, 3, 16, 32)).unique().tolist() == [7]
 
 
 def run(block, names):
