@@ -3,8 +3,8 @@
 from pathlib import Path
 
 from supcore.download import load_registry, obtain_checkpoint
+from supcore.networks._spec.architecture import Architecture
 from supcore.networks.loading.students import obtain_weights
-from supcore.networks.registry import is_onnx_file
 from supcore.workflow.jobs.job import job
 
 with job(snakemake):
@@ -12,7 +12,7 @@ with job(snakemake):
     checkpoint = load_registry(places["registry"]).entry(places["architecture"], places["entry"])
     destination = Path(snakemake.output[0])
     downloads = Path(places["downloads"])
-    if is_onnx_file(places["architecture"]):
+    if Architecture(places["architecture"]).is_onnx:
         obtain_checkpoint(checkpoint, destination, downloads=downloads)
     else:
         obtain_weights(checkpoint, destination, downloads)

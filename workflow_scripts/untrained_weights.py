@@ -1,18 +1,19 @@
 """Store the weights that a network starts with, seeded; none for one without parameters."""
 
 from supcore.networks import save_weights
+from supcore.networks._spec.loader import load
+from supcore.networks._spec.resolution import configured_spec
 from supcore.running.device import seed_everything
 from supcore.running.seeding import derived_seed
 from supcore.workflow.jobs.device import probing_device
 from supcore.workflow.jobs.job import job
-from supcore.workflow.jobs.networks import new_network
 
 with job(snakemake) as running:
     params = snakemake.params
     device = probing_device(snakemake)
     wildcards = snakemake.wildcards
     seed_everything(derived_seed(params.seed, wildcards.network, wildcards.weights))
-    network = new_network(params.network, device)
+    network = load(configured_spec(params.network, snakemake.config, wildcards.network, wildcards.weights), device)
     save_weights(network, snakemake.output.weights)
     count = sum(parameter.numel() for parameter in network.parameters())
     running.log.info("%s: %d parameters", params.network["architecture"], count)

@@ -9,7 +9,8 @@ import torch
 from torch import Tensor, nn
 
 from supcore.errors import NotFiniteError, SupError
-from supcore.networks import NETWORKS, StereoNetwork, StereoOutput, masked_smooth_l1
+from supcore.networks import StereoNetwork, StereoOutput, masked_smooth_l1
+from supcore.networks._spec.architecture import Architecture
 from supcore.networks.fast.saved_tensors import MemorySavingBackward
 from supcore.networks.modes import evaluation_mode
 
@@ -130,7 +131,7 @@ def frozen(*networks: StereoNetwork, pixels: int = 0) -> Iterator[None]:
     for parameter in trainable:
         parameter.requires_grad_(False)
 
-    are_ours = all(network.architecture in NETWORKS for network in networks)
+    are_ours = all(Architecture.of(network).is_built_in for network in networks)
     saves_memory = are_ours and pixels >= _MANY_PIXELS
     try:
         backward = MemorySavingBackward() if saves_memory else nullcontext()

@@ -12,8 +12,8 @@ from supcore.benchmark.checks import predict
 from supcore.benchmark.pairs import image_size_of
 from supcore.data.dataset import StereoPair, stack_pairs
 from supcore.errors import SupError, lack_of_memory
-from supcore.networks import NETWORKS, StereoNetwork
-from supcore.networks.registry import is_onnx_file
+from supcore.networks import StereoNetwork
+from supcore.networks._spec.architecture import Architecture
 
 ON_CPU = 4  # for the smallest networks; the others gain nothing from more than one pair
 MOST_PIXELS_ON_CPU = 100_000  # of one view; batches of larger ones leave the cache
@@ -78,7 +78,7 @@ def _is_too_large(error: RuntimeError) -> bool:
 
 def _has_onnx_file(network: StereoNetwork) -> bool:
     """Such a file runs on the CPU, whatever the device. There, a batch that exhausts the memory ends the process."""
-    return any(isinstance(part, StereoNetwork) and is_onnx_file(part.architecture or "") for part in network.modules())
+    return any(isinstance(part, StereoNetwork) and Architecture.of(part).is_onnx for part in network.modules())
 
 
 class _Sizes(TorchFunctionMode):
@@ -105,7 +105,7 @@ def _largest_tensor(network: StereoNetwork, pair: StereoPair) -> int:
 
 def _keeps_pairs_apart(network: StereoNetwork, pairs: Sequence[StereoPair]) -> bool:
     """Whether a pair gets the same disparities in a batch as alone. Batch statistics and random numbers prevent it."""
-    if network.architecture in NETWORKS:
+    if Architecture.of(network).is_built_in:
         return not network.takes_generator
     left, right = stack_pairs([pairs[0], pairs[len(pairs) - 1]]).views(network.device)
     alone = predict(network, left[1:], right[1:])

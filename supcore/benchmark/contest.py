@@ -27,7 +27,8 @@ from supcore.benchmark.run import Run
 from supcore.compact_sups import Wave, packed
 from supcore.evaluation.records import evaluate
 from supcore.metrics import valid_pixels
-from supcore.networks import NETWORKS, StereoNetwork
+from supcore.networks import StereoNetwork
+from supcore.networks._spec.architecture import Architecture
 from supcore.networks.acceleration import networks_of_library
 from supcore.running.seeding import numpy_generator
 
@@ -203,7 +204,7 @@ class Contest:
         tested = [part.architecture for part in networks_of_library(self._network)]
         # The workflow writes a name of its configuration, where a user's own code may be called psmnet, too.
         architecture = str(header.get("network", header.get("source") if tested else None))
-        return architecture in NETWORKS and architecture not in tested
+        return Architecture(architecture).is_built_in and architecture not in tested
 
     def is_own(self, entry: Entry) -> bool:
         """Whether a perturbation was optimized on the tested weights, by the hash in its header."""

@@ -6,6 +6,7 @@ from pathlib import PurePath
 from supcore.benchmark.result import Row
 from supcore.evaluation.labels import network_label
 from supcore.evaluation.miniatures import stored_miniature
+from supcore.networks._spec.architecture import Architecture
 
 # The matchers of stored results that are no networks of the library.
 _NAMES = {"hitnet.onnx": "HITNet", "hitnet_int8.onnx": "HITNet int8", "SemiGlobalMatching": "SGM"}
@@ -27,12 +28,13 @@ def matcher_name(row: Row) -> str:
         'GwcNet/mine.py:build'
     """
     target, _ = split_target(row)
-    _, is_class, name = target.rpartition(":")
+    architecture = Architecture(target)
+    name = architecture.builder
     if name in _NAMES:
         name = _NAMES[name]
-    elif is_class:
-        name = name_of_code(target)
-    elif not name.endswith(".onnx"):
+    elif architecture.is_imported:
+        name = architecture.code_name
+    elif not architecture.is_onnx:
         name = network_label(name, stored_miniature(name, row.get("options")))
     if row.get("trainings") or row.get("shipped"):
         return f"{name}, {row['recipe']}"
@@ -51,10 +53,7 @@ def retraining(row: Row) -> str:
 
 def name_of_code(target: str) -> str:
     """The name of a user's class. That of a function, such as ``build``, says nothing without its file and folder."""
-    place, _, name = target.rpartition(":")
-    if not (name.islower() and place.endswith(".py")):
-        return name
-    return f"{PurePath(*PurePath(place).parts[-2:]).as_posix()}:{name}"
+    return Architecture(target).code_name
 
 
 def distinct_name(row: Row, rows: Sequence[Row]) -> str:

@@ -41,9 +41,9 @@ from supcore.evaluation.disparity_range import check_range
 from supcore.evaluation.guessed_range import choose_range, cost_of_guess
 from supcore.evaluation.predictions import judge_matcher
 from supcore.networks import StereoNetwork
+from supcore.networks._spec.architecture import Architecture
 from supcore.networks._spec.origin import WeightsOrigin, origin_of
 from supcore.networks.base import precision_of, stated
-from supcore.networks.registry import is_onnx_file
 from supcore.running.device import forked_random_state, seed_everything
 from supcore.running.resume import OWN_CODE_KEY, network_identity
 from supcore.running.stage_versions import versions_of
@@ -228,7 +228,7 @@ def _description(network: StereoNetwork, identity: dict[str, Any], name: str, we
 def weights_hash(network: StereoNetwork) -> str:
     """The 16 digits by which results and perturbations name the weights of a network."""
     identity = network_identity(network)
-    is_file = is_onnx_file(network.architecture or "")  # which has its weights in itself
+    is_file = Architecture.of(network).is_onnx  # which has its weights in itself
     return str(identity["options"]["sha256"] if is_file else identity["weights"])[:16]
 
 

@@ -34,6 +34,7 @@ from supcore.cli.common.row_commands import add_commands, training_command
 from supcore.cli.common.streams import counted, is_streaming, log_line, say_written
 from supcore.cli.common.terminal import terminal_width
 from supcore.errors import SupError
+from supcore.networks._spec.architecture import Architecture
 
 if TYPE_CHECKING:
     from supcore.benchmark.result import Row
@@ -119,7 +120,6 @@ def benchmark(
     from supcore.evaluation.predictions import judge_matcher
     from supcore.files import check_output, write_json
     from supcore.networks.base import stated
-    from supcore.networks.registry import is_onnx_file
 
     named = take_pair_options(network_arguments)
     check_benchmark_pairs(named, open_data)
@@ -176,7 +176,7 @@ def benchmark(
             verdict = test(model, pairs, name=name, weights=weights, progress=say, checkpoint=checkpoint, log=say)
         if doubts or doubts_of_pairs:
             verdict["doubts"] = [*doubts, *doubts_of_pairs, *verdict.get("doubts", [])]
-        if weights and is_onnx_file(network):  # the path of a download is another on every machine
+        if weights and Architecture(network).is_onnx:  # the path of a download is another on every machine
             verdict["options"]["path"] = network
         made_by = training_command(model, weights)
         if made_by:

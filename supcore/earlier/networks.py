@@ -36,7 +36,7 @@ def find_earlier_entry(todays: Callable[..., "WeightsEntry"], registry: "Registr
 
 
 def read_earlier_network(todays: Callable[[str, Path], tuple[str, Any]], name: str, path: Path) -> tuple[str, Any]:
-    """Adapts the function by which ``load_pretrained`` reads what a file of weights says about its network."""
+    """Adapts the function that reads what a weights file states about its network."""
     name, options = todays(name, path)
     if str(name).startswith(ZOO) and isinstance(options, dict):
         return todays_options(name, options)

@@ -6,12 +6,12 @@ from collections.abc import Sequence
 from supcore.checking.doubts import Doubt, report
 from supcore.data.dataset import StereoDataset, StereoPair
 from supcore.networks import StereoNetwork
+from supcore.networks._spec.architecture import Architecture
 from supcore.networks.base import stated
 
 MOST_PAIRS = 50  # that are looked at, spread over all
 # Of the known pixels of a pair. Stray values of a laser scanner stay below it, and an object near the camera does not.
 LARGEST_SHARE = 0.01
-_CHANNELS_ARE_DISPARITIES = ("aanet", "aanet_plus")  # so their weights fit one `max_disparity` only
 
 
 def disparity_limit(network: StereoNetwork) -> float:
@@ -29,7 +29,7 @@ def range_remedy(network: StereoNetwork) -> str:
         return "raise its option max_disparity"
     if learned < math.inf and learned <= _searched(network):
         return "make the images smaller, since its weights have learned no larger disparities"
-    if network.architecture in _CHANNELS_ARE_DISPARITIES:
+    if Architecture.of(network).has_fixed_range:
         return "make the images smaller, since its weights fit no other max_disparity"
     bound = f" up to {learned:g}" if learned < math.inf else ""
     return f"raise its option max_disparity{bound}, or make the images smaller"

@@ -7,7 +7,8 @@ from typing import Any
 
 from supcore.evaluation.columns import CLEAN, NOISE, REFERENCES
 from supcore.evaluation.miniatures import Miniature, stored_miniature
-from supcore.imports import is_import_path
+from supcore.networks._spec.architecture import Architecture
+from supcore.networks.registry import NETWORKS
 from supcore.sup_names import epsilon_text
 
 _DATASETS = {
@@ -22,27 +23,7 @@ _DATASETS = {
 }
 # The networks in the paper's order, then newer ones, then data sets. Their variants keep these names: see `label`.
 _NAMES = {
-    "psmnet": "PSMNet",
-    "psmnet_deform6": "PSMNet +6 DC",
-    "psmnet_deform25": "PSMNet +25 DC",
-    "psmnet_deform25_patchmatch": "PSMNet +25 DC, PM",
-    "deeppruner": "DeepPruner",
-    "deeppruner_fast": "DeepPruner fast",
-    "aanet": "AANet",
-    "aanet_plus": "AANet+",
-    "gwcnet_g": "GwcNet-g",
-    "gwcnet_gc": "GwcNet-gc",
-    "raft_stereo": "RAFT-Stereo",
-    "raft_stereo_realtime": "RAFT-Stereo real-time",
-    "raft_stereo_rvc": "iRaftStereo_RVC",
-    "igev_stereo": "IGEV-Stereo",
-    "mccnn": "MC-CNN",
-    "mccnn_sgm": "MC-CNN, SGM",
-    "anynet": "AnyNet",
-    "rtstereonet": "RTStereoNet",
-    "raft_small": "RAFT small",
-    "nvresnet2d": "ResNet-18 2D",
-    "nvtiny": "NVTiny",
+    **{name: Architecture(name).label or name for name in NETWORKS},
     "hitnet": "HITNet",
     "hitnet_int8": "HITNet int8",
     **_DATASETS,
@@ -129,9 +110,9 @@ def published_label(name: str) -> str:
     networks = attacked_by(name)
     if len(networks) > 1:
         return _label_of_ensemble(name, networks)
-    if is_import_path(name):
-        _, _, attribute = name.partition(":")
-        return _label_of_variant(attribute.lower())
+    architecture = Architecture(name)
+    if architecture.is_imported:
+        return _label_of_variant(architecture.builder.lower())
     return _label_of_variant(name)
 
 

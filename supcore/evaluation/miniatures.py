@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Literal
 
+from supcore.networks._spec.architecture import Architecture
 from supcore.networks.registry import NETWORKS, own_options
 
 # The options that decide which layers a network has. Others, such as the range of disparities or the number of
@@ -59,7 +60,7 @@ def find_miniature(architecture: str, options: Mapping[str, Any]) -> Miniature |
         >>> find_miniature("psmnet", {"max_disparity": 96}) is None
         True
     """
-    if architecture not in NETWORKS:
+    if not Architecture(architecture).is_built_in:
         return None
     entry = NETWORKS[architecture]
     defaults = vars(own_options(entry)(**entry.defaults))

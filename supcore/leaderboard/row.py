@@ -13,6 +13,7 @@ from supcore.errors import sanitized
 from supcore.leaderboard.whole_scenes import (
     cost_caveat,
 )
+from supcore.networks._spec.architecture import Architecture
 from supcore.reporting.statistics.intervals import FEWEST_IMAGES
 
 # The errors beside the worst one, with their printed headings. In files, the error under stripes is called `waves`.
@@ -155,13 +156,13 @@ def _is_other_run(first: Row, second: Row) -> bool:
 
 def without_path(row: Row) -> str:
     """The name of a network without the path of its file, if the row has a hash of that file."""
-    target = str(row["target"])
+    architecture = Architecture(str(row["target"]))
     options = row.get("options")
-    if target.lower().endswith(".onnx") and isinstance(options, dict) and options.get("sha256"):
+    if architecture.is_onnx and isinstance(options, dict) and options.get("sha256"):
         return ".onnx"
-    if ".py:" in target and row.get("code_hash"):
-        return f".py:{target.rpartition(':')[2]}"
-    return target
+    if architecture.is_in_source_file and row.get("code_hash"):
+        return f".py:{architecture.builder}"
+    return architecture.name
 
 
 def _merged(rows: Sequence[Row]) -> Row:

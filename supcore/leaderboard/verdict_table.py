@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 import pandas as pd
 
-from supcore.benchmark.network_names import distinct_name, matcher_name, name_of_code, retraining
+from supcore.benchmark.network_names import distinct_name, matcher_name, retraining
 from supcore.benchmark.version import PROTOCOLS, stored_table
 from supcore.evaluation.labels import network_label
 from supcore.evaluation.miniatures import stored_miniature
@@ -30,7 +30,7 @@ from supcore.leaderboard.whole_scenes import (
     _KEYS,
     _have_whole_scenes,
 )
-from supcore.networks.registry import is_onnx_file
+from supcore.networks._spec.architecture import Architecture
 
 # Stored rows: the demo's networks on street scenes, and released ones on KITTI and on the open data sets.
 # A new version of the benchmark needs new ones; reference_results/README.md has the commands.
@@ -123,10 +123,11 @@ def is_lower_bound(row: Row) -> bool:
 
 def _name(row: Row) -> str:
     """The printed name of a network; for one from outside the library, the name of its class, or its path."""
-    if is_onnx_file(row["target"]):
-        return str(row["target"])
-    if ":" in row["target"]:
-        return name_of_code(row["target"])
+    architecture = Architecture(row["target"])
+    if architecture.is_onnx:
+        return architecture.name
+    if architecture.is_imported:
+        return architecture.code_name
     # Scripts take the words of a row by their places. So a later column says what is a miniature, not the name.
     miniature = stored_miniature(row["target"], row.get("options"))
     name = network_label(row["target"], miniature)

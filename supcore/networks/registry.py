@@ -16,6 +16,24 @@ from supcore.imports.own_sources import located
 
 
 @dataclass(frozen=True)
+class _Traits:
+    """Facts about an architecture that are needed without building it.
+
+    Attributes:
+        label: its name in tables and figures.
+        relative_time: the estimated time of a prediction as a multiple of PSMNet's. It only orders jobs, and a
+            measurement in ``resources/cpu_times.csv`` takes precedence. Without either, the network counts as slow.
+        deforms: whether it uses deformable convolutions with its default options.
+        has_fixed_range: whether the shapes of its weights depend on ``max_disparity``.
+    """
+
+    label: str | None = None
+    relative_time: float | None = None
+    deforms: bool = False
+    has_fixed_range: bool = False
+
+
+@dataclass(frozen=True)
 class NetworkEntry:
     """Where a network is; its module is imported when the network is built.
 
@@ -29,6 +47,7 @@ class NetworkEntry:
     module: str
     network: str
     defaults: Mapping[str, Any] = field(default_factory=dict)
+    _traits: _Traits = field(default=_Traits(), repr=False, compare=False)
 
 
 @dataclass(frozen=True)
@@ -36,35 +55,42 @@ class NoOptions:
     """Stands for the options of a network from outside the library that has none."""
 
 
-_PSMNET = ("supcore.networks.architectures.psmnet", "PSMNet")
-_DEEPPRUNER = ("supcore.networks.architectures.deeppruner", "DeepPruner")
-_GWCNET = ("supcore.networks.architectures.gwcnet", "GwcNet")
-_RAFT_STEREO = ("supcore.networks.architectures.raft", "RAFTStereo")
-_MCCNN = ("supcore.networks.architectures.mccnn", "MCCNN")
+def _entry(place: str, label: str, defaults: Mapping[str, Any] | None = None, **traits: Any) -> NetworkEntry:
+    """The entry of a built-in network, whose class is at ``file.Class`` in ``architectures/``."""
+    file, _, network = place.partition(".")
+    return NetworkEntry(f"supcore.networks.architectures.{file}", network, defaults or {}, _Traits(label, **traits))
+
+
+_PSMNET = "psmnet.PSMNet"
+_DEEPPRUNER = "deeppruner.DeepPruner"
+_DEFORM_6 = {"deformable_layers": (3, 4)}
+_DEFORM_25 = {"deformable_layers": (1, 2, 3, 4)}
+_FAST = {"matching_scale": 8, "pooling_sizes": (32, 16, 8)}
 _REALTIME = {"shared_backbone": True, "halvings": 3, "gru_levels": 2, "slow_fast": True, "iterations": 7}
 
+# The rows of tables have this order: the networks of the paper first, then newer ones.
 NETWORKS: dict[str, NetworkEntry] = {
-    "psmnet": NetworkEntry(*_PSMNET),
-    "psmnet_deform6": NetworkEntry(*_PSMNET, {"deformable_layers": (3, 4)}),
-    "psmnet_deform25": NetworkEntry(*_PSMNET, {"deformable_layers": (1, 2, 3, 4)}),
-    "psmnet_deform25_patchmatch": NetworkEntry(*_DEEPPRUNER, {"deformable_layers": (1, 2, 3, 4)}),
-    "deeppruner": NetworkEntry(*_DEEPPRUNER),
-    "deeppruner_fast": NetworkEntry(*_DEEPPRUNER, {"matching_scale": 8, "pooling_sizes": (32, 16, 8)}),
-    "aanet": NetworkEntry("supcore.networks.architectures.aanet", "AANet"),
-    "aanet_plus": NetworkEntry("supcore.networks.architectures.aanet", "AANetPlus"),
-    "gwcnet_g": NetworkEntry(*_GWCNET),
-    "gwcnet_gc": NetworkEntry(*_GWCNET, {"concatenated_channels": 12}),
-    "raft_stereo": NetworkEntry(*_RAFT_STEREO),
-    "raft_stereo_realtime": NetworkEntry(*_RAFT_STEREO, _REALTIME),
-    "raft_stereo_rvc": NetworkEntry(*_RAFT_STEREO, {"context_norm": "instance"}),
-    "igev_stereo": NetworkEntry("supcore.networks.architectures.igev", "IGEVStereo"),
-    "mccnn": NetworkEntry(*_MCCNN),
-    "mccnn_sgm": NetworkEntry(*_MCCNN, {"semi_global": True}),
-    "anynet": NetworkEntry("supcore.networks.architectures.anynet", "AnyNet"),
-    "rtstereonet": NetworkEntry("supcore.networks.architectures.rtstereonet", "RTStereoNet"),
-    "nvtiny": NetworkEntry("supcore.networks.architectures.nvtiny", "NVTiny"),
-    "nvresnet2d": NetworkEntry("supcore.networks.architectures.nvresnet2d", "NVResNet2D"),
-    "raft_small": NetworkEntry("supcore.networks.architectures.raft_small", "RAFTSmall"),
+    "psmnet": _entry(_PSMNET, "PSMNet"),
+    "psmnet_deform6": _entry(_PSMNET, "PSMNet +6 DC", _DEFORM_6, relative_time=1.1, deforms=True),
+    "psmnet_deform25": _entry(_PSMNET, "PSMNet +25 DC", _DEFORM_25, relative_time=1.6, deforms=True),
+    "psmnet_deform25_patchmatch": _entry(_DEEPPRUNER, "PSMNet +25 DC, PM", _DEFORM_25, relative_time=1.4, deforms=True),
+    "deeppruner": _entry(_DEEPPRUNER, "DeepPruner", relative_time=0.8),
+    "deeppruner_fast": _entry(_DEEPPRUNER, "DeepPruner fast", _FAST, relative_time=0.4),
+    "aanet": _entry("aanet.AANet", "AANet", relative_time=0.6, deforms=True, has_fixed_range=True),
+    "aanet_plus": _entry("aanet.AANetPlus", "AANet+", relative_time=0.6, deforms=True, has_fixed_range=True),
+    "gwcnet_g": _entry("gwcnet.GwcNet", "GwcNet-g", relative_time=1.1),
+    "gwcnet_gc": _entry("gwcnet.GwcNet", "GwcNet-gc", {"concatenated_channels": 12}, relative_time=1.2),
+    "raft_stereo": _entry("raft.RAFTStereo", "RAFT-Stereo"),
+    "raft_stereo_realtime": _entry("raft.RAFTStereo", "RAFT-Stereo real-time", _REALTIME, relative_time=0.4),
+    "raft_stereo_rvc": _entry("raft.RAFTStereo", "iRaftStereo_RVC", {"context_norm": "instance"}),
+    "igev_stereo": _entry("igev.IGEVStereo", "IGEV-Stereo"),
+    "mccnn": _entry("mccnn.MCCNN", "MC-CNN"),
+    "mccnn_sgm": _entry("mccnn.MCCNN", "MC-CNN, SGM", {"semi_global": True}, relative_time=0.9),
+    "anynet": _entry("anynet.AnyNet", "AnyNet"),
+    "rtstereonet": _entry("rtstereonet.RTStereoNet", "RTStereoNet"),
+    "raft_small": _entry("raft_small.RAFTSmall", "RAFT small"),
+    "nvresnet2d": _entry("nvresnet2d.NVResNet2D", "ResNet-18 2D"),
+    "nvtiny": _entry("nvtiny.NVTiny", "NVTiny"),
 }
 """The networks by name."""
 

@@ -158,8 +158,6 @@ def test_all_routes_give_the_same_network(workspace, name, monkeypatch):
     assert sha256(converted).startswith(case.converted)
     assert command_warnings == library_warnings
     assert [case.warning in text for text in library_warnings] == [True] * bool(case.warning)
-    if name in ("options_in_provenance", "unpacked_release", "real_file"):
-        pytest.xfail("the workflow loses the options silently")
     expected = [case.warning, *case.unapplied]
     assert len(workflow_warnings) == any(expected)
     assert all(word in "".join(workflow_warnings) for word in expected)

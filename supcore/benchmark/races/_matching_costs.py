@@ -21,7 +21,8 @@ from torch import Tensor
 
 from supcore.benchmark.races.race import Scene, Scenes, scaled
 from supcore.metrics import valid_pixels
-from supcore.networks import NETWORKS, StereoNetwork
+from supcore.networks import StereoNetwork
+from supcore.networks._spec.architecture import Architecture
 from supcore.perturbation import clamp_unit
 
 TILE = (32, 48)  # px. The tiles are gray, since colored tiles did less
@@ -47,7 +48,7 @@ class Stage(NamedTuple):
 
 def has_matching_costs(network: StereoNetwork) -> bool:
     """Whether a network is one of the library that tells which features it correlates."""
-    return network.architecture in NETWORKS and hasattr(network, "_matched_features")
+    return Architecture.of(network).is_built_in and hasattr(network, "_matched_features")
 
 
 def mislead_costs(scenes: Scenes, factor: float, generator: np.random.Generator) -> list[Tensor]:

@@ -20,6 +20,7 @@ from supcore.errors import SupError
 from supcore.files import check_output
 from supcore.files.package_files import expanded, resolve_path
 from supcore.imports import make_own_code_importable
+from supcore.networks._spec.architecture import Architecture
 
 if TYPE_CHECKING:
     from supcore.data.dataset import StereoDataset
@@ -477,20 +478,20 @@ def chosen_network(
     from supcore.networks import load_pretrained
     from supcore.networks.acceleration import accelerate
     from supcore.networks.own.surroundings import building_on
-    from supcore.networks.registry import is_onnx_file, is_own
     from supcore.running.device import seed_everything, use_full_float32
     from supcore.workflow.jobs.memory import keep_freed_memory
 
     # Prepare the process as the jobs of the workflow do.
+    architecture = Architecture(network)
     check_device(device)
     if device == "cpu":
-        _tell_of_unused_gpu(is_onnx=is_onnx_file(network))
+        _tell_of_unused_gpu(is_onnx=architecture.is_onnx)
     use_full_float32()
     keep_freed_memory(of_any_size=only_predicts)
     context = click.get_current_context(silent=True)
     seed_everything((context.params.get("seed") if context else None) or 0)  # for a user's network
 
-    if ":" in network:
+    if architecture.is_imported:
         make_own_code_importable()
     file = resolve_path(weights) if weights else weights
     with building_on(device):
@@ -498,7 +499,7 @@ def chosen_network(
         loaded = load_pretrained(network, file, cache=cache, as_published=as_published, key=key, **values)
     loaded.precision = precision
     loaded.to(device)
-    if is_own(network):
+    if architecture.runs_user_code:
         from supcore.networks.own.builders import check_conventions
 
         check_conventions(loaded)
@@ -525,7 +526,7 @@ def options_of_each(networks: Sequence[tuple[str, str | None]], options: tuple[s
     """The options by network, without those that only other networks have."""
     from supcore.networks.loading.building import option_names
 
-    if any(":" in network for network, _ in networks):
+    if any(Architecture(network).is_imported for network, _ in networks):
         make_own_code_importable()
     known = {network: set(option_names(network)) for network, _ in networks}
     known_to_any = set().union(*known.values())

@@ -31,6 +31,7 @@ from supcore.cli.common.options import (
 from supcore.cli.common.row_commands import COMMAND, benchmark_command, command_without_output, mixing_command
 from supcore.cli.common.streams import counted, is_streaming, log_line, say_written
 from supcore.errors import SupError, lack_of_memory, sanitized
+from supcore.networks._spec.architecture import Architecture
 
 if TYPE_CHECKING:  # PyTorch, which --help can do without
     from supcore.data.dataset import StereoDataset
@@ -158,7 +159,6 @@ def defend(
     from supcore.evaluation.predictions import judge_matcher
     from supcore.networks import save_weights
     from supcore.networks.loading.differences import origin_header
-    from supcore.networks.registry import is_onnx_file
     from supcore.networks.repetition import doubt_repetition
     from supcore.running.progress import StepProgress
     from supcore.training import TrainingOptions, train_stereo
@@ -167,7 +167,7 @@ def defend(
     from supcore.training.stereo import lack_of_truth
 
     name = given["network"]
-    if is_onnx_file(name):
+    if Architecture(name).is_onnx:
         raise SupError(f"{name}: cannot be fine-tuned; fine-tune its PyTorch model instead")
     settings = {key: given.pop(key) for key in (*_OF_BOTH_METHODS, *_METHOD_OF_OPTION)}
     finished = given.pop("finished", None)

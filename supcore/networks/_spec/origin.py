@@ -41,7 +41,7 @@ class WeightsOrigin:
     @classmethod
     def from_header(cls, header: Mapping[str, Any]) -> "WeightsOrigin":
         """Select the known entries of a header. Entries of a wrong type are ignored, since anyone may write a file."""
-        entries = {}
+        entries: dict[str, Any] = {}
         for attribute in fields(cls):
             value = header.get(attribute.name)
             if value is not None and isinstance(value, _TYPES.get(attribute.name, object)):

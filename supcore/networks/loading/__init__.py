@@ -1,5 +1,5 @@
-"""From a name to a network with its weights.
+"""The public functions that build a network and load its weights.
 
-``pretrained`` does all of it: ``building`` makes the network, ``state_dicts`` finds the weights in a file, and
-``checkpoints`` loads and saves them.
+``building`` builds a network, ``state_dicts`` finds the weights in a file, and ``checkpoints`` loads and saves them.
+``pretrained`` provides ``load_pretrained``, which combines these steps by way of ``supcore.networks._spec``.
 """

@@ -1,7 +1,6 @@
 """The base of all our kinds: a job may build networks, whose code and the files that it reads count, too."""
 
 import hashlib
-import json
 import os
 from collections.abc import Iterator
 from contextlib import suppress
@@ -19,7 +18,8 @@ from supcore.earlier.adapters import adapted_by
 from supcore.files import read_json, sha256
 from supcore.imports.opened_files import opened_files
 from supcore.imports.own_sources import source_of
-from supcore.networks.registry import is_onnx_file, is_own
+from supcore.networks._spec.architecture import Architecture
+from supcore.networks._spec.header import read_entries
 from supcore.running.fingerprint import fingerprint_of
 
 
@@ -90,7 +90,8 @@ def _portable(file: Path, result: Result) -> str:
 
 def _code_folders(result: Result) -> Iterator[tuple[str, Path]]:
     for number, network in enumerate(networks_of(result)):
-        source = source_of(network["architecture"]) if is_own(network["architecture"]) else None
+        architecture = Architecture(network["architecture"])
+        source = source_of(architecture.name) if architecture.runs_user_code else None
         if source is not None:
             yield f"<network {number}>/", source.absolute().parent
 
@@ -102,13 +103,12 @@ def read_weights(file: Path, original: str, contents: Contents) -> str:
 
 def _weights_hash(file: Path) -> str:
     with file.open("rb") as stream, suppress(ValueError, KeyError, TypeError, AttributeError):
-        length = int.from_bytes(stream.read(8), "little")
-        entries = json.loads(stream.read(min(length, file.stat().st_size)))
-        header = json.loads(entries.pop("__metadata__")["supcore"])
-        if is_onnx_file(header["architecture"]):
+        header, entries = read_entries(stream) or ({}, {})
+        architecture = Architecture(header["architecture"])
+        if architecture.is_onnx:
             header["architecture"] = header["options"]["path"] = "ONNX"
-        elif ".py:" in header["architecture"]:
-            header["architecture"] = header["architecture"].rpartition("/")[2]
+        elif architecture.is_in_source_file:
+            header["architecture"] = architecture.file_name
         else:
             return sha256(file)
         return digest_of([header, entries, hashlib.file_digest(stream, "sha256").hexdigest()])

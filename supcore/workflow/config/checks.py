@@ -13,8 +13,9 @@ from supcore.download.registry import HubSource
 from supcore.errors import SupError
 from supcore.evaluation.columns import CLEAN
 from supcore.files.package_files import resolve_path
+from supcore.networks._spec.architecture import Architecture
 from supcore.networks.loading.building import check_network_options
-from supcore.networks.registry import NETWORKS, is_network
+from supcore.networks.registry import NETWORKS
 from supcore.sup_names import check_tile, tile_size
 from supcore.workflow.planning.plan import Plan
 from supcore.workflow.planning.planned_studies import PlannedStudies
@@ -175,7 +176,7 @@ def _check_network_options(plan: Plan) -> None:
     """Check the options of all networks; of a user's own, as far as its source tells."""
     for network, entry in plan.config["networks"].items():
         architecture = plan.architecture(network)
-        if not is_network(architecture):
+        if not Architecture(architecture).is_known:
             raise SupError(
                 f"config key networks.{network}: unknown network {architecture!r}; give one of these as its "
                 f"architecture: {', '.join(NETWORKS)}"

@@ -17,7 +17,7 @@ from supcore.earlier.adapters import adapted_by
 from supcore.errors import SupError, known_names
 from supcore.files.yaml_files import blank_keys, check_size, read_yaml
 from supcore.imports import is_import_path
-from supcore.networks.registry import is_network, is_onnx_file
+from supcore.networks._spec.architecture import Architecture
 from supcore.studies import STUDIES, find_study
 from supcore.sup_names import canonical_size
 from supcore.workflow.config.removals import Keys, Removed, remove_dependents, remove_networks_without_weights
@@ -186,7 +186,7 @@ def _name_exported_weights(config: dict[str, Any]) -> None:
     """Give each ONNX file the one entry of ``weights`` that paths need. The weights themselves are in the file."""
     networks = config.get("networks")
     for entry in networks.values() if isinstance(networks, dict) else ():
-        if isinstance(entry, dict) and is_onnx_file(str(entry.get("architecture"))):
+        if isinstance(entry, dict) and Architecture(str(entry.get("architecture"))).is_onnx:
             entry.setdefault("weights", {"exported": {"untrained": True}})
 
 
@@ -283,7 +283,7 @@ def _is_further_corruption(name: str) -> bool:
 
 # Registries that also take names that are not in their list, each with a function that recognizes such a name.
 _OPEN: dict[str, Callable[[str], bool]] = {
-    "networks": is_network,
+    "networks": lambda name: Architecture(name).is_known,
     "layouts": is_import_path,
     "layouts on disk": is_import_path,
     "corruptions": _is_further_corruption,

@@ -7,7 +7,7 @@ from typing import Any
 import torch
 
 from supcore.errors import SupError
-from supcore.networks.registry import is_own
+from supcore.networks._spec.architecture import Architecture
 from supcore.ops import backend
 from supcore.ops.convolution_kernels import convolution_backend, faster_precision
 from supcore.ops.deform_conv import VARIABLE
@@ -40,7 +40,7 @@ def prepare_device(snakemake: Any, running: Job) -> torch.device:
         precision = faster_precision(device, is_accelerated=not snakemake.rule.endswith("_stereo"))
     # Asking for a backend compiles it, so only jobs that may use one do.
     may_use_kernels = precision == "float32" and not params.get("training")
-    may_deform = "deform" in str([networks, params.get("training")]) or "aanet" in str(networks)
+    may_deform = any(map(_may_deform, networks)) or "deformable" in params.get("training", {})
     has_operator = VARIABLE in os.environ or not must_compile("cuda" if device.type == "cuda" else "cpp")
     running.device = {
         "type": str(device),
@@ -56,10 +56,15 @@ def prepare_device(snakemake: Any, running: Job) -> torch.device:
 
 def probing_device(snakemake: Any) -> torch.device:
     """Where a job builds a network to store its weights: a user's code on the run's device, all else on the CPU."""
-    if not is_own(snakemake.params.network["architecture"]):
+    if not Architecture(snakemake.params.network["architecture"]).runs_user_code:
         return torch.device("cpu")
     use_full_float32()
     return claim_device(snakemake.config["device"])
+
+
+def _may_deform(description: dict[str, Any]) -> bool:
+    """Whether the network of a rule's param uses deformable convolutions, by default or because of its options."""
+    return Architecture(description["architecture"]).deforms or bool(description["options"].get("deformable_layers"))
 
 
 def _processor() -> str:

@@ -10,7 +10,7 @@ from supcore.data.dataset import StereoDataset
 from supcore.data.file_hashes import Known, known_contents
 from supcore.data.manifest import read_manifest
 from supcore.files import atomic_path
-from supcore.networks import StereoNetwork, load_weights, save_weights
+from supcore.networks import StereoNetwork, save_weights
 from supcore.networks.layers.deformed import deform
 from supcore.running.device import seed_everything
 from supcore.running.progress import StepProgress
@@ -22,7 +22,7 @@ from supcore.training.stereo import Row
 from supcore.training.trainable import freeze_all_but
 from supcore.workflow.jobs._teacher import taught_pairs
 from supcore.workflow.jobs.job import Job, job_identity
-from supcore.workflow.jobs.networks import new_network
+from supcore.workflow.jobs.networks import _trainable_network, new_network
 
 
 def job_seed(snakemake: Any) -> int:
@@ -40,14 +40,14 @@ def job_seed(snakemake: Any) -> int:
 def starting_network(snakemake: Any, device: torch.device) -> StereoNetwork:
     """The network with the weights that the recipe starts from, or freshly initialized."""
     seed_everything(job_seed(snakemake))
-    network = new_network(snakemake.params.network, device, awaits_weights=bool(snakemake.input.start))
     if snakemake.input.start:
-        load_weights(network, snakemake.input.start)
-    elif "teacher" in snakemake.params.training:
-        Distillation().initialize(network)
+        network = _trainable_network(snakemake.params.network, snakemake.input.start, device)
+    else:
+        network = new_network(snakemake.params.network, device)
+        if "teacher" in snakemake.params.training:
+            Distillation().initialize(network)
     if "features" in snakemake.params.training:
-        source = new_network(snakemake.params.training["features"]["built"], device)
-        load_weights(source, snakemake.input.features)
+        source = _trainable_network(snakemake.params.training["features"]["built"], snakemake.input.features, device)
         copy_features(source, network)
     if "deformable" in snakemake.params.training:
         deform(network, **snakemake.params.training["deformable"])

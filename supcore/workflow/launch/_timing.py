@@ -5,10 +5,11 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable, Mapping
-from pathlib import Path
 from typing import Any
 
 from supcore.checking.doubts import noting_doubts
+from supcore.networks._spec.resolution import planned_spec
+from supcore.networks._spec.weights import Source, Weights, configured_weights
 from supcore.workflow.planning.cost import STEP_SIZE
 
 _PATIENCE_SECONDS = 180
@@ -49,20 +50,16 @@ def _measure(description: dict[str, Any]) -> dict[str, float]:
     import torch
 
     from supcore.attack.sup.universal import UniversalAttack
-    from supcore.files.package_files import resolve_path
-    from supcore.networks import load_weights
+    from supcore.networks._spec.loader import load
     from supcore.networks.acceleration import accelerate
     from supcore.perturbation import StereoPerturbation
-    from supcore.workflow.jobs.networks import new_network
 
     torch.set_num_threads(1)
     # The time does not depend on the weights, but the conventions of a user's module can only be probed with them.
-    entry = description["weights"]
-    network = new_network(description, "cpu", awaits_weights="bundled" in entry)
-    if "bundled" in entry:
-        choices = {name: entry[name] for name in ("key", "prefix") if name in entry}
-        load_weights(network, resolve_path(Path(entry["bundled"])), **choices)
-    network = accelerate(network)
+    weights = configured_weights(description["weights"])
+    if weights.source is not Source.FILE:
+        weights = Weights(Source.INITIAL)
+    network = accelerate(load(planned_spec(description, weights), "cpu"))
     left, right = torch.rand(2, 1, 3, *STEP_SIZE)
     prediction = _seconds(lambda: network.predict(left, right))
 

@@ -1,8 +1,7 @@
 """The files that a configuration names: where they are, and what they contain."""
 
-import json
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import asdict, replace
+from dataclasses import replace
 from functools import cache, wraps
 from pathlib import Path
 from typing import Any, TypeVar, cast
@@ -13,18 +12,14 @@ from supcore.data.layouts.datasets import class_map
 from supcore.data.manifest import CROP
 from supcore.download.registry import load_registry
 from supcore.errors import SupError
-from supcore.files import read_json, require_regular, sha256
+from supcore.files import read_json, sha256
 from supcore.files.package_files import resolve_path
+from supcore.networks._spec.architecture import Architecture
+from supcore.networks._spec.header import read_header
+from supcore.networks._spec.resolution import plannable_options
 from supcore.networks.registry import (
-    NETWORKS,
     check_onnx_packages,
-    find_network,
-    is_onnx_file,
-    make_options,
-    own_options,
 )
-
-_LONGEST_HEADER = 10**8  # bytes, the limit of safetensors
 
 _Function = TypeVar("_Function", bound=Callable[..., Any])
 
@@ -92,26 +87,14 @@ def _saved_options(architecture: str, path: str, record: str) -> dict[str, Any]:
 
     If the file is absent, the ``record`` of its converted copy tells them.
     """
-    if architecture not in NETWORKS:
-        return {}
+    file = Path(resolve_path(path))
     try:
-        if Path(resolve_path(path)).exists():
-            require_regular(resolve_path(path))
-            # By hand, since a run is planned without safetensors: the length of the header, and then its JSON.
-            with Path(resolve_path(path)).open("rb") as file:
-                length = int.from_bytes(file.read(8), "little")
-                entries = json.loads(file.read(length if length < _LONGEST_HEADER else 0))
-            header = json.loads(entries["__metadata__"]["supcore"])
-        else:
-            settings = read_json(record)["settings"]
-            header = settings.get("saved_with", settings["params"]["network"])
-        saved = dict(header["options"]) if header["architecture"] == architecture else {}
-    except (OSError, ValueError, KeyError, TypeError, RecursionError):  # another format; or its job says what is wrong
+        if file.exists():
+            return plannable_options(Architecture(architecture), read_header(file))
+        settings = read_json(record)["settings"]
+        return plannable_options(Architecture(architecture), settings.get("saved_with", settings["params"]["network"]))
+    except (OSError, ValueError, KeyError, TypeError, AttributeError):  # the job of these weights reports the problem
         return {}
-    entry = find_network(architecture)
-    defaults = make_options(architecture, entry, own_options(entry), {})
-    as_saved = json.loads(json.dumps(asdict(defaults), default=str))
-    return {name: value for name, value in saved.items() if value != as_saved.get(name, value)}
 
 
 def find_places(config: dict[str, Any]) -> None:
@@ -128,7 +111,7 @@ def find_places(config: dict[str, Any]) -> None:
         if dataset["layout"] in ("monkaa", "driving"):
             dataset["root"] = _folder_of_links(dataset["root"], dataset["layout"])
     for network in config["networks"].values():
-        if is_onnx_file(str(network.get("architecture"))):
+        if Architecture(str(network.get("architecture"))).is_onnx:
             _prefer_own_onnx(network, config["weights_registry"])
 
 

@@ -14,14 +14,13 @@ from typing import Any
 
 from supcore.data.layouts import GENERATED_LAYOUTS, find_layout
 from supcore.download.datasets import OPEN_DATASETS, dataset_folder, is_unpacked_here
-from supcore.download.registry import Checkpoint, HubSource, Registry, WeightsEntry, load_registry
+from supcore.download.registry import Checkpoint, HubSource, Registry, WeightsEntry
 from supcore.earlier.adapters import earlier_members, renamed_arguments
 from supcore.errors import SupError
 from supcore.files.package_files import resolve_path
-from supcore.imports.own_sources import planned_code
-from supcore.networks.registry import NETWORKS, ZOO_NETWORKS, is_onnx_file
-from supcore.running.provenance import versions
-from supcore.running.stage_versions import VERSIONS
+from supcore.networks._spec.architecture import Architecture
+from supcore.networks._spec.resolution import resolve
+from supcore.networks._spec.weights import Releases, configured_weights
 from supcore.sup_names import SupName, epsilon_text
 from supcore.workflow.planning.configured_files import _declared_contents, _saved_options, file_content, onnx_content
 from supcore.workflow.planning.recipes import SECTIONS, start_of
@@ -114,6 +113,9 @@ class Plan:
         """The architecture of the network called ``network`` here: a name of the library, or an import path."""
         return str(self.config["networks"][network].get("architecture", network))
 
+    def _architecture(self, network: str) -> Architecture:
+        return Architecture(self.architecture(network))
+
     def target_only(self, network: str) -> bool:
         """Whether a network is attacked with the SUPs of others only."""
         return bool(self.config["networks"][network].get("target_only"))
@@ -131,19 +133,23 @@ class Plan:
         entry = self.config["networks"][network]
         weights_entry = entry["weights"][weights]
         start = self.start(network, weights)
-        options = dict(entry.get("options", {}))
-        if "registry" in weights_entry:
-            released = self.released_weights(network, weights)
-            options |= released.network_options(as_published=self.config["mode"] == "as_published")
-        elif start is not None:
-            options |= self.network_options(*start)
-        options |= weights_entry.get("options", {})
+        saved = {}
         if "bundled" in weights_entry:
             record = f"{self._shared}/weights/{network}/{weights}.json"
             if self.stored_run and not Path(record).exists():
                 record = f"{self.stored_run}/weights/{network}/{weights}.json"
-            return _saved_options(self.architecture(network), weights_entry["bundled"], record) | options
-        return options
+            saved = _saved_options(self.architecture(network), weights_entry["bundled"], record)
+        spec = resolve(
+            self._architecture(network),
+            configured_weights(weights_entry),
+            weights_entry.get("options", {}),
+            saved=saved,
+            common=entry.get("options", {}),
+            needed={} if start is None else self.network_options(*start),
+            releases=self._releases,
+            as_published=self.config["mode"] == "as_published",
+        )
+        return spec.options
 
     def built(
         self, network: str, weights: str, *, trains: bool = False, precision: str | None = None
@@ -190,25 +196,15 @@ class Plan:
         Raises:
             ImportError: there is no source of it.
         """
-        architecture = self.architecture(network)
-        if architecture in ZOO_NETWORKS:
-            return f"stereo-matching {versions(['stereo-matching'])['stereo-matching']}, {VERSIONS['zoo']}"
-        if architecture in NETWORKS:
-            return None
-        parts = []
-        if not is_onnx_file(architecture):
-            parts.append(planned_code(architecture))
-        elif not self._released_onnx(network):  # which is an input of the jobs, as other weights are
-            parts.append(onnx_content(architecture))
-        version = VERSIONS["onnx" if is_onnx_file(architecture) else "modules"]
-        if version > 1:  # results and checkpoints of the first one do not name it
-            parts.append(f"version {version}")
-        return ", ".join(parts) or None
+        architecture = self._architecture(network)
+        # A released ONNX file is an input of the jobs, as other weights are.
+        is_own_onnx = architecture.is_onnx and not self._released_onnx(network)
+        return architecture.code_version(onnx_content(architecture.name) if is_own_onnx else None)
 
     def _released_onnx(self, network: str) -> bool:
         """Whether a network is an ONNX file that the workflow downloads."""
         weights = self.config["networks"][network]["weights"].values()
-        return is_onnx_file(self.architecture(network)) and all("registry" in entry for entry in weights)
+        return self._architecture(network).is_onnx and all("registry" in entry for entry in weights)
 
     @property
     def _shared(self) -> str:
@@ -254,7 +250,7 @@ class Plan:
         for name in names:
             if name in available:
                 return name
-        needs_no_name = self.target_only(network) or is_onnx_file(self.architecture(network))
+        needs_no_name = self.target_only(network) or self._architecture(network).is_onnx
         if needs_no_name and len(available) == 1:
             (only_name,) = available
             if "untrained" in available[only_name]:
@@ -301,9 +297,13 @@ class Plan:
         return recipe
 
     @cached_property
+    def _releases(self) -> Releases:
+        return Releases(self.config["weights_registry"])
+
+    @cached_property
     def registry(self) -> Registry:
         """The list of released files."""
-        return load_registry(self.config["weights_registry"])
+        return self._releases.registry
 
     def released_weights(self, network: str, weights: str) -> WeightsEntry:
         """The entry of released weights in the registry: where they come from, and what is known of them."""

@@ -5,23 +5,13 @@ Otherwise a core waits for that evaluation at the end. Snakemake's ``--prioritiz
 
 from supcore.files.package_files import shipped_file
 from supcore.files.tables import read_rows
+from supcore.networks._spec.architecture import Architecture
+from supcore.networks.registry import NETWORKS
 
 _MEASURED = read_rows(shipped_file("resources/cpu_times.csv"), ("network", "prediction", "step")).values()
 _SECONDS = {row["network"]: float(row["prediction"]) for row in _MEASURED}
-# Rough guesses for the networks that were not measured.
-_GUESSED = {
-    "psmnet_deform6": 1.1,
-    "psmnet_deform25": 1.6,
-    "psmnet_deform25_patchmatch": 1.4,
-    "deeppruner": 0.8,
-    "deeppruner_fast": 0.4,
-    "aanet": 0.6,
-    "aanet_plus": 0.6,
-    "gwcnet_g": 1.1,
-    "gwcnet_gc": 1.2,
-    "raft_stereo_realtime": 0.4,
-    "mccnn_sgm": 0.9,
-}
+_ESTIMATES = {name: Architecture(name).relative_time for name in NETWORKS}
+_GUESSED = {name: time for name, time in _ESTIMATES.items() if time is not None}
 # The time of a prediction beside PSMNet's. No result depends on it. Other networks count as slow.
 TIMES = _GUESSED | {network: seconds / _SECONDS["psmnet"] for network, seconds in _SECONDS.items()}
 SLOW = 5

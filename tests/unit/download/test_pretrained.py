@@ -12,7 +12,7 @@ import yaml
 
 from supcore.checking.doubts import noting_doubts
 from supcore.networks import load_pretrained
-from supcore.networks.loading import pretrained
+from supcore.networks._spec import loader
 from supcore.networks.loading.pretrained import default_cache
 from tests.conftest import SMALL
 from tests.unit.download.conftest import digest, zipped
@@ -57,7 +57,7 @@ def test_corrected_options_are_the_default_and_logged_once(registry, tmp_path, c
         network = load_pretrained("psmnet", "released", cache=tmp_path, registry=registry, **REST, **more)
         return network.options.align_corners, [r.message for r in caplog.records if "paper" in r.message]
 
-    pretrained._warn_once.cache_clear()
+    loader._warn_once.cache_clear()
     assert load(as_published=True) == (False, [])
     assert load(align_corners=True) == (True, [])
     right, (line,) = load()

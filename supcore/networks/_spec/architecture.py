@@ -1,0 +1,137 @@
+"""What the name of a network means: its kind, and the facts that follow from the name alone."""
+
+from dataclasses import dataclass
+from pathlib import PurePath
+from typing import Any
+
+from supcore.imports import is_import_path
+from supcore.imports.own_sources import planned_code
+from supcore.networks import registry
+from supcore.running.provenance import versions
+from supcore.running.stage_versions import VERSIONS
+
+
+@dataclass(frozen=True)
+class Architecture:
+    """The name of a network, as ``--network`` accepts it. An unknown name is of no kind.
+
+    Examples:
+        >>> Architecture("aanet").label, Architecture("nets/mine.py:build").runs_user_code
+        ('AANet', True)
+    """
+
+    name: str
+
+    @classmethod
+    def of(cls, network: Any) -> "Architecture":
+        """The architecture of a built network. A module that was not built by name has an unknown one."""
+        return cls(getattr(network, "architecture", None) or "")
+
+    # ---- the kind ----------------------------------------------------------------------------------------------------
+    @property
+    def is_known(self) -> bool:
+        """Whether the name is of any kind that can be built."""
+        return registry.is_network(self.name)
+
+    @property
+    def is_built_in(self) -> bool:
+        """Whether supcore implements the network itself."""
+        return self.name in registry.NETWORKS
+
+    @property
+    def is_onnx(self) -> bool:
+        """Whether the name is an ONNX file, which contains its weights, runs on the CPU and cannot be trained."""
+        return registry.is_onnx_file(self.name)
+
+    @property
+    def is_imported(self) -> bool:
+        """Whether the name is an import path: ``package.module:Name`` or ``path/file.py:Name``."""
+        return is_import_path(self.name) and not self.is_onnx
+
+    @property
+    def is_in_source_file(self) -> bool:
+        """Whether the name is an import path that begins with the path of a Python file."""
+        return ".py:" in self.name
+
+    @property
+    def runs_user_code(self) -> bool:
+        """Whether building the network runs code from outside supcore."""
+        return registry.is_own(self.name)
+
+    def is_same_as(self, other: str | None) -> bool:
+        """Whether another name refers to this network, apart from the path to a user's file."""
+        return registry.is_same_network(str(other), self.name)
+
+    # ---- shorter names -----------------------------------------------------------------------------------------------
+    @property
+    def builder(self) -> str:
+        """The class or function of an import path; the whole name for other kinds."""
+        return self.name.rpartition(":")[2]
+
+    @property
+    def file_name(self) -> str:
+        """The name without the folders of its file."""
+        return self.name.rpartition("/")[2]
+
+    @property
+    def code_name(self) -> str:
+        """The printed name of an import path: the class, or for a function, its last folder, its file and its name.
+
+        Examples:
+            >>> Architecture("my.module:Net").code_name, Architecture("code/GwcNet/mine.py:build").code_name
+            ('Net', 'GwcNet/mine.py:build')
+        """
+        place = self.name.rpartition(":")[0]
+        if not (self.builder.islower() and place.endswith(".py")):
+            return self.builder
+        return f"{PurePath(*PurePath(place).parts[-2:]).as_posix()}:{self.builder}"
+
+    # ---- facts from the registry -------------------------------------------------------------------------------------
+    @property
+    def _traits(self) -> Any:
+        return registry.NETWORKS.get(self.name, registry.NetworkEntry("", ""))._traits
+
+    @property
+    def label(self) -> str | None:
+        """The name that the authors of a built-in network gave it; None for other networks."""
+        label: str | None = self._traits.label
+        return label
+
+    @property
+    def relative_time(self) -> float | None:
+        """The estimated time of a prediction as a multiple of PSMNet's; None if there is no estimate."""
+        time: float | None = self._traits.relative_time
+        return time
+
+    @property
+    def deforms(self) -> bool:
+        """Whether the network uses deformable convolutions with its default options."""
+        return bool(self._traits.deforms)
+
+    @property
+    def has_fixed_range(self) -> bool:
+        """Whether the shapes of the weights depend on ``max_disparity``, so that trained weights fit only one value."""
+        return bool(self._traits.has_fixed_range)
+
+    # ---- the code ----------------------------------------------------------------------------------------------------
+    def code_version(self, onnx_content: str | None = None) -> str | None:
+        """A text that changes whenever the code of the network changes; None for a built-in network.
+
+        This text is a part of fingerprints, so its format must not change.
+
+        Args:
+            onnx_content: the hash of an ONNX file, unless that file is an input of the job.
+
+        Raises:
+            ImportError: the source of a user's network cannot be found.
+        """
+        if self.name in registry.ZOO_NETWORKS:
+            return f"stereo-matching {versions(['stereo-matching'])['stereo-matching']}, {VERSIONS['zoo']}"
+        if self.is_built_in:
+            return None
+        content = onnx_content if self.is_onnx else planned_code(self.name)
+        parts = [content] if content else []
+        version = VERSIONS["onnx" if self.is_onnx else "modules"]
+        if version > 1:  # results and checkpoints of the first version do not name it
+            parts.append(f"version {version}")
+        return ", ".join(parts) or None

@@ -1,0 +1,213 @@
+"""Load the network of a description: obtain its weights, build it, and check that the two fit."""
+
+import atexit
+import json
+import logging
+import os
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from dataclasses import replace
+from functools import cache
+from pathlib import Path
+from typing import Any
+
+import torch
+
+from supcore.checking.doubts import report
+from supcore.download.obtain import checkpoint_place, find_copy, obtain_checkpoint, obtained_file
+from supcore.download.registry import WeightsEntry, hub_weights
+from supcore.errors import SupError
+from supcore.files.tensors import existing, is_safetensors
+from supcore.imports import make_own_code_importable
+from supcore.networks._spec.known_files import unpacked_name
+from supcore.networks._spec.origin import origin_of, record_origin
+from supcore.networks._spec.resolution import NetworkSpec, examined
+from supcore.networks._spec.weights import Source
+from supcore.networks.base import StereoNetwork
+from supcore.networks.loading.building import build_network
+from supcore.networks.loading.checkpoints import load_weights
+from supcore.networks.loading.differences import add_difference
+from supcore.networks.loading.students import checked_tensors, obtain_weights
+from supcore.networks.own.builders import check_conventions
+from supcore.networks.own.surroundings import building_device, building_on
+
+logger = logging.getLogger(__name__)
+
+Device = str | torch.device | None
+
+
+def load(spec: NetworkSpec, device: Device = None, downloads: Path = Path()) -> StereoNetwork:
+    """Build a network in evaluation mode, load its weights, and report the warnings of its description.
+
+    Args:
+        spec: the description.
+        device: where to put the network. By default, it stays where it is built.
+        downloads: the folder for weights that have no path yet.
+
+    Raises:
+        SupError: the weights cannot be obtained, or do not fit.
+    """
+    weights = spec.weights
+    if weights.source is Source.HUB and weights.path is None:
+        (origin,) = hub_weights(weights.name).origins
+        with obtained_file(origin.file, downloads) as path:
+            return load(replace(spec, weights=replace(weights, path=path)), device)
+    if weights.source is Source.RELEASE and spec.architecture.is_onnx:
+        return _load_released_onnx(spec, device, downloads)
+
+    if weights.path is not None:
+        _check_file(weights.path)
+    spec = examined(spec, _has_tensors)
+    report(*spec.doubts)
+
+    # Building comes first, so that a wrong option is reported before a download.
+    has_file = weights.source not in (Source.INCLUDED, Source.INITIAL)
+    network = build(spec, device, awaits_weights=has_file)
+    if has_file:
+        with _checkpoint(spec, downloads) as path:
+            _load_file(network, spec, path)
+    elif weights.source is Source.INCLUDED:
+        _check_included(network, spec, device)
+    if spec.corrections and not spec.is_planned:  # a configuration states its mode
+        _warn_once(f"{spec.corrections}; for that, as_published=True or --as-published")
+    return network
+
+
+def build(spec: NetworkSpec, device: Device, *, awaits_weights: bool = False) -> StereoNetwork:
+    """Build a network with its initial weights.
+
+    Args:
+        spec: the description.
+        device: see :func:`load`.
+        awaits_weights: whether weights are loaded next. A user's code receives them before its first ``eval()``.
+    """
+    if spec.is_planned:  # a job is a process of its own, which does not search the working directory
+        make_own_code_importable()
+    with building_on(device or building_device(), awaits_weights=awaits_weights):
+        network: StereoNetwork = build_network(spec.architecture.name, **spec.options)
+        if device is not None:
+            network.to(device)
+    if spec.precision is not None:
+        network.precision = spec.precision
+    return network
+
+
+def overlooked_options(network: StereoNetwork, spec: NetworkSpec) -> dict[str, Any]:
+    """The options that the header of the loaded weights states, but that the network lacks.
+
+    Options that the description sets are the user's choice, and are not listed.
+    """
+    origin = origin_of(network)
+    if origin.options is None or not spec.architecture.is_same_as(origin.architecture):
+        return {}
+    chosen = _with_arguments(spec.options)
+    if "factor" in chosen:  # the stored width belongs to the stored factor
+        chosen["reference_width"] = None
+    arguments = _with_arguments({"arguments": origin.options.get("arguments")})
+    overlooked = {}
+    for name, value in _with_arguments(dict(origin.options)).items():
+        stored = json.dumps(value, sort_keys=True)  # a list then equals a tuple
+        in_use = json.dumps(getattr(network.options, name, value), sort_keys=True, default=str)
+        if name not in chosen and (name in arguments or stored != in_use):
+            overlooked[name] = value
+    return overlooked
+
+
+def _with_arguments(options: dict[str, Any]) -> dict[str, Any]:
+    """Flatten the ``arguments`` of a user's module into its options, since each may also be given by itself."""
+    if not isinstance(options.get("arguments"), dict | None):
+        return dict(options)
+    others = {name: value for name, value in options.items() if name != "arguments"}
+    return others | (options.get("arguments") or {})
+
+
+def _check_file(path: Path) -> None:
+    """Raise an error unless the path is a readable file."""
+    if os.path.isdir(path):  # noqa: PTH112, which unlike Path.is_dir accepts a path that cannot be accessed
+        raise SupError(f"{path}: is a folder; give the path of a file in it")
+    existing(path)
+
+
+def _has_tensors(entry: WeightsEntry, path: Path) -> bool:
+    """Whether a file is a safetensors copy of the weights that an entry identifies by their tensors."""
+    try:
+        return is_safetensors(path) and bool(checked_tensors(entry, path))
+    except SupError:
+        return False
+
+
+@contextmanager
+def _checkpoint(spec: NetworkSpec, downloads: Path) -> Iterator[Path]:
+    """Yield the file of the weights. Released weights are downloaded and unpacked if they have no path yet."""
+    if spec.weights.path is not None:
+        yield spec.weights.path
+        return
+    entry = spec.releases.entry(spec.architecture, spec.weights)
+    content = "pretrained" if entry.difference else spec.weights.name  # users trust the names of these files
+    with checkpoint_place(downloads, unpacked_name(spec.architecture, content)) as path:
+        yield obtain_weights(entry, path, downloads)
+
+
+def _load_file(network: StereoNetwork, spec: NetworkSpec, path: Path) -> None:
+    """Load a checkpoint, and compare the options in its header with those of the network."""
+    weights = spec.weights
+    if spec.architecture.runs_user_code:
+        vars(network)["_taken_from_file"] = sorted(spec.saved.keys() - spec.given.keys())
+    load_weights(network, path, key=weights.key, prefix=weights.prefix)
+    is_release = weights.source is Source.RELEASE
+    difference = spec.releases.entry(spec.architecture, weights).difference if is_release else None
+    if difference:
+        add_difference(network, path, difference.path, difference.sha256, difference.original_share)
+
+    # A given input range is no guess. A conversion keeps the record, since the bytes of its result must not change.
+    is_conversion = spec.is_planned and weights.source is not Source.RESULT
+    if "values" in spec.given and not is_conversion:
+        record_origin(network, origin_of(network), open_ranges={})
+
+    # In these two cases, the options were chosen before the header could be read.
+    if not (is_conversion or is_release):
+        return
+    if spec.architecture.runs_user_code:
+        check_conventions(network)
+    overlooked = overlooked_options(network, spec)
+    if overlooked:
+        report(spec.doubt_options(path, "was saved with the options", overlooked, is_strong=is_conversion))
+
+
+def _check_included(network: StereoNetwork, spec: NetworkSpec, device: Device) -> None:
+    """Raise an error if a network without a weights file has random parameters.
+
+    Code that loads its own weights builds the same values twice, and random initialization does not.
+    """
+    state = network.state_dict()
+    if not state:
+        return
+    if spec.architecture.is_imported:
+        other_state = build(spec, device).state_dict()
+        if all(value.equal(other_state[name]) for name, value in state.items() if isinstance(value, torch.Tensor)):
+            return
+    key = f"networks.{spec.label}.weights" if spec.is_planned else "--weights"
+    raise SupError(
+        f"network {spec.architecture.name}: needs weights; give a name from `supcore networks`, or a file ({key})"
+    )
+
+
+def _load_released_onnx(spec: NetworkSpec, device: Device, downloads: Path) -> StereoNetwork:
+    """Build a network from a released ONNX file, which is downloaded if it has no path yet."""
+    entry = spec.releases.entry(spec.architecture, spec.weights)
+    with ExitStack() as stack:
+        path = spec.weights.path
+        if path is None:
+            path = stack.enter_context(checkpoint_place(downloads, unpacked_name(spec.architecture, spec.weights.name)))
+            obtain_checkpoint(entry, path, downloads=downloads)
+            if not path.is_relative_to(downloads):
+                # The path is an option, which checkpoints record, so a permanent one is better than a temporary one.
+                path = find_copy(entry, downloads / "checkpoints") or find_copy(entry, downloads) or path
+        network = build(replace(spec, saved={"path": str(path)}), device)
+        atexit.register(stack.pop_all().close)  # the network reads its file again for gradients
+    return network
+
+
+@cache
+def _warn_once(message: str) -> None:
+    logger.warning(message)

@@ -1,0 +1,236 @@
+"""The description of a network: its architecture, its weights, its options and its warnings.
+
+:func:`resolve` collects what is known without opening the weights, and :func:`examined` adds what their file reveals.
+"""
+
+import json
+from collections.abc import Mapping
+from dataclasses import asdict, dataclass, field, replace
+from pathlib import Path
+from typing import Any
+
+from supcore.checking.doubts import Doubt
+from supcore.earlier.adapters import adapted_by
+from supcore.errors import SupError, sanitized
+from supcore.files.package_files import resolve_path
+from supcore.networks._spec.architecture import Architecture
+from supcore.networks._spec.header import read_header
+from supcore.networks._spec.known_files import HasTensors, KnownFile, recognize, recognize_onnx
+from supcore.networks._spec.weights import Releases, Source, Weights, configured_weights
+from supcore.networks.registry import find_network, make_options, own_options
+from supcore.running.provenance import network_options
+
+Options = Mapping[str, Any]
+
+
+@dataclass(frozen=True)
+class NetworkSpec:
+    """Everything that is needed to load a network.
+
+    Attributes:
+        architecture: what to build.
+        weights: what to load into it.
+        saved: the options that the weights file states.
+        common: the options that a configuration sets for all weights of the network.
+        needed: the options of released weights, or of the weights that a training run starts from.
+        given: the options that the user has given for these weights.
+        precision: of the convolutions; None leaves the network's default.
+        releases: the registry in which released weights are looked up.
+        as_published: whether released weights run as in the paper's code, even where that code is wrong.
+        is_planned: whether the options are a part of fingerprints. Options that a file reveals later then cause a
+            warning, because applying them would invalidate finished results.
+        label: the network's name in a configuration, for messages.
+        doubts: the warnings to report when the network is loaded.
+        corrections: the options in which corrected released weights differ from the paper's code, as a message.
+    """
+
+    architecture: Architecture
+    weights: Weights
+    saved: Options = field(default_factory=dict)
+    common: Options = field(default_factory=dict)
+    needed: Options = field(default_factory=dict)
+    given: Options = field(default_factory=dict)
+    precision: Any = None
+    releases: Releases = field(default_factory=Releases)
+    as_published: bool = False
+    is_planned: bool = False
+    label: str = ""
+    doubts: tuple[Doubt, ...] = ()
+    corrections: str = ""
+
+    @property
+    def options(self) -> dict[str, Any]:
+        """The arguments of :func:`~supcore.networks.build_network`. This is the only order of precedence."""
+        return {**self.saved, **self.common, **self.needed, **self.given}
+
+    def doubt_options(self, path: Path, finding: str, options: Options, *, is_strong: bool = False) -> Doubt:
+        """The warning that a file needs options that the network lacks, in the notation of the user's interface."""
+        texts = {name: json.dumps(value, sort_keys=True) for name, value in options.items()}
+        if not self.is_planned:
+            listed = ", ".join(f"{name}={text}" for name, text in texts.items())
+            return Doubt(f"{path}: {finding} {listed}; add --option", is_strong)
+        listed = ", ".join(f"{name}: {text}" for name, text in texts.items())
+        return Doubt(f"{path}: {finding} {{{listed}}}; add them to networks.{self.label}.options", is_strong)
+
+
+def resolve(architecture: Architecture, weights: Weights, given: Options, **details: Any) -> NetworkSpec:
+    """Describe a network. No weights are opened or downloaded.
+
+    Args:
+        architecture: what to build.
+        weights: what to load into it.
+        given: the user's options.
+        **details: further attributes of the :class:`NetworkSpec`.
+
+    Raises:
+        SupError: the registry does not list the weights.
+    """
+    spec = NetworkSpec(architecture, weights, given=given, **details)
+    if weights.source is not Source.RELEASE:
+        return spec
+    return _as_release(spec, KnownFile(spec.releases.entry(architecture, weights), is_unpacked=True))
+
+
+def planned_spec(description: Options, weights: Weights, **details: Any) -> NetworkSpec:
+    """Describe the network of a job.
+
+    Args:
+        description: the param ``network`` of a rule, with ``architecture``, ``options`` and ``precision``.
+        weights: what to load into the network.
+        **details: further attributes of the :class:`NetworkSpec`.
+    """
+    architecture = Architecture(description["architecture"])
+    options = description["options"]
+    precision = description["precision"]
+    return NetworkSpec(architecture, weights, given=options, precision=precision, is_planned=True, **details)
+
+
+def configured_spec(description: Options, config: Options, network: str, weights: str) -> NetworkSpec:
+    """Describe a network with the weights that a configuration names, before the workflow has converted them.
+
+    Args:
+        description: see :func:`planned_spec`.
+        config: the completed configuration.
+        network: the name of the network in it.
+        weights: the name of the weights in it.
+    """
+    return planned_spec(
+        description,
+        configured_weights(config["networks"][network]["weights"][weights]),
+        releases=Releases(config["weights_registry"]),
+        as_published=config["mode"] == "as_published",
+        label=network,
+    )
+
+
+def examined(spec: NetworkSpec, has_tensors: HasTensors | None = None) -> NetworkSpec:
+    """Add the options and the warnings that follow from a user's file.
+
+    Args:
+        spec: a description whose file, if it has one, exists.
+        has_tensors: see :func:`~supcore.networks._spec.known_files.recognize`.
+
+    Raises:
+        SupError: the file contains the weights of another network.
+    """
+    architecture, path = spec.architecture, spec.weights.path
+    if architecture.is_onnx and spec.weights.source in (Source.INCLUDED, Source.INITIAL):
+        path = resolve_path(Path(architecture.name))
+        return _with_known_file(spec, path, recognize_onnx(path, spec.releases.registry))
+    if path is None or spec.weights.source not in (Source.FILE, Source.HUB):
+        return spec
+
+    spec, saved = _with_saved_options(spec, path)
+    if not architecture.is_built_in or (saved and path.suffix == ".safetensors"):
+        return spec
+    by_name = spec.weights.source is Source.FILE
+    known = recognize(path, architecture, spec.releases.registry, by_name=by_name, has_tensors=has_tensors)
+    return _with_known_file(spec, path, known)
+
+
+def plannable_options(architecture: Architecture, header: Options) -> dict[str, Any]:
+    """The options in the header of a weights file that a plan applies.
+
+    These are the options of a built-in network that differ from its defaults. Fingerprints contain no others.
+    """
+    saved = header.get("options")
+    if not architecture.is_built_in or header.get("architecture") != architecture.name or not isinstance(saved, dict):
+        return {}
+    return _differing(saved, _defaults(architecture))
+
+
+@adapted_by("networks.read_earlier_network")
+def _stated_network(name: str, path: Path) -> tuple[str, Any]:
+    """The name and the options of the network that a file is for; ``name`` if the file does not state one."""
+    header = read_header(path)
+    # Early files have their options only in the metadata file next to them.
+    options = header["options"] if "options" in header else network_options(path)
+    return str(header.get("architecture", name)), options
+
+
+def _with_saved_options(spec: NetworkSpec, path: Path) -> tuple[NetworkSpec, Options]:
+    """Apply the options that a file states, or warn of them. Returns these options, too."""
+    architecture = spec.architecture
+    name, saved = _stated_network(architecture.name, path)
+    if not architecture.is_same_as(name):
+        other = Architecture(name)
+        if architecture.is_imported and (other.is_built_in or other.runs_user_code):
+            return spec, {}  # the weights belong to a network inside this one, which has options of its own
+        saved = None
+    if not isinstance(saved, dict):
+        problem = f"{path}: contains weights of {sanitized(name)}, not of {architecture.name}; check the network's name"
+        if not spec.is_planned:
+            raise SupError(problem)
+        return _with_doubt(spec, Doubt(problem)), {}  # configurations have always accepted weights that fit
+
+    if "factor" in spec.options:  # the stored width belongs to the stored factor
+        saved = {option: value for option, value in saved.items() if option != "reference_width"}
+    if not spec.is_planned:
+        return replace(spec, saved=saved), saved
+    if "options" not in read_header(path):  # the loader compares those of a header with the built network
+        spec = _doubting(spec, path, "was saved with the options", saved)
+    return spec, saved
+
+
+def _with_known_file(spec: NetworkSpec, path: Path, known: KnownFile | None) -> NetworkSpec:
+    """Apply the options of a release to the file that supcore wrote for it, and warn of them for any other copy."""
+    if known is None:
+        return spec
+    if known.is_unpacked and not spec.is_planned:
+        return _as_release(spec, known)
+    name = known.entry.label.rpartition("/")[2]
+    return _doubting(spec, path, f"has the released weights {name}, which need", _as_release(spec, known).needed)
+
+
+def _as_release(spec: NetworkSpec, known: KnownFile) -> NetworkSpec:
+    """Apply the options of released weights."""
+    entry = known.entry
+    corrected = [f"{option}={value}" for option, value in entry.corrected.items() if option not in spec.given]
+    corrections = ""
+    if corrected and not spec.as_published:
+        corrections = f"{entry.label}: runs with {', '.join(corrected)}, unlike the paper's code"
+    return replace(spec, needed=entry.network_options(as_published=spec.as_published), corrections=corrections)
+
+
+def _doubting(spec: NetworkSpec, path: Path, finding: str, needed: Options) -> NetworkSpec:
+    """Add a warning if the network lacks some options, unless the user has chosen other values for them."""
+    unset = {name: value for name, value in needed.items() if name not in spec.given and name not in spec.common}
+    defaults = _defaults(spec.architecture) if spec.architecture.is_built_in else dict.fromkeys(unset)
+    lacking = _differing(unset, defaults | spec.options)
+    return _with_doubt(spec, spec.doubt_options(path, finding, lacking)) if lacking else spec
+
+
+def _with_doubt(spec: NetworkSpec, doubt: Doubt) -> NetworkSpec:
+    return replace(spec, doubts=(*spec.doubts, doubt))
+
+
+def _defaults(architecture: Architecture) -> dict[str, Any]:
+    """The default options of a built-in network."""
+    entry = find_network(architecture.name)
+    return asdict(make_options(architecture.name, entry, own_options(entry), {}))
+
+
+def _differing(options: Options, others: Options) -> dict[str, Any]:
+    """The options that have another value in ``others``. As in a file, a list equals a tuple."""
+    as_saved = json.loads(json.dumps(dict(others), default=str))
+    return {name: value for name, value in options.items() if value != as_saved.get(name, value)}

@@ -1,0 +1,132 @@
+"""Where the weights of a network come from: the meaning of ``--weights``, and of an entry in a configuration."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from enum import Enum, auto
+from functools import cached_property
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from supcore.errors import SupError
+from supcore.files.package_files import resolve_path, shipped_file
+from supcore.networks._spec.architecture import Architecture
+
+if TYPE_CHECKING:
+    from supcore.download.registry import Registry, WeightsEntry
+
+REGISTRY = "config/weights.yaml"
+DEMO = "demo"
+DEMO_FOLDER = "resources/demo_weights"
+
+
+class Source(Enum):
+    """The kinds of weights."""
+
+    INCLUDED = auto()  # the network has no parameters, or loads them itself
+    INITIAL = auto()  # whatever the network is built with, even random values
+    FILE = auto()
+    HUB = auto()  # a file on the Hugging Face Hub
+    RELEASE = auto()  # an entry of the weights registry
+    RESULT = auto()  # a file that the workflow has converted or trained, and thereby checked
+
+
+@dataclass(frozen=True)
+class Weights:
+    """The weights of a network.
+
+    Attributes:
+        source: their kind.
+        name: the name in the registry, the address on the Hub, or ``demo``; otherwise empty.
+        path: their file; None if there is none, or it has not been downloaded yet.
+        key: the entry of the file that contains the weights, see :func:`~supcore.networks.load_weights`.
+        prefix: what to put before the names in the file, likewise.
+    """
+
+    source: Source
+    name: str = ""
+    path: Path | None = None
+    key: str | None = None
+    prefix: str = ""
+
+
+class Releases:
+    """A weights registry, by default the library's. It is read on first use, since most files do not need it."""
+
+    def __init__(self, path: str | Path | None = None) -> None:
+        self._path = path
+
+    @cached_property
+    def registry(self) -> "Registry":
+        """The content of the file."""
+        from supcore.download.registry import load_registry
+
+        return load_registry(self._path or shipped_file(REGISTRY))
+
+    def names(self, architecture: Architecture) -> list[str]:
+        """The names of the weights that are listed for an architecture."""
+        return list(self.registry.weights.get(architecture.name, {}))
+
+    def entry(self, architecture: Architecture, weights: Weights) -> "WeightsEntry":
+        """The entry of released weights.
+
+        Raises:
+            SupError: they are not listed.
+        """
+        return self.registry.entry(architecture.name, weights.name)
+
+
+def named_weights(architecture: Architecture, word: str | Path | None, releases: Releases) -> Weights:
+    """Interpret the value of ``--weights``. A file need not exist yet, and nothing is downloaded.
+
+    Raises:
+        SupError: the network cannot have such weights.
+    """
+    if word is None:
+        return Weights(Source.INCLUDED)
+    name = str(word)
+    if architecture.is_onnx:
+        if not releases.names(architecture) or Path(architecture.name).exists():
+            raise SupError(
+                f"{architecture.name}: an ONNX file has its weights; leave out --weights, or give '' for this network"
+            )
+        return Weights(Source.RELEASE, name)
+    if name.startswith("hf://"):
+        return Weights(Source.HUB, name)
+    if name == DEMO:
+        return Weights(Source.FILE, name, _demo_file(architecture))
+
+    # No name of released weights has a suffix or a folder. Such a name takes precedence over a file of that name.
+    path = Path(name)
+    if path.suffix or len(path.parts) > 1 or (path.is_file() and name not in releases.names(architecture)):
+        return Weights(Source.FILE, path=path)
+    if architecture.is_imported and not releases.names(architecture):
+        raise SupError(
+            f"network {architecture.name}: has no weights called {name!r}; give the path of a file (--weights)"
+        )
+    return Weights(Source.RELEASE, name)
+
+
+def configured_weights(entry: Mapping[str, Any]) -> Weights:
+    """Interpret a valid entry of ``networks.<name>.weights``."""
+    if "bundled" in entry:
+        path = resolve_path(Path(entry["bundled"]))
+        return Weights(Source.FILE, path=path, key=entry.get("key"), prefix=entry.get("prefix", ""))
+    if "registry" in entry:
+        return Weights(Source.RELEASE, entry["registry"])
+    if "hub" in entry:
+        return Weights(Source.HUB)
+    if "untrained" in entry:
+        return Weights(Source.INITIAL if entry["untrained"] else Source.INCLUDED)
+    return Weights(Source.RESULT)
+
+
+def demo_networks() -> list[str]:
+    """The names of the networks with demo weights."""
+    return sorted(file.stem for file in shipped_file(DEMO_FOLDER).glob("*.safetensors"))
+
+
+def _demo_file(architecture: Architecture) -> Path:
+    known = demo_networks()
+    if architecture.name not in known:
+        raise SupError(f"network {architecture.name}: has no demo weights; those that have are {', '.join(known)}")
+    return shipped_file(f"{DEMO_FOLDER}/{architecture.name}.safetensors")
