@@ -128,7 +128,7 @@ properties:
     description: the perturbations and how they are optimized
     type: object
     additionalProperties: false
-    required: [training, validation, weights, sizes, epsilons]
+    required: [training, validation, sizes, epsilons]
     properties:
       training:
         description: "`{dataset, split}` for the optimization"
@@ -137,7 +137,9 @@ properties:
         description: "`{dataset, split}` for the errors in `history.csv`, and to choose between two starts"
         $ref: "#/$defs/split_reference"
       weights:
-        description: names of weights in order of preference; the first one that a network has is attacked
+        description: >-
+          names of weights in order of preference; the first one that a network has is attacked. Required only if a
+          network has several weights
         $ref: "#/$defs/names"
       sources:
         description: >-
@@ -358,10 +360,10 @@ properties:
         additionalProperties:
           type: object
           additionalProperties: false
-          required: [split, weights]
+          required: [split]
           properties:
             split: {description: the split to report on, $ref: "#/$defs/name"}
-            weights: {description: names of weights in order of preference, $ref: "#/$defs/names"}
+            weights: {description: "as `sups.weights`, for the evaluation", $ref: "#/$defs/names"}
             networks: {description: "networks to evaluate; by default all", $ref: "#/$defs/names"}
             sources: {description: "sources whose SUPs to apply; by default all", $ref: "#/$defs/names"}
             metrics:
@@ -815,7 +817,6 @@ $defs:
   network:
     type: object
     additionalProperties: false
-    required: [weights]
     properties:
       architecture:
         description: >-
@@ -836,11 +837,22 @@ $defs:
         description: optimize no SUPs on this network, for example because it has no gradients
         type: boolean
         default: false
+      key:
+        description: if `weights` is a file with several state dicts, the entry to load, as with `--key`
+        type: string
+        minLength: 1
+      prefix:
+        description: if `weights` is a file, the prefix to add to every name in it; detected automatically by default
+        type: string
       weights:
         description: >-
-          under names of your choice; each needs one of `bundled`, `registry`, `hub`, `train`, `finetune`, `untrained`.
-          `null` removes one, and all that needs it
-        type: object
+          as for `--weights`: a name from `supcore networks`, a file, or an address `hf://owner/name/file`. The network
+          is then evaluated and attacked without any other entry. Omit the key for an ONNX file, or for code that loads
+          its own weights. To use several weights, give a mapping with names of your choice instead; each entry needs
+          one of `bundled`, `registry`, `hub`, `train`, `finetune` and `untrained`, and `null` removes an entry with
+          everything that depends on it
+        type: [object, string]
+        pattern: '^[^\x00-\x1f]*$'
         minProperties: 1
         propertyNames: {$ref: "#/$defs/name"}
         additionalProperties:
@@ -870,8 +882,10 @@ $defs:
               type: integer
               minimum: 0
             untrained:
-              description: "`true`: use initial weights, for a method without weights or with random ones"
-              const: true
+              description: >-
+                load no file. With `true`, the initial weights are used, even if they are random. With `false`, the
+                network must have no parameters or load them itself
+              type: boolean
             options: {description: further options of the network for these weights, type: object}
           dependentRequired: {key: [bundled], prefix: [bundled], hub: [file], file: [hub], revision: [hub]}
           oneOf:

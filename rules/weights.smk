@@ -14,7 +14,7 @@ rule bundled_weights:
     benchmark:
         "<benchmarks>/weights/{network}/{weights}.tsv"
     wildcard_constraints:
-        weights=one_of(PLAN.weight_names("bundled")),
+        weights=weights_of_kind("bundled"),
     conda:
         "../envs/jobs.yaml"
     params:
@@ -45,7 +45,7 @@ rule download_weights:
     benchmark:
         "<benchmarks>/download/{network}/{weights}.tsv"
     wildcard_constraints:
-        weights=one_of(PLAN.weight_names("registry", "hub")),
+        weights=weights_of_kind("registry", "hub"),
     retries: 2
     conda:
         "../envs/jobs.yaml"
@@ -86,7 +86,7 @@ rule released_weights:
     benchmark:
         "<benchmarks>/weights/{network}/{weights}.tsv"
     wildcard_constraints:
-        weights=one_of(PLAN.weight_names("registry", "hub")),
+        weights=weights_of_kind("registry", "hub"),
     conda:
         "../envs/jobs.yaml"
     params:
@@ -118,7 +118,7 @@ rule train_stereo:
     benchmark:
         "<benchmarks>/train_stereo/{network}/{weights}.tsv"
     wildcard_constraints:
-        weights=one_of(PLAN.weight_names("train")),
+        weights=weights_of_kind("train"),
     conda:
         "../envs/jobs.yaml"
     threads: lambda wc: recipe(wc)["processes"] * (config["threads"] + config["workers"])
@@ -158,7 +158,7 @@ rule finetune_stereo:
     benchmark:
         "<benchmarks>/finetune_stereo/{network}/{weights}.tsv"
     wildcard_constraints:
-        weights=one_of(PLAN.weight_names("finetune")),
+        weights=weights_of_kind("finetune"),
     conda:
         "../envs/jobs.yaml"
     threads: lambda wc: recipe(wc)["processes"] * (config["threads"] + config["workers"])
@@ -217,7 +217,7 @@ rule untrained_weights:
     benchmark:
         "<benchmarks>/weights/{network}/{weights}.tsv"
     wildcard_constraints:
-        weights=one_of(PLAN.weight_names("untrained")),
+        weights=weights_of_kind("untrained"),
     conda:
         "../envs/jobs.yaml"
     params:
@@ -236,7 +236,7 @@ use rule bundled_weights as gpu_bundled_weights with:
         stamp=stamp("gpu_bundled_weights"),
     wildcard_constraints:
         network=one_of(GPU_MODULES),
-        weights=one_of(PLAN.weight_names("bundled")),
+        weights=weights_of_kind("bundled"),
     resources:
         gpu=1,
         mem_mb=lambda wc, attempt: 8000 * attempt,
@@ -248,7 +248,7 @@ use rule released_weights as gpu_released_weights with:
         stamp=stamp("gpu_released_weights"),
     wildcard_constraints:
         network=one_of(GPU_MODULES),
-        weights=one_of(PLAN.weight_names("registry", "hub")),
+        weights=weights_of_kind("registry", "hub"),
     resources:
         gpu=1,
         mem_mb=lambda wc, attempt: 8000 * attempt,
@@ -259,7 +259,7 @@ use rule untrained_weights as gpu_untrained_weights with:
         stamp=stamp("gpu_untrained_weights"),
     wildcard_constraints:
         network=one_of(GPU_MODULES),
-        weights=one_of(PLAN.weight_names("untrained")),
+        weights=weights_of_kind("untrained"),
     resources:
         gpu=1,
         mem_mb=lambda wc, attempt: 8000 * attempt,

@@ -88,18 +88,10 @@ def _check_split(plan: Plan, key: str, reference: Mapping[str, Any]) -> None:
 
 # ---- networks and their weights --------------------------------------------------------------------------------------
 def _check_weights(plan: Plan) -> None:
-    """Check where all weights come from. Several networks may have weights of one name, if these are of one kind."""
-    kind_by_name: dict[str, str] = {}
+    """Check where all weights come from."""
     for network, entry in plan.config["networks"].items():
         for name, weights in entry["weights"].items():
             (kind,) = [kind for kind in WEIGHT_KINDS if kind in weights]  # the schema allows just one
-            if name not in kind_by_name:
-                kind_by_name[name] = kind
-            if kind != kind_by_name[name]:
-                raise SupError(
-                    f"config key networks.{network}.weights.{name}: is '{kind}' here but '{kind_by_name[name]}' for "
-                    "another network; give one of them another name"
-                )
             _check_origin(plan, network, name, kind)
 
 

@@ -20,6 +20,7 @@ from supcore.imports import is_import_path
 from supcore.networks._spec.architecture import Architecture
 from supcore.studies import STUDIES, find_study
 from supcore.sup_names import canonical_size
+from supcore.workflow.config._short_form import expand_networks
 from supcore.workflow.config.removals import Keys, Removed, remove_dependents, remove_networks_without_weights
 from supcore.workflow.config.typed_values import read_as_yaml
 
@@ -71,7 +72,7 @@ def check_config_files(files: Iterable[str | Path]) -> set[Keys]:
 def complete_config(
     config: dict[str, Any], schema: str | Path, typed: Collection[str] = (), blank: Collection[Keys] = ()
 ) -> None:
-    """Complete ``config`` in place: check all keys, and fill in their defaults.
+    """Complete ``config`` in place: check all keys, fill in their defaults, and expand the short form of networks.
 
     Optional keys and entries that are null are removed, with all that needs them; see
     :mod:`supcore.workflow.config.removals`.
@@ -104,13 +105,13 @@ def complete_config(
         read_as_yaml(config, typed, validator)
         _take_out(config, removed)
     _take_out_optional(config, validator, blank, removed)
-    _name_exported_weights(config)
     violation = first_violation(validator, config)
     if violation is not None:
         key, explanation = violation
         place = f"config key {key}" if key else "configuration"
         raise SupError(f"{place}: {explanation}")
 
+    expand_networks(config, removed)
     remove_dependents(config, removed)
     _check_folders(config.get("pathvars", {}))
     # A tile of the common size is called `full`, unless some pairs have another size.
@@ -180,14 +181,6 @@ def _nulls(section: dict[str, Any], above: Keys = ()) -> Iterator[tuple[Keys, di
             yield (*above, key), section
         elif isinstance(value, dict):
             yield from _nulls(value, (*above, key))
-
-
-def _name_exported_weights(config: dict[str, Any]) -> None:
-    """Give each ONNX file the one entry of ``weights`` that paths need. The weights themselves are in the file."""
-    networks = config.get("networks")
-    for entry in networks.values() if isinstance(networks, dict) else ():
-        if isinstance(entry, dict) and Architecture(str(entry.get("architecture"))).is_onnx:
-            entry.setdefault("weights", {"exported": {"untrained": True}})
 
 
 def _check_folders(folders: dict[str, str]) -> None:

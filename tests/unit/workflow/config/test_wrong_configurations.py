@@ -79,7 +79,16 @@ WRONG_VALUES = [
     (WEIGHTS, {"bundled": "a", "registry": "b"}, ": give exactly one of bundled, registry"),
     (WEIGHTS, {"hub": "me/stereo"}, ": 'file' is a dependency of 'hub'; correct this key"),
     (WEIGHTS, {"hub": "stereo", "file": "w.pth"}, ".hub: stereo is no repository; write owner/name"),
-    ("networks.wide.weights.demo", {"registry": "a"}, ": is 'registry' here but 'bundled' for … another name"),
+    # ---- the short form of a network ----
+    ("networks.aanet", {}, ".weights: is missing; give one of kitti15, kitti12, … or the path of a file"),
+    ("networks.aanet", {"weights": "kitti"}, ".weights: … not listed; choose from kitti15, "),
+    ("networks.anynet", {"weights": "demo"}, ".weights: network anynet: has no demo weights; "),
+    ("networks.aanet", {"weights": "hf://me"}, ".weights: hf://me: is not a file on the Hugging Face Hub; "),
+    ("networks.aanet", {"weights": "kitti15", "key": "ema"}, ".key: applies only if weights is the path of a file; "),
+    ("networks.ours", {"weights": "mine.pth"}, ": unknown network 'ours'; give one of these as its architecture: "),
+    ("networks.ours", {"architecture": "a.onnx", "weights": "a.pth"}, ".weights: an ONNX file contains its weights; "),
+    ("sups.weights", ABSENT, ": is missing, and psmnet has several weights; list those to use, such as [demo]"),
+    # ---- further contradictions ----
     ("networks", TARGETS_ONLY, ": every network is target_only; leave one to optimize SUPs on"),
     ("sups.sizes", ["tile65"], ": tile65 is larger than the image_size 64x128; choose smaller tiles"),
     ("sups.sizes", ["full", "tile64x129"], ": tile64x129 is larger than the image_size 64x128"),
