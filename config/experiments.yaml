@@ -8,6 +8,13 @@
 # makes:   its results. Tables get their figures, too.
 # shares:  another experiment, whose weights and SUPs it uses.
 
+compare:
+  about: The paper's table on four pretrained networks, made by the template of `supcore init compare`
+  data: KITTI 2015
+  time: 2 to 3 hours
+  files: [../examples/compare.yaml, overlays/compare/measured.yaml]
+  makes: [tables/transfer.csv, tables/image_errors.csv, tables/overlap.csv, index.html]
+
 paper_psmnet:
   about: The paper's numbers for PSMNet, with a third party's copy of its weights
   data: KITTI raw and 2015

@@ -25,6 +25,7 @@ from supcore.files.package_files import shipped_file
 
 # Files of examples/; the first is the configuration, whose head names the command that runs it.
 TEMPLATES = {
+    "compare": ("compare.yaml",),
     "own-pairs": ("own_pairs.yaml",),
     "own-network": ("own_network.yaml", "foreign_network.py"),
     "own-row": ("own_row.yaml",),
@@ -32,14 +33,15 @@ TEMPLATES = {
 }
 
 
-@click.command(epilog=examples("supcore init", "supcore init own-network", "supcore init paper"))
+@click.command(epilog=examples("supcore init compare", "supcore init", "supcore init own-network"))
 @click.argument("template", type=click.Choice(list(TEMPLATES)), default="own-pairs")
 def init(template: str) -> None:
     """Write a short configuration to start from.
 
-    It goes into the working directory and replaces no file. own-pairs (the default) makes SUPs on your stereo pairs,
-    own-network attacks your PyTorch network, own-row adds a network to the paper's stored table, and paper runs the
-    paper's experiments on your copies of KITTI and FlyingThings3D.
+    The file is written to the working directory, and never replaces an existing file. compare computes the paper's
+    transfer table on the authors' weights and your networks, from KITTI 2015 alone. own-pairs (the default) optimizes
+    SUPs on your stereo pairs, own-network attacks your PyTorch network, own-row adds a network to the stored table of
+    our distilled networks, and paper runs all of the paper's experiments on your copies of KITTI and FlyingThings3D.
     """
     names = TEMPLATES[template]
     for name in names:

@@ -1,0 +1,43 @@
+# The paper's transfer table on the authors' weights, with your networks in it.
+#   supcore run --configfile examples/compare.yaml
+# Set the folder of KITTI 2015 below. The weights are downloaded from their authors.
+# Add -n to the command to see the jobs and the expected time. The results start at results/index.html.
+
+mode: as_published  # `corrected` runs each network as it was trained, where the paper's code does not
+device: cpu  # or `cuda`
+threads: 1  # per job, such as 4; jobs run in parallel on all cores
+image_size: [256, 640]  # height and width, as in the paper
+
+datasets:
+  kitti2015:
+    layout: kitti2015
+    root: data/kitti2015  # EDIT: the folder of KITTI 2015 that contains training/
+    # SUPs are optimized on frames 0 to 151 and selected on 152 to 159. As in the paper, errors are reported on frames
+    # 160 to 199, at all pixels with ground truth.
+    splits: {train: ":152", validation: "152:160", test: "160:"}
+
+# One line per network, in the order of the table. `weights` is a name from `supcore networks`, or a file.
+networks:
+  psmnet: {weights: kitti15}
+  deeppruner: {weights: kitti15}
+  aanet: {weights: kitti15}
+  # raft_stereo: {weights: kitti15}
+  # ours: {architecture: mine.py:build, weights: mine.pth}
+
+sups:
+  epsilons: [0.02]  # the paper has [0.02, 0.01, 0.005, 0.002]
+  seeds: [0]  # [0, 1, 2] shows the variation between optimization runs
+  sizes: [tile64]  # tiles of 64 x 64 pixels
+  training: {dataset: kitti2015, split: train}
+  validation: {dataset: kitti2015, split: validation}
+  step_rule: spectral  # our optimizer; the paper takes 23,945 steps of `clip` on KITTI raw
+  steps: 64
+  batch: 1
+  crop_size: [256, 320]
+  checkpoint_every: 8  # steps between validations
+  selection: best  # keep the step with the highest validation error
+  second_start: true  # also start from plain stripes, and keep the stronger result
+  # One SUP per network. The controls are horizontal stripes and, in every table, random noise.
+  sources: {each_network: {}, horizontal_stripes: {pattern: {period: 8, offset: 1}}}
+
+evaluation: {datasets: {kitti2015: {split: test}}}
