@@ -16,6 +16,7 @@ import torch
 from torch import Tensor, nn
 
 from supcore.files._pickles import ForbiddenError, checked_key
+from supcore.files._placeholders import Placeholder
 
 _MOST_DIMENSIONS = 64
 
@@ -33,6 +34,14 @@ _KINDS = {
     "Bool": torch.bool,
     "ComplexDouble": torch.complex128,
     "ComplexFloat": torch.complex64,
+}
+# The storages of quantized tensors are read only to reach those that follow them in the file.
+_QUANTIZED_KINDS = {
+    "QInt8": torch.qint8,
+    "QUInt8": torch.quint8,
+    "QInt32": torch.qint32,
+    "QUInt4x2": torch.quint4x2,
+    "QUInt2x4": torch.quint2x4,
 }
 
 
@@ -67,7 +76,11 @@ def _view(storage: Storage, offset: Any, shape: Any, strides: Any, dtype: torch.
     """A tensor in a storage, which must have all of its elements."""
     if not isinstance(storage, Storage):
         raise ValueError("a tensor has no storage")
-    dtype = dtype or storage.dtype
+    dtype = storage.dtype if dtype is None else dtype
+    if not isinstance(dtype, torch.dtype):
+        raise UnusualTensorError("of an unknown type")
+    if dtype in _QUANTIZED_KINDS.values():
+        raise UnusualTensorError("quantized")
     (offset,) = whole_numbers([offset])
     shape = whole_numbers(shape)
     strides = whole_numbers(strides)
@@ -94,14 +107,18 @@ def _tensor_v3(
     flags: Any = None,
 ) -> Tensor:
     tensor = _view(storage, offset, shape, strides, dtype)
-    if flags and flags.get("conj"):
+    if flags is not None and not isinstance(flags, dict):
+        raise ValueError("the flags of a tensor are no dictionary")
+    if flags and flags.get("conj") is True:
         tensor = tensor.conj()
-    if flags and flags.get("neg"):
+    if flags and flags.get("neg") is True:
         tensor = torch._neg_view(tensor)
     return tensor.requires_grad_(requires_grad is True)
 
 
 def _checked(tensor: Any) -> Tensor:
+    if isinstance(tensor, Placeholder):
+        raise UnusualTensorError(tensor.description)
     if not isinstance(tensor, Tensor):
         raise ValueError("a tensor is missing")
     return tensor
@@ -115,17 +132,24 @@ def _parameter(tensor: Any = None, requires_grad: bool = True, _hooks: Any = Non
 
 def _tensor_with_attributes(allowed: dict[str, Any], make: Any, kind: Any, arguments: Any, state: Any) -> Tensor:
     """A tensor that has attributes, or a class of the user's."""
-    if not any(make is allowed[name] for name in allowed if name.startswith("torch._utils.")):
-        raise ForbiddenError
-    tensor = _checked(make(*arguments[:9]))
+    tensor = _plain_tensor(allowed, make, kind, arguments)
     if kind is not _empty_tensor:
         tensor = tensor.as_subclass(kind)
     _set_attributes(tensor, state)
     return tensor
 
 
+def _plain_tensor(allowed: dict[str, Any], make: Any, _kind: Any, arguments: Any, _state: Any = None) -> Tensor:
+    """The numbers of a tensor that has attributes or a class of the user's."""
+    if not any(make is allowed[name] for name in allowed if name.startswith("torch._utils.")):
+        raise ForbiddenError
+    return _checked(make(*_listed(arguments)[:9]))
+
+
 def _empty_tensor(dtype: torch.dtype = torch.float32) -> Tensor:
     """Before PyTorch 0.2, a tensor was made empty, and then got its storage as a state."""
+    if dtype not in _KINDS.values():
+        raise ValueError("a tensor has no type")
     return torch.empty(0, dtype=dtype, device="cpu")
 
 
@@ -231,15 +255,21 @@ _OMEGACONF = {
 }
 
 
+def _numpy_scalars() -> dict[str, Any]:
+    """Losses are often NumPy scalars, whose module has an old and a new name."""
+    return {
+        "numpy.dtype": _NumberType,
+        "numpy.core.multiarray.scalar": _scalar,
+        "numpy._core.multiarray.scalar": _scalar,
+    }
+
+
 def _settings() -> dict[str, Any]:
-    """Settings, paths, and losses as NumPy scalars. The modules of paths and scalars have an old and a new name."""
+    """Settings and paths. The module of paths has an old and a new name."""
     names: dict[str, Any] = {
         "argparse.Namespace": argparse.Namespace,
         "lightning_fabric.utilities.data.AttributeDict": _Settings,
         "pytorch_lightning.utilities.parsing.AttributeDict": _Settings,
-        "numpy.dtype": _NumberType,
-        "numpy.core.multiarray.scalar": _scalar,
-        "numpy._core.multiarray.scalar": _scalar,
     }
     for module in ("pathlib", "pathlib._local"):
         for name in ("PosixPath", "WindowsPath"):
@@ -286,8 +316,8 @@ def _of_pytorch() -> dict[str, Any]:
         for kind, dtype in _KINDS.items():
             names[f"{module}.{kind}Storage"] = dtype
             names[f"{module}.{kind}Tensor"] = partial(_empty_tensor, dtype)
-    for kind in ("QInt8", "QUInt8", "QInt32", "QUInt4x2", "QUInt2x4"):
-        names[f"torch.{kind}Storage"] = partial(_unusual, "quantized")
+    for kind, dtype in _QUANTIZED_KINDS.items():
+        names[f"torch.{kind}Storage"] = dtype
     return names
 
 
@@ -299,11 +329,21 @@ def _simple_sizes(sizes: Any) -> list[int]:
 
 def allowed_names() -> dict[str, Any]:
     """What stands for each name, with the classes that the user has allowed by ``add_safe_globals`` of PyTorch."""
-    names = _settings()
+    names = _settings() | _numpy_scalars()
     for entry in getattr(torch.serialization, "get_safe_globals", list)():
         value, name = entry if isinstance(entry, tuple) else (entry, f"{entry.__module__}.{entry.__qualname__}")
         names[name] = value
     return names | _of_pytorch()
+
+
+def names_for_weights() -> dict[str, Any]:
+    """What stands for the names of tensors and plain values. Tensors lose their subclasses and attributes."""
+    names = _numpy_scalars() | _of_pytorch()
+    plain_tensor = partial(_plain_tensor, dict(names))
+    names["torch._tensor._rebuild_from_type"] = plain_tensor  # before PyTorch 1.11
+    names["torch._tensor._rebuild_from_type_v2"] = plain_tensor
+    names["torch._utils._rebuild_parameter_with_state"] = lambda tensor, *_: _checked(tensor)
+    return names
 
 
 def set_state(classes: set[type], target: Any, state: Any) -> None:

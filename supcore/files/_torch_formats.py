@@ -15,22 +15,25 @@ from typing import IO, Any
 import torch
 
 from supcore.files._pickles import unpickle
-from supcore.files._saved_objects import Storage, allowed_names, set_state, whole_numbers
+from supcore.files._saved_objects import Storage, allowed_names, names_for_weights, set_state, whole_numbers
 
 _MAGIC_NUMBER = 0x1950A86A20F9469CFC6C
 _VERSION = 1001
 _PIECE = 1 << 20  # bytes
 
 
-def read_archive(path: Path) -> Any:
-    """The content of a file of today's format: ``data.pkl``, and a member in ``data/`` for each storage."""
+def read_archive(path: Path, placeholders: bool) -> Any:
+    """The content of a file of today's format: ``data.pkl``, and a member in ``data/`` for each storage.
+
+    With ``placeholders``, unknown objects are replaced instead of refused.
+    """
     with zipfile.ZipFile(path) as archive:
         folder = archive.namelist()[0].split("/")[0]
         storages = _Storages(path.stat().st_size)
         with _opened(archive, f"{folder}/data.pkl") as member:
             # Without a length, as much would be allocated as the archive claims to have packed.
             pickled = member.read(archive.getinfo(member.name).file_size + 1)
-        content = _reader(BytesIO(pickled), storages)()
+        content = _reader(BytesIO(pickled), storages, placeholders)()
 
         byte_order = "little"
         if f"{folder}/byteorder" in archive.namelist():
@@ -44,21 +47,22 @@ def read_archive(path: Path) -> Any:
     return content
 
 
-def read_pickles(path: Path) -> Any:
+def read_pickles(path: Path, placeholders: bool) -> Any:
     """The content of a file of the old format.
 
     It has five pickles: a magic number, a version, the sizes of C's types, the content, and the keys of the storages.
     Each storage follows, as the number of its elements in eight bytes and then the elements, all little-endian.
+    With ``placeholders``, unknown objects in the content are replaced instead of refused.
     """
     stream = BytesIO(path.read_bytes())
     storages = _Storages(path.stat().st_size)
-    next_pickle = _reader(stream, storages)
+    next_pickle = _reader(stream, storages, placeholders=False)
     for expected in (_MAGIC_NUMBER, _VERSION):
         number = next_pickle()
         if not isinstance(number, int) or number != expected:
             raise ValueError("it does not begin like one")
     next_pickle()
-    content = next_pickle()
+    content = _reader(stream, storages, placeholders)()
 
     keys = next_pickle()
     is_list_of_names = isinstance(keys, list) and all(isinstance(key, str) for key in keys)
@@ -88,9 +92,7 @@ class _Storages:
         """The storage for a reference: ``storage``, the type, a key, a device, a length, and perhaps a part of it."""
         if not isinstance(reference, tuple) or reference[0] != "storage" or not isinstance(reference[2], str):
             raise ValueError("it refers to something that is no storage")
-        _, dtype, key, _, count, part = (*reference, None)[:6]
-        if isinstance(dtype, partial):
-            dtype()  # raises for the kinds that are refused by name
+        _, dtype, key, _, count, part = (*reference[:6], None)[:6]
         if not isinstance(dtype, torch.dtype):
             raise ValueError("a storage has no type")
 
@@ -111,11 +113,19 @@ class _Storages:
         return Storage(dtype, torch.from_numpy(whole.numpy()[first : first + length]))
 
 
-def _reader(stream: BytesIO, storages: _Storages) -> Callable[[], Any]:
+def _reader(stream: BytesIO, storages: _Storages, placeholders: bool) -> Callable[[], Any]:
     """A function that reads the next pickle of a stream."""
-    allowed = allowed_names()
+    allowed = names_for_weights() if placeholders else allowed_names()
     classes = {value for value in allowed.values() if isinstance(value, type)}
-    return partial(unpickle, stream, allowed, storages, partial(set_state, classes))
+    persistent = partial(_referred_object, storages)
+    return partial(unpickle, stream, allowed, persistent, partial(set_state, classes), placeholders=placeholders)
+
+
+def _referred_object(storages: _Storages, reference: Any) -> Any:
+    """A storage, or what stands for the class of a module, which the old format saves together with its source."""
+    if isinstance(reference, tuple) and reference[0] == "module":
+        return reference[1]
+    return storages(reference)
 
 
 def _opened(archive: zipfile.ZipFile, name: str) -> IO[bytes]:

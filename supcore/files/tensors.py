@@ -41,7 +41,9 @@ def write_tensors(path: str | Path, tensors: Mapping[str, Tensor], metadata: Map
         temporary.write_bytes(content)
 
 
-def read_tensors(path: str | Path, *, only_header: bool = False) -> tuple[dict[str, Tensor], dict[str, Any]]:
+def read_tensors(
+    path: str | Path, *, only_header: bool = False, _as_weights: bool = False
+) -> tuple[dict[str, Tensor], dict[str, Any]]:
     """The tensors of a safetensors file, or none of them, and the metadata that :func:`write_tensors` put into it."""
     path = existing(path)
     try:
@@ -54,11 +56,12 @@ def read_tensors(path: str | Path, *, only_header: bool = False) -> tuple[dict[s
         raise SupError(
             f"{path}: damaged safetensors file ({first_line(error)}); create or download it again"
         ) from error
-    check_tensors(path, tensors)
+    if not _as_weights:  # see read_torch
+        check_tensors(path, tensors)
     return tensors, header
 
 
-def read_torch(path: str | Path) -> Any:
+def read_torch(path: str | Path, *, _as_weights: bool = False) -> Any:
     """The content of a file that ``torch.save`` wrote, if it has only tensors and plain values.
 
     Both of PyTorch's formats are read with every version of PyTorch, and all tensors are on the CPU.
@@ -66,6 +69,8 @@ def read_torch(path: str | Path) -> Any:
     Raises:
         SupError: the file is missing or damaged, has other objects, which could run code, or tensors of unusual types.
     """
+    # `_as_weights` is for the loader of networks, which needs only a part of the content and checks that part itself.
+    # It receives placeholders for unknown objects, and tensors of any type. No other caller ever sees a placeholder.
     path = existing(path)
     with path.open("rb") as stream:
         begin = stream.read(512)
@@ -75,7 +80,8 @@ def read_torch(path: str | Path) -> Any:
         refuse_zip_bomb(path)
         if begin.startswith(_ZIP) and _is_other_zip(path):
             raise _foreign(path, begin)
-        content = read_archive(path) if begin.startswith(_ZIP) else read_pickles(path)
+        read = read_archive if begin.startswith(_ZIP) else read_pickles
+        content = read(path, placeholders=_as_weights)
     except SupError:
         raise
     except ForbiddenError as error:
@@ -88,7 +94,8 @@ def read_torch(path: str | Path) -> Any:
         raise _unusual(path, str(error)) from error
     except Exception as error:  # damaged bytes surface as almost any exception
         raise SupError(f"{path}: damaged or not a PyTorch file ({first_line(error)}); download it again") from error
-    check_tensors(path, content)
+    if not _as_weights:
+        check_tensors(path, content)
     return content
 
 
