@@ -2,4 +2,8 @@
 
 ``building`` builds a network, ``state_dicts`` finds the weights in a file, and ``checkpoints`` loads and saves them.
 ``pretrained`` provides ``load_pretrained``, which combines these steps by way of ``supcore.networks._spec``.
+
+Private helpers search the content of a file (``_checkpoint_search``), check its entries (``_entries``), convert their
+types (``_conversions``), run the hooks of ``load_state_dict`` (``_load_hooks``) and store the entries that are not
+tensors (``_plain_entries``).
 """

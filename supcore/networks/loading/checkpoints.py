@@ -18,9 +18,14 @@ from supcore.networks._spec.origin import WeightsOrigin, origin_of, record_origi
 from supcore.networks.base import StereoNetwork, folded_error
 from supcore.networks.foreign import Foreign
 from supcore.networks.layers.deformed import deform_as_stored
+from supcore.networks.loading._conversions import BATCH_COUNTER, check_finite, converted
+from supcore.networks.loading._entries import Unreadable, has_shape, is_extra_state
 from supcore.networks.loading._learned_ranges import note_learned_range
+from supcore.networks.loading._load_hooks import has_load_hooks, load_with_hooks, with_metadata
+from supcore.networks.loading._plain_entries import header_for
 from supcore.networks.loading.differences import BASE
-from supcore.networks.loading.state_dicts import read_state_dict
+from supcore.networks.loading.state_dicts import _read_saved_state, _SavedState, _without_data_parallel
+from supcore.networks.loading.state_dicts import read_state_dict as read_state_dict  # also imported from here
 from supcore.networks.own.builders import build_own
 from supcore.networks.own.module_network import ModuleNetwork
 from supcore.networks.own.surroundings import building_on
@@ -28,9 +33,6 @@ from supcore.networks.registry import is_own
 from supcore.running.device import forked_random_state
 from supcore.running.fingerprint import fingerprint_of
 
-# Entries whose names end like this count batches. Files from before PyTorch 0.4.1 lack them, and evaluation does not
-# use them.
-_BATCH_COUNTER = "num_batches_tracked"
 _PYTORCH_WRAPPERS = re.compile(r"(?<![^.])(module|_orig_mod)\.")
 
 
@@ -48,6 +50,8 @@ def save_weights(network: nn.Module, path: str | Path, metadata: Mapping[str, An
         raise folded_error(network, "be saved")
     parameters = dict(network.named_parameters())
     for name, value in network.state_dict().items():
+        if not isinstance(value, Tensor):
+            continue
         # A buffer may be infinite on purpose, as a mask of attention is.
         if value.isnan().any() or (name in parameters and value.isinf().any()):
             raise SupError(f"{path}: not written, because {name} is not finite; train with a lower learning rate")
@@ -64,7 +68,9 @@ def save_weights(network: nn.Module, path: str | Path, metadata: Mapping[str, An
     header.update(metadata or {})
     state = network.state_dict() if foreign.order is None else foreign.order.state_to_save(network)
     part = f"{foreign.saved_part}." if foreign.saved_part else ""
-    write_tensors(path, {name.removeprefix(part): state[name] for name in state if name.startswith(part)}, header)
+    state = {name.removeprefix(part): value for name, value in state.items() if name.startswith(part)}
+    tensors = {name: value for name, value in state.items() if isinstance(value, Tensor)}
+    write_tensors(path, tensors, header | header_for(state))
 
 
 def _storable(options: Any) -> dict[str, Any]:
@@ -80,7 +86,9 @@ def _storable(options: Any) -> dict[str, Any]:
 def load_weights(network: nn.Module, path: str | Path, *, key: str | None = None, prefix: str = "") -> list[str]:
     """Load weights into a network, from safetensors or a file as its authors released it: ``.tar``, ``.pth``, ``.bin``.
 
-    Names and shapes must match exactly, except for entries that the network declares optional (``optional_weights``).
+    The file may be a state dict, a training checkpoint or a pickled module. Other objects in it are ignored, and none
+    of its code runs. Dense, finite weights are accepted if ``load_state_dict(strict=True)`` accepts them, and so are
+    further entries that the network declares optional (``optional_weights``).
     A tensor that has several names in the network needs only one of them in the file.
     For a user's own network, the file may have further entries, or cover only a part; a warning names the difference.
     Such a network gets its weights in the mode that it was built in, and its ``eval()`` is called afterwards.
@@ -88,8 +96,9 @@ def load_weights(network: nn.Module, path: str | Path, *, key: str | None = None
     Args:
         network: the network to load into.
         path: the path of the file.
-        key: the entry of a PyTorch file that has the weights. By default ``state_dict`` or ``model``, else the only
-            entry with weights. It may also be the beginning of their names, such as ``ema``.
+        key: the entry of a PyTorch file that has the weights, with dots between nested entries. By default
+            ``state_dict`` or ``model``, else the only entry whose weights fit the network. It may also be the
+            beginning of their names, such as ``ema``.
         prefix: put before every name in the file: ``"net."`` for weights of the module ``self.net``. By default, names
             are matched without what a wrapper puts before them, such as ``_orig_mod.`` or ``model.``.
 
@@ -112,25 +121,62 @@ def _load(network: nn.Module, path: str | Path, key: str | None, prefix: str) ->
     expected = network.state_dict()
 
     # The weights in the file, by the names that the network has for them.
-    stored = read_state_dict(path, key)
+    saved = _read_saved_state(path, key, expected)
     header = read_tensors(path, only_header=True)[1] if is_safetensors(path) else {}
     if BASE in header:
         content = "packed weights" if "copied" in header else "only a difference from pretrained weights"
         raise SupError(f"{path}: has {content}; give their name, such as defended or distilled")
-    if isinstance(network, StereoNetwork):
-        stored = network.convert_released_weights(stored)
-    stored = _renamed(path, stored, getattr(network, "renamed_weights", {}))
+    stored = _with_todays_names(path, network, saved.weights, prefix)
     weights = _matched(path, stored, expected, prefix)
     other_names = _under_other_names(weights, expected)
     weights |= other_names
     deform_as_stored(network, weights)
-    expected = network.state_dict()
-
-    # Check them.
     if isinstance(network, StereoNetwork) and weights.keys() & set(network._folded_entries):
         raise folded_error(network, "load these weights")
+
+    # If they do not match exactly, the network's own hooks may know what to do with them.
+    expected = network.state_dict()
     optional = tuple(getattr(network, "optional_weights", ()))
     ignored = [name for name in weights if name not in expected and name.startswith(optional)]
+    hooked = None
+    if _mismatch(weights, expected, ignored) and has_load_hooks(network):
+        hooked = load_with_hooks(path, network, saved, prefix)
+    if hooked is None:
+        _load_by_name(path, network, saved, stored, weights, ignored)
+    else:
+        _doubt_differences(path, network, hooked.unchanged, hooked.unused)
+
+    if isinstance(network, ModuleNetwork):
+        network._follow_names([_PYTORCH_WRAPPERS.sub("", name) for name in stored | other_names])
+    record_origin(network, WeightsOrigin.from_header(header))
+    note_learned_range(network, header)
+    return ignored
+
+
+def _load_by_name(
+    path: str | Path,
+    network: nn.Module,
+    saved: _SavedState,
+    stored: Mapping[str, Any],
+    weights: Mapping[str, Any],
+    ignored: Sequence[str],
+) -> None:
+    """Check the weights, and load them.
+
+    Args:
+        path: the file, for messages.
+        network: the network to load into.
+        saved: the state dict in the file.
+        stored: all of its weights, including those of a wrapper's other parts.
+        weights: those that belong to the network, by the network's names.
+        ignored: the names of optional weights that the network does not have.
+    """
+    expected = network.state_dict()
+    for name, value in weights.items():
+        if isinstance(value, Unreadable) and name in expected and not is_extra_state(name):
+            raise value.error(path, name)
+
+    # A user's network may have fewer or more entries than the file.
     further = []
     if expected and is_own(getattr(network, "architecture", None) or ""):
         further = [name for name in weights if name not in expected and name not in ignored]
@@ -139,28 +185,52 @@ def _load(network: nn.Module, path: str | Path, key: str | None, prefix: str) ->
     left_as_built = []
     # Where entries are missing on both sides, the names differ, and the file does not merely cover a part.
     if getattr(network, "_foreign", Foreign()).order is not None and weights and not further:
-        left_as_built = [name for name in expected if name not in weights and not name.endswith(_BATCH_COUNTER)]
+        absent = [name for name in expected if name not in weights and not _is_dispensable(name)]
+        left_as_built = [name for name in absent if has_shape(expected[name])]  # a lazy module has no values yet
     needed = {name: value for name, value in expected.items() if name not in left_as_built}
-    _check_names_and_shapes(path, weights, needed, ignored + further)
-    _check_types(path, weights, expected)
-    if left_as_built:
-        _doubt_rest(path, network, left_as_built)
-    if further:
-        text = f"{path}: the network has no place for {len(further)} of its entries, {_in_short(further)}"
-        report(Doubt(f"{text}; if they matter, check its options"))
+    needed = {name: value for name, value in needed.items() if name in weights or not is_extra_state(name)}
+    mismatch = _mismatch(weights, needed, [*ignored, *further])
+    if mismatch:
+        raise SupError(
+            f"{path}: weights of another network or other options: {mismatch}; check the network's name and options"
+        )
+    _doubt_differences(path, network, left_as_built, further)
 
-    # Load them. Optional entries that the file lacks keep their values.
-    loaded = {}
-    for name, value in weights.items():
-        if name in expected:
-            loaded[name] = value.to(expected[name].dtype)
-    _check_finite(path, loaded, dict(network.named_buffers()))
-    network.load_state_dict({**expected, **loaded})
-    if isinstance(network, ModuleNetwork):
-        network._follow_names([_PYTORCH_WRAPPERS.sub("", name) for name in stored | other_names])
-    record_origin(network, WeightsOrigin.from_header(header))
-    note_learned_range(network, header)
-    return ignored
+    # Entries that the file lacks keep their values.
+    loaded = {name: value for name, value in weights.items() if name in expected and not isinstance(value, Unreadable)}
+    _doubt_extra_states(path, [name for name in expected if is_extra_state(name) and name not in loaded])
+    metadata = _metadata_for(expected, saved, loaded)
+    tensors = {}
+    for name, value in loaded.items():
+        if isinstance(value, Tensor) and isinstance(expected[name], Tensor) and _has_shape_of(value, expected[name]):
+            tensors[name] = value
+    loaded |= converted(path, tensors, expected, dict(network.named_parameters(remove_duplicate=False)))
+    check_finite(path, loaded, dict(network.named_buffers(remove_duplicate=False)))
+    try:
+        network.load_state_dict(with_metadata(expected | loaded, metadata))
+    except SupError:
+        raise
+    except Exception as error:  # from the user's hooks or `set_extra_state`, which may raise anything
+        reason = sanitized(" ".join(str(error).split()) or type(error).__name__, 300)
+        raise SupError(f"{path}: the network's load_state_dict failed ({reason}); check its options") from error
+
+
+def _metadata_for(expected: Mapping[str, Any], saved: _SavedState, loaded: Mapping[str, Any]) -> dict[str, Any] | None:
+    """The versions of the modules that saved the loaded entries, by the network's names. Hooks convert older ones."""
+    metadata = dict(getattr(expected, "_metadata", {}))
+    if saved.is_current:
+        return metadata
+    if saved.metadata is None:
+        return None
+    names_in_file = {id(value): name for name, value in saved.weights.items() if isinstance(value, Tensor)}
+    for name, value in loaded.items():
+        # The two names differ only at their beginnings, so they are shortened from their ends.
+        name_in_file = names_in_file.get(id(value), "")
+        while name and name_in_file:
+            name = name.rpartition(".")[0]
+            name_in_file = name_in_file.rpartition(".")[0]
+            metadata[name] = saved.metadata.get(name_in_file, {})
+    return metadata
 
 
 # ---- names -----------------------------------------------------------------------------------------------------------
@@ -169,6 +239,27 @@ def _in_short(names: Sequence[str]) -> str:
     if len(names) > 5:
         names = list(dict.fromkeys(".".join(name.split(".")[:2]) for name in names))
     return ", ".join(map(sanitized, names[:5])) + (", …" if len(names) > 5 else "")
+
+
+def _is_dispensable(name: str) -> bool:
+    """Whether a file may lack an entry. A pickled module, for example, has no extra states."""
+    return name.endswith(BATCH_COUNTER) or is_extra_state(name)
+
+
+def _with_todays_names(path: str | Path, network: nn.Module, weights: dict[str, Any], prefix: str) -> dict[str, Any]:
+    """The weights of a file without the prefix of DataParallel, after the network's own conversions."""
+    # A submodule may really be called `module`, and then the prefix is a part of its names.
+    expected = network.state_dict()
+    needed = {name for name in expected if not _is_dispensable(name)}
+    has_such_module = any("module" in name.split(".") for name in needed)
+    if not (has_such_module and needed <= _with_prefix(path, weights, expected, prefix).keys()):
+        weights = _without_data_parallel(path, weights)
+
+    if isinstance(network, StereoNetwork):
+        tensors = {name: value for name, value in weights.items() if isinstance(value, Tensor)}
+        others = {name: value for name, value in weights.items() if name not in tensors}
+        weights = network.convert_released_weights(tensors) | others
+    return _renamed(path, weights, getattr(network, "renamed_weights", {}))
 
 
 def _renamed(path: str | Path, stored: dict[str, Tensor], changes: Mapping[str, str | None]) -> dict[str, Tensor]:
@@ -200,7 +291,7 @@ def _matched(
 ) -> dict[str, Tensor]:
     """The weights with the prefix that makes their names those of the network; see :func:`load_weights`."""
     matched = _with_prefix(path, stored, expected, prefix)
-    if prefix or all(name in matched or name.endswith(_BATCH_COUNTER) for name in expected):
+    if prefix or all(name in matched or _is_dispensable(name) for name in expected):
         return matched
 
     # DataParallel and torch.compile put their names before those of any part, in the file or in the network.
@@ -236,7 +327,7 @@ def _without_wrapper(path: str | Path, stored: dict[str, Tensor], expected: Mapp
 
     Entries of the wrapper's other parts are left out. Weights without a wrapper stay as they are.
     """
-    needed = [names for names in _names_of_tensors(expected) if not names[0].endswith(_BATCH_COUNTER)]
+    needed = [names for names in _names_of_tensors(expected) if not _is_dispensable(names[0])]
     if not needed or stored.keys() & expected.keys():
         return stored
 
@@ -278,7 +369,7 @@ def _names_of_tensors(state: Mapping[str, Any]) -> list[list[str]]:
     names: dict[object, list[str]] = {}
     for name, value in state.items():
         place: object = name
-        if isinstance(value, Tensor) and value.layout == torch.strided and value.data_ptr():
+        if has_shape(value) and value.layout == torch.strided and value.data_ptr():
             place = (value.device, value.data_ptr(), value.dtype, value.shape, value.stride())
         names.setdefault(place, []).append(name)
     return list(names.values())
@@ -296,29 +387,51 @@ def _under_other_names(weights: Mapping[str, Tensor], expected: Mapping[str, Ten
 
 
 # ---- checks ----------------------------------------------------------------------------------------------------------
-def _check_names_and_shapes(
-    path: str | Path, weights: Mapping[str, Tensor], expected: Mapping[str, Tensor], ignored: Sequence[str]
-) -> None:
-    """Raise an error unless a file has the weights that a network needs, and no others but the ignored ones."""
+def _mismatch(weights: Mapping[str, Any], expected: Mapping[str, Any], ignored: Sequence[str]) -> str:
+    """How a file's names and shapes differ from a network's, apart from the ignored entries; empty if they do not."""
     absent = [name for name in expected if name not in weights]
-    present = [name for name in expected if name in weights]
+    present = [name for name in expected if name in weights and not is_extra_state(name)]
+    allowed = {*expected, *ignored}
     problems = {
-        "missing": [name for name in absent if not name.endswith(_BATCH_COUNTER)],
-        "unexpected": [name for name in weights if name not in expected and name not in ignored],
-        "differently shaped": [name for name in present if weights[name].shape != expected[name].shape],
+        "missing": [name for name in absent if not name.endswith(BATCH_COUNTER)],
+        "unexpected": [name for name in weights if name not in allowed],
+        "differently shaped": [name for name in present if not _has_shape_of(weights[name], expected[name])],
     }
     for problem, names in problems.items():
         if names:
-            raise SupError(
-                f"{path}: weights of another network or other options: {len(names)} {problem} entries, "
-                f"e.g. {sanitized(names[0])}; check the network's name and options"
-            )
+            return f"{len(names)} {problem} entries, e.g. {sanitized(names[0])}"
+    return ""
+
+
+def _has_shape_of(value: Any, expected: Any) -> bool:
+    """Whether ``load_state_dict`` accepts the shape of a value. A lazy module takes any."""
+    if not has_shape(value) or not has_shape(expected):
+        return True
+    is_old_scalar = expected.shape == () and value.shape == (1,)  # as saved before PyTorch 0.4
+    return is_old_scalar or value.shape == expected.shape
+
+
+def _doubt_differences(path: str | Path, network: Any, left_as_built: Sequence[str], further: Sequence[str]) -> None:
+    """Report the entries of a network that a file lacks, and those of the file that the network lacks."""
+    if left_as_built:
+        _doubt_rest(path, network, left_as_built)
+    if further:
+        text = f"{path}: the network has no place for {len(further)} of its entries, {_in_short(further)}"
+        report(Doubt(f"{text}; if they matter, check its options"))
+
+
+def _doubt_extra_states(path: str | Path, names: Sequence[str]) -> None:
+    """Report the extra states that a file lacks, or that contain objects which are not read."""
+    if names:
+        text = f"{path}: {len(names)} extra states are missing or unreadable and stay as built, {_in_short(names)}"
+        report(Doubt(f"{text}; if they matter, save a state dict in which they are tensors or plain values"))
 
 
 def _doubt_rest(path: str | Path, network: Any, names: Sequence[str]) -> None:
     """Say which entries of a user's network a file lacks, and stop if its builder has left them random."""
     parameters = dict(network.named_parameters(remove_duplicate=False))
-    lacking = [name for name in names if name in parameters]
+    can_be_rebuilt = getattr(network, "_foreign", Foreign()).order is not None
+    lacking = [name for name in names if name in parameters and has_shape(parameters[name]) and can_be_rebuilt]
     if lacking:
         with forked_random_state(network.device), building_on(network.device, awaits_weights=True):
             others = build_own(network.architecture, network._foreign.order.options).state_dict()
@@ -333,32 +446,3 @@ def _doubt_rest(path: str | Path, network: Any, names: Sequence[str]) -> None:
         report(Doubt(text, is_strong=True))
     else:
         report(Doubt(f"{path}: lacks {len(names)} entries, which stay as the network was built: {_in_short(names)}"))
-
-
-def _check_types(path: str | Path, weights: Mapping[str, Tensor], expected: Mapping[str, Tensor]) -> None:
-    """Raise an error where a file has integers instead of floating-point numbers, or the reverse."""
-    for name, value in weights.items():
-        if name not in expected:
-            continue
-        needed = expected[name].dtype
-        if value.dtype.is_floating_point != needed.is_floating_point:
-            problem = f"{name} is {value.dtype} instead of {needed}"
-            raise SupError(f"{path}: {problem}; save the weights in the network's types")
-
-
-def _check_finite(path: str | Path, weights: Mapping[str, Tensor], buffers: Mapping[str, Tensor]) -> None:
-    """Raise an error if weights are infinite or NaN in the precision of the network.
-
-    A buffer may be infinite where the network's own is, as a mask of attention.
-    """
-    broken = []
-    for name, value in weights.items():
-        is_fine = value.isfinite()
-        if name in buffers:
-            is_fine |= value == buffers[name].to(value.device)
-        if not is_fine.all():
-            broken.append(name)
-    if broken:
-        raise SupError(
-            f"{path}: {len(broken)} entries are not finite, e.g. {min(broken)}; download or train the weights again"
-        )

@@ -1,41 +1,77 @@
 """Find the weights in a file: one of ours, of the authors of a network, or of a training program."""
 
-from collections.abc import Mapping
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from itertools import islice
 from pathlib import Path
 from typing import Any
 
-import torch
 from torch import Tensor
 
 from supcore.checking.doubts import Doubt, report
 from supcore.errors import SupError, sanitized
 from supcore.files.tensorrt_weights import is_tensorrt_weights, read_tensorrt_weights
 from supcore.files.tensors import is_safetensors, read_tensors, read_torch
+from supcore.networks.loading._checkpoint_search import USUAL_KEYS, Candidate, find_candidates, key_as_text
+from supcore.networks.loading._entries import (
+    Unreadable,
+    checked_entries,
+    checked_metadata,
+    has_shape,
+    is_extra_state,
+    is_placeholder,
+    is_tensor,
+)
+from supcore.networks.loading._plain_entries import entries_in
 
-# The entry of a PyTorch file that usually has the weights; "model" is that of GwcNet's files.
-_USUAL_KEYS = ("state_dict", "model")
+_MOST_LISTED = 8  # names in a message
+
+
+@dataclass(frozen=True)
+class _SavedState:
+    """The state dict in a file, with the names that the file uses.
+
+    Attributes:
+        weights: tensors and extra states. Those that cannot be read are :class:`Unreadable`.
+        others: the plain values stored between them, which only a hook of ``load_state_dict`` can use.
+        metadata: the versions of the modules that saved it, by their names; None if the file has none.
+        is_current: whether the entries are those of today's versions of the modules, whatever the metadata says.
+    """
+
+    weights: dict[str, Any]
+    others: dict[str, Any]
+    metadata: dict[str, Any] | None
+    is_current: bool
 
 
 def read_state_dict(path: str | Path, key: str | None = None) -> dict[str, Tensor]:
-    """Read a state dict; the prefix ``module.`` of the authors' files is dropped.
+    """Read the tensors of a state dict or of a pickled module; the prefix ``module.`` of the authors' files is dropped.
+
+    Other objects in the file are ignored. Nothing that the file names is imported or called.
 
     Args:
         path: the file; safetensors and NVIDIA's weights for TensorRT are recognized by their content.
-        key: the entry of a PyTorch file that is the state dict, or has a single one. By default ``state_dict`` or
-            ``model``, and if these have none, the file itself or its only entry that is a state dict. Within one state
-            dict, a key chooses the entries whose names begin with it.
-    """
-    tensors: Mapping[str, Tensor]
-    if Path(path).suffix == ".safetensors" or is_safetensors(path):
-        tensors, _ = read_tensors(path)  # empty for a network without weights
-        tensors = _below(key, tensors) or tensors
-    elif is_tensorrt_weights(path):
-        tensors = read_tensorrt_weights(path)
-    else:
-        tensors = _find_state_dict(path, read_torch(path), key)
+        key: the entry of a PyTorch file that contains the weights, with dots between nested entries. By default
+            ``state_dict`` or ``model``, and if these contain none, the least nested state dict. Within one state dict,
+            a key chooses the entries whose names begin with it.
 
-    state: dict[str, Tensor] = {}
-    for name, value in tensors.items():
+    Raises:
+        SupError: the file contains no state dict or several, or one of its weights cannot be read.
+    """
+    tensors = {}
+    for name, value in _read_saved_state(path, key, {}).weights.items():
+        if isinstance(value, Tensor):
+            tensors[name] = value
+        elif not is_extra_state(name):
+            raise value.error(path, name)
+    return _without_data_parallel(path, tensors)
+
+
+def _without_data_parallel(path: str | Path, weights: Mapping[str, Any]) -> dict[str, Any]:
+    """The weights without the prefix ``module.``."""
+    state = {}
+    for name, value in weights.items():
         short = name.removeprefix("module.")
         if short in state:
             raise SupError(
@@ -45,67 +81,183 @@ def read_state_dict(path: str | Path, key: str | None = None) -> dict[str, Tenso
     return state
 
 
-def _find_state_dict(path: str | Path, content: Any, key: str | None) -> Mapping[str, Tensor]:
-    """The state dict in the content of a PyTorch file, see :func:`read_state_dict`."""
-    entries = content if isinstance(content, Mapping) else {}
-    searched = entries
-    if key is not None:
-        if not isinstance(entries.get(key), Mapping):
-            for place in (entries, *map(entries.get, _USUAL_KEYS)):
-                if _is_state_dict(place) and _below(key, place):
-                    return _below(key, place)
-            names = ", ".join(map(sanitized, entries)) or "no entries"
-            raise SupError(f"{path}: contains no state dict under {key!r}; it has {names}")
-        searched = entries[key]
+def _read_saved_state(path: str | Path, key: str | None, expected: Mapping[str, Any]) -> _SavedState:
+    """See :func:`read_state_dict`. The network's state dict, ``expected``, may decide between several in the file."""
+    header: dict[str, Any] = {}
+    if Path(path).suffix == ".safetensors" or is_safetensors(path):
+        tensors, header = read_tensors(path, _as_weights=True)  # empty for a network without weights
+        whole = Candidate((), tensors | entries_in(path, header))
+        chosen = _part(whole, key or "") or whole
+    elif is_tensorrt_weights(path):
+        chosen = Candidate((), read_tensorrt_weights(path))
     else:
-        for usual_key in _USUAL_KEYS:
-            if _state_dicts_in(entries.get(usual_key)):  # some files have settings there
-                searched = entries[usual_key]
-                _tell_of_other_weights(path, entries, usual_key)
-                break
+        chosen = _choose(path, read_torch(path, _as_weights=True), key, expected)
 
-    found = _state_dicts_in(searched)
-    if not found:
+    weights = {}
+    others = {}
+    for name, value in checked_entries(chosen.entries).items():
+        is_lost_weight = isinstance(value, Unreadable) and ("." in name or not chosen.is_mixed)
+        if is_tensor(chosen.entries[name]) or is_extra_state(name) or is_lost_weight:
+            weights[name] = value
+        elif not isinstance(value, Unreadable):
+            others[name] = value
+    is_current = chosen.is_module or "architecture" in header
+    return _SavedState(weights, others, checked_metadata(chosen.metadata), is_current)
+
+
+# ---- the choice among the state dicts of a file ----------------------------------------------------------------------
+def _choose(path: str | Path, content: Any, key: str | None, expected: Mapping[str, Any]) -> Candidate:
+    """The weights in the content of a PyTorch file."""
+    candidates = find_candidates(path, content, key)
+    if key is None:
+        eligible = [each for each in candidates if _is_usual(each) and not each.is_mixed] or candidates
+    else:
+        eligible = _under_key(candidates, key)
+    if not eligible and key is not None:
+        names = _listed(map(key_as_text, _top_level_keys(content))) or "no entries"
+        raise SupError(f"{path}: contains no state dict under {key!r}; it has {names}")
+    if not eligible:
         raise SupError(f"{path}: contains no state dict (a mapping of names to tensors); is it a weights file?")
-    if len(found) > 1:
-        names = ", ".join(map(sanitized, found))
+
+    # Metrics and loss functions contain tensors, too. The network's shapes tell them from its weights.
+    sizes = _Sizes(expected)
+    eligible = [each for each in eligible if sizes.may_fit(each)] or eligible
+    best_rank = min(map(_rank, eligible))
+    best = [each for each in eligible if _rank(each) == best_rank]
+    best = [each for each in best if sizes.covers_most(each)] or best
+    if len(best) > 1:
+        names = _listed(each.name for each in best)
         raise SupError(f"{path}: contains several state dicts, {names}; choose one with key")
-    (state_dict,) = found.values()
-    return state_dict
+    if key is None:
+        _warn_of_other_weights(path, best[0], candidates)
+    return best[0]
 
 
-def _below(key: str | None, tensors: Any) -> dict[str, Tensor]:
-    """The entries of a state dict whose names begin with a key and a dot, without these."""
-    beginning = f"{(key or '').removesuffix('.')}."
-    return {name.removeprefix(beginning): value for name, value in tensors.items() if name.startswith(beginning)}
+def _is_usual(candidate: Candidate) -> bool:
+    """Whether a candidate is one of the usual entries of a file, or directly within one."""
+    return len(candidate.place) in (1, 2) and candidate.place[0] in USUAL_KEYS
 
 
-def _tell_of_other_weights(path: str | Path, entries: Mapping[str, Any], taken: str) -> None:
+def _rank(candidate: Candidate) -> tuple[int, ...]:
+    """The lowest rank is preferred: pure state dicts, then the least nested ones, then those with usual names."""
+    depth = min(len(candidate.place), 1) if _is_usual(candidate) else len(candidate.place)
+    preferences = [USUAL_KEYS.index(name) if name in USUAL_KEYS else len(USUAL_KEYS) for name in candidate.place]
+    return candidate.is_mixed, depth, *preferences
+
+
+def _under_key(candidates: Sequence[Candidate], key: str) -> list[Candidate]:
+    """The candidates at or below the place that a key specifies, or else the part of a state dict that it selects."""
+    key = key.removesuffix(".")
+    at_key = [each for each in candidates if each.name == key]
+    if at_key and not at_key[0].is_mixed:
+        return at_key[:1]
+    below_key = [each for each in candidates if f"{each.name}.".startswith(f"{key}.")]
+    if below_key:
+        return below_key
+
+    searched = set()
+    for candidate in sorted(candidates, key=_rank):
+        prefix = key.removeprefix(f"{candidate.name}.")
+        if (id(candidate.entries), prefix) in searched:
+            continue
+        searched.add((id(candidate.entries), prefix))
+        part = _part(candidate, prefix)
+        if part is not None:
+            return [part]
+    return []
+
+
+def _part(candidate: Candidate, key: str) -> Candidate | None:
+    """The entries whose names begin with a key and a dot, without these; None if there are none."""
+    prefix = f"{key.removesuffix('.')}."
+    entries = _below(prefix, candidate.entries)
+    if not entries:
+        return None
+    return replace(candidate, entries=entries, metadata=_metadata_below(prefix, checked_metadata(candidate.metadata)))
+
+
+def _below(prefix: str, entries: Mapping[str, Any]) -> dict[str, Any]:
+    """The entries whose names begin with a prefix, without it."""
+    return {name.removeprefix(prefix): value for name, value in entries.items() if name.startswith(prefix)}
+
+
+def _metadata_below(prefix: str, metadata: Mapping[str, Any] | None) -> dict[str, Any] | None:
+    """The metadata of the module whose entries begin with a prefix, and that of its submodules."""
+    if metadata is None:
+        return None
+    return _below(prefix, metadata) | {"": metadata.get(prefix.removesuffix("."), {})}
+
+
+class _Sizes:
+    """Compares candidates with the state dict of a network. Each is examined once, however often a file lists it."""
+
+    def __init__(self, expected: Mapping[str, Any]) -> None:
+        self._expected = _kinds_of_entries(expected)
+        self._shapes = {shape for _, shape in self._expected}
+        self._is_lazy = any(isinstance(value, Tensor) and not has_shape(value) for value in expected.values())
+        self._comparisons: dict[int, tuple[bool, int]] = {}
+
+    def may_fit(self, candidate: Candidate) -> bool:
+        """False only if no entry has one of the network's shapes."""
+        return self._is_lazy or self._compare(candidate)[0]
+
+    def covers_most(self, candidate: Candidate) -> bool:
+        """Whether it has more than half of the network's entries, judged by their shapes and last names."""
+        return 2 * self._compare(candidate)[1] > self._expected.total()
+
+    def _compare(self, candidate: Candidate) -> tuple[bool, int]:
+        entries = candidate.entries
+        if id(entries) not in self._comparisons:
+            kinds = _kinds_of_entries(entries)
+            # Weights that cannot be read must lead to an error, and not to the choice of other weights.
+            unknown = sum(map(is_placeholder, entries.values()))
+            may_fit = unknown > 0 or any(shape in self._shapes for _, shape in kinds)
+            self._comparisons[id(entries)] = (may_fit, (kinds & self._expected).total() + unknown)
+        return self._comparisons[id(entries)]
+
+
+def _kinds_of_entries(entries: Mapping[str, Any]) -> Counter[tuple[str, tuple[int, ...]]]:
+    """How often each last name, such as ``bias``, occurs with each shape. Batch counters are left out."""
+    kinds: Counter[tuple[str, tuple[int, ...]]] = Counter()
+    for name, value in entries.items():
+        last_name = name[-64:].rpartition(".")[2]
+        if has_shape(value) and last_name != "num_batches_tracked":
+            kinds[last_name, tuple(value.shape) or (1,)] += 1  # PyTorch before 0.4 saved scalars with one dimension
+    return kinds
+
+
+def _warn_of_other_weights(path: str | Path, taken: Candidate, candidates: Sequence[Candidate]) -> None:
     """Warn if a file has further weights of the same shapes, such as an average over the training."""
 
-    def shapes(content: Any) -> set[torch.Size]:
-        found = set()
-        for state in _state_dicts_in(content).values():
-            found |= {value.shape for value in state.values() if value.dim() > 1}
-        return found
+    def kernels(entries: Mapping[str, Any]) -> list[Tensor]:
+        return [value for value in entries.values() if isinstance(value, Tensor) and value.dim() > 1]
 
-    others = [name for name in entries if name != taken and shapes(entries[name]) & shapes(entries[taken])]
+    shapes = {value.shape for value in kernels(taken.entries)}
+    addresses = {value.data_ptr() for value in kernels(taken.entries)}
+    differs: dict[int, bool] = {}
+    others = []
+    for candidate in candidates:
+        if id(candidate.entries) not in differs:
+            # A module among the hyperparameters shares its memory with the state dict, so it is no alternative.
+            distinct = [value for value in kernels(candidate.entries) if value.data_ptr() not in addresses]
+            differs[id(candidate.entries)] = any(value.shape in shapes for value in distinct)
+        if differs[id(candidate.entries)] and candidate.place:
+            others.append(candidate)
     if others:
-        text = f"{path}: has several sets of weights, and {taken} was taken"
-        report(Doubt(f"{text}; to choose, give --key (key in a configuration): {', '.join(map(sanitized, others))}"))
+        text = f"{path}: has several sets of weights, and {sanitized(taken.name)} was taken"
+        names = _listed(each.name for each in others)
+        report(Doubt(f"{text}; to choose, give --key (key in a configuration): {names}"))
 
 
-def _state_dicts_in(content: Any) -> dict[str, Mapping[str, Tensor]]:
-    """The state dicts among the entries of a mapping, by name; if it is one itself, that one alone."""
-    if _is_state_dict(content):
-        return {"": content}
-    if not isinstance(content, Mapping):
-        return {}
-    return {name: value for name, value in content.items() if _is_state_dict(value)}
+def _top_level_keys(content: Any) -> Iterable[Any]:
+    """The keys of a file that is a dictionary, or an object with items or attributes."""
+    for part in content.contents if is_placeholder(content) else [content]:
+        if isinstance(part, dict):
+            return part
+    return ()
 
 
-def _is_state_dict(content: object) -> bool:
-    """Whether a value is a mapping of names to tensors, and not empty."""
-    if not isinstance(content, Mapping) or not content:
-        return False
-    return all(isinstance(name, str) and isinstance(value, Tensor) for name, value in content.items())
+def _listed(names: Iterable[str]) -> str:
+    """The first names, for a message."""
+    first = [sanitized(name, 50) for name in islice(names, _MOST_LISTED + 1)]
+    return ", ".join(first[:_MOST_LISTED]) + (", …" if len(first) > _MOST_LISTED else "")

@@ -12,6 +12,7 @@ import shutil
 import struct
 import tarfile
 import tempfile
+import warnings
 import zipfile
 from contextlib import contextmanager
 from functools import partial
@@ -28,7 +29,7 @@ from supcore.data.manifest import StereoSample, read_manifest
 from supcore.download import extract_member, load_registry, unpack
 from supcore.errors import SupError
 from supcore.files import write_text
-from supcore.files.tensors import write_tensors
+from supcore.files.tensors import read_torch, write_tensors
 from supcore.networks import load_weights
 from supcore.perturbation import StereoPerturbation
 from supcore.running.resume import load_checkpoint, save_checkpoint
@@ -192,6 +193,7 @@ def false_size(path):
 
 OTHER = "weights of another network or other options: {} entries, e.g. {}; check the network's name and options"
 UNUSUAL = "refused, it contains a tensor of an unusual kind (…{}…); save plain numbers"
+UNREAD = f"refused, {FIRST} is a tensor of an unusual kind (…{{}}…); save the weights as dense tensors"
 NO_STATE = "contains no state dict (a mapping of names to tensors); is it a weights file?"
 DAMAGED = "damaged or not a PyTorch file (…); download it again"
 FOREIGN = "is neither a PyTorch nor a safetensors file; choose another, or …"
@@ -207,6 +209,8 @@ UNREADABLE = "unreadable checkpoint (…); delete it"
 UNPACKED = "cannot be unpacked (…{}…); choose another folder, or delete it"
 WEB_PAGE = b"<!DOCTYPE html><title>Google Drive - Quota exceeded</title>"
 WEIGHT = STATE[FIRST]
+with warnings.catch_warnings(action="ignore"):
+    QUANTIZED = torch.quantize_per_tensor(WEIGHT, 0.1, 0, torch.qint8)
 
 # Reader, name of the file, how it is made, and how the message goes on after the name.
 REFUSED = [
@@ -218,15 +222,19 @@ REFUSED = [
     (weights, "shape.tar", entry(FIRST, WEIGHT[:1]), OTHER.format("1 differently shaped", "…")),
     (weights, "NaN.tar", entry(FIRST, WEIGHT * torch.nan), NOT_FINITE),
     (weights, "finite in 64 bits only.tar", entry(FIRST, WEIGHT.double() + 1e300), NOT_FINITE),
-    (weights, "truth values.tar", entry(FIRST, WEIGHT > 0), f"{FIRST} is torch.bool instead of torch.float32; save"),
+    (weights, "NaN in 8 bits.tar", entry(FIRST, (WEIGHT * torch.nan).to(torch.float8_e4m3fn)), NOT_FINITE),
     (weights, "twice.tar", entry(f"module.{FIRST}", WEIGHT), f"contains {FIRST} with and without 'module.' before"),
     (weights, "two lines.tar", entry("a\n\x1b[31m", torch.zeros(2)), OTHER.format("1 unexpected", r"a\n\x1b[31m")),
     (weights, "name of 3 MB.tar", entry("name" * 750_000, torch.zeros(2)), OTHER.format("1 unexpected", "name…")),
-    (weights, "nested.tar", entry(FIRST, torch.nested.nested_tensor([WEIGHT, WEIGHT[:1]])), UNUSUAL.format("nested")),
-    (weights, "complex.tar", entry(FIRST, WEIGHT.to(torch.complex64)), UNUSUAL.format("complex64")),
-    (weights, "sparse.tar", entry(FIRST, WEIGHT.to_sparse()), UNUSUAL.format("sparse")),
-    (weights, "without content.tar", entry(FIRST, WEIGHT.to("meta")), UNUSUAL.format("")),
-    (weights, "terabytes.tar", entry("extra", torch.zeros(1).expand(10**6, 10**7)), UNUSUAL.format("10000000")),
+    (weights, "nested.tar", entry(FIRST, torch.nested.nested_tensor([WEIGHT, WEIGHT[:1]])), UNREAD.format("nested")),
+    (read_torch, "complex.tar", entry(FIRST, WEIGHT.to(torch.complex64)), UNUSUAL.format("complex64")),
+    (weights, "sparse.tar", entry(FIRST, WEIGHT.to_sparse()), UNREAD.format("sparse")),
+    (read_torch, "sparse.tar", entry(FIRST, WEIGHT.to_sparse()), UNUSUAL.format("sparse")),
+    (weights, "quantized.tar", entry(FIRST, QUANTIZED), UNREAD.format("quantized")),
+    (read_torch, "quantized.tar", entry(FIRST, QUANTIZED), UNUSUAL.format("quantized")),
+    (weights, "without content.tar", entry(FIRST, WEIGHT.to("meta")), UNREAD.format("")),
+    (weights, "terabytes.tar", entry(FIRST, torch.zeros(1).expand(10**6, 10**7)), UNREAD.format("would expand")),
+    (read_torch, "terabytes.tar", entry("extra", torch.zeros(1).expand(10**6, 10**7)), UNUSUAL.format("10000000")),
     *(
         (weights, "no state dict.tar", saved(content), NO_STATE)
         for content in ([1], {}, {1: torch.zeros(3)}, {"state_dict": {"a": 1}}, torch.zeros(3))
@@ -237,16 +245,21 @@ REFUSED = [
     (weights, "cut file of the old format.tar", cut(saved(STATE, **LEGACY), -2000), DAMAGED),
     (weights, "zip bomb.tar", zip_bomb, "refused, it would unpack to 33…; save it without compression"),
     (weights, "two lists.tar", two_lists, "damaged or not a PyTorch file (its list of content is not at its end); "),
-    (weights, "scalar of two gigabytes.tar", with_pickle(LARGE_TYPE), "damaged … unknown type of numbers …"),
+    (read_torch, "scalar of two gigabytes.tar", with_pickle(LARGE_TYPE), "damaged … unknown type of numbers …"),
     (weights, "short state.tar", with_pickle(SHORT_STATE), NO_STATE),
     (weights, "flipped bit.tar", flipped, "damaged or not a PyTorch file (Bad CRC-32 …); download it again"),
-    *((weights, name, old(content), f"damaged … ({why}…") for name, (content, why) in HOSTILE.items()),
-    (weights, "changes a class.tar", old(b"cargparse\nNamespace\nN}U\x01aNs\x86b"), CODE),
-    (weights, "calls an object.tar", old(tensor() + b")R"), CODE),
+    *((read_torch, name, old(content), f"damaged … ({why}…") for name, (content, why) in HOSTILE.items()),
+    # Where weights are read, some of these become placeholders, and the file then lacks a state dict.
+    *((weights, name, old(content), "…") for name, (content, _) in HOSTILE.items()),
+    (weights, "scalar of two gigabytes.tar", with_pickle(LARGE_TYPE), NO_STATE),
+    (read_torch, "changes a class.tar", old(b"cargparse\nNamespace\nN}U\x01aNs\x86b"), CODE),
+    (read_torch, "calls an object.tar", old(tensor() + b")R"), CODE),
+    (weights, "calls an object.tar", old(tensor() + b")R"), NO_STATE),
     (weights, "memo of gigabytes.tar", old(tensor() + b"r\xff\xff\xff\x7f"), NO_STATE),
     (weights, "web page.safetensors", raw(WEB_PAGE), DAMAGED_TENSORS.format("")),
     (weights, "cut.safetensors", cut(ours(), -1), DAMAGED_TENSORS.format("")),
     (weights, "deep header.safetensors", safetensors("[" * 100_000), DAMAGED_TENSORS.format("maximum recursion")),
+    (weights, "extra state.safetensors", ours(plain_entries={"a": ["dtype", "load"]}), "the entry plain_entries of"),
     (weights, "a list.safetensors", safetensors("[1]"), DAMAGED_TENSORS.format("its header contains no names")),
     # ---- perturbations ----
     (sup, "large tile.safetensors", ours(image_size=[100, 63]), TOO_LARGE.format("64x64", "100x63")),
@@ -316,8 +329,8 @@ def test_the_error_for_an_unusable_file_names_it_and_nothing_changes(read, name,
     ("read", "save", "line"),
     [
         (weights, lambda trap, path: path.write_bytes(pickle.dumps(trap)), CODE),
-        (weights, lambda trap, path: torch.save({"state_dict": {"a": torch.zeros(1)}, "loss": trap}, path), CODE),
-        (weights, lambda trap, path: torch.save({"loss": trap}, path, **LEGACY), CODE),
+        (read_torch, lambda trap, path: torch.save({"state_dict": {"a": torch.zeros(1)}, "loss": trap}, path), CODE),
+        (weights, lambda trap, path: torch.save({"loss": trap}, path, **LEGACY), NO_STATE),
         (sup, lambda trap, path: authors(trap)(path), CODE),
         (resume, lambda trap, path: torch.save({"job": trap}, path), UNREADABLE),
     ],

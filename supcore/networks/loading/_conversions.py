@@ -1,0 +1,96 @@
+"""Convert the tensors of a file to a network's types, as ``load_state_dict`` does, and check their values."""
+
+from collections.abc import Collection, Mapping
+from pathlib import Path
+from typing import Any
+
+import torch
+from torch import Tensor
+
+from supcore.checking.doubts import Doubt, report
+from supcore.errors import SupError, sanitized
+from supcore.networks.loading._entries import has_shape
+
+# Entries whose names end like this count batches. Files from before PyTorch 0.4.1 lack them, and evaluation does not
+# use them.
+BATCH_COUNTER = "num_batches_tracked"
+
+
+def converted(
+    path: str | Path, weights: Mapping[str, Tensor], expected: Mapping[str, Tensor], parameters: Collection[str]
+) -> dict[str, Tensor]:
+    """The weights in the types of the network, with a warning if that changes more than their precision.
+
+    Args:
+        path: the file, for messages.
+        weights: by the network's names.
+        expected: the network's state dict, with all of these names.
+        parameters: the names of its parameters.
+
+    Raises:
+        SupError: values for an entry of integers are not finite.
+    """
+    result = {}
+    not_finite = []
+    changed = []
+    integers = []
+    for name, value in weights.items():
+        dtype = expected[name].dtype
+        drops_imaginary_part = value.is_complex() and not dtype.is_complex
+        real = value.real if drops_imaginary_part else value
+        result[name] = real.to(dtype)
+        if value.dtype == dtype or name.endswith(BATCH_COUNTER):
+            continue
+        is_rounded = _is_integer(dtype) and not result[name].double().equal(real.double())
+        if is_rounded and not _is_finite(real).all():
+            not_finite.append(name)
+        elif is_rounded or (drops_imaginary_part and value.imag.any()):
+            changed.append(name)
+        elif _is_integer(value.dtype) and not _is_integer(dtype) and name in parameters:
+            integers.append(name)
+    _refuse_not_finite(path, not_finite)
+
+    def example(names: list[str]) -> str:
+        return f"e.g. {sanitized(names[0])} is {weights[names[0]].dtype} instead of {expected[names[0]].dtype}"
+
+    if changed:
+        text = f"{path}: the values of {len(changed)} entries change in the network's types, {example(changed)}"
+        report(Doubt(f"{text}; if that matters, save the weights in the network's types"))
+    if integers:
+        text = f"{path}: {len(integers)} parameters are stored as integers, {example(integers)}"
+        report(Doubt(f"{text}; if they are quantized, their scales are missing, so save them dequantized"))
+    return result
+
+
+def check_finite(path: str | Path, weights: Mapping[str, Any], buffers: Mapping[str, Tensor]) -> None:
+    """Raise an error if weights are infinite or NaN in the precision of the network.
+
+    A buffer may be infinite where the network's own is, as a mask of attention.
+    """
+    broken = []
+    for name, value in weights.items():
+        if not has_shape(value) or value.layout != torch.strided or value.is_quantized:
+            continue
+        is_fine = _is_finite(value)
+        if has_shape(buffers.get(name)) and buffers[name].shape == value.shape:
+            is_fine |= value == buffers[name].to(value.device)
+        if not is_fine.all():
+            broken.append(name)
+    _refuse_not_finite(path, broken)
+
+
+def _is_finite(value: Tensor) -> Tensor:
+    """``value.isfinite()``, which PyTorch does not implement for every type of 8 bits."""
+    is_float8 = value.is_floating_point() and value.element_size() == 1
+    return (value.float() if is_float8 else value).isfinite()
+
+
+def _is_integer(dtype: torch.dtype) -> bool:
+    return not (dtype.is_floating_point or dtype.is_complex)
+
+
+def _refuse_not_finite(path: str | Path, names: Collection[str]) -> None:
+    if names:
+        raise SupError(
+            f"{path}: {len(names)} entries are not finite, e.g. {min(names)}; download or train the weights again"
+        )

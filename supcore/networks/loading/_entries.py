@@ -1,0 +1,126 @@
+"""Which values of a state dict in a file can be given to a network."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any, TypeGuard
+
+import numpy as np
+import torch
+from torch import Tensor
+
+from supcore.errors import SupError, sanitized
+
+# Packed and quantized types are missing here, because PyTorch cannot convert them.
+_NUMBER_TYPES = ("float64", "float32", "float16", "bfloat16", "float8_", "complex", "bool")
+_INTEGER_TYPES = {f"{sign}int{bits}" for sign in ("", "u") for bits in (8, 16, 32, 64)}
+_PLAIN_TYPES = (type(None), int, float, complex, str, bytes, bytearray, np.generic, torch.dtype, torch.device)
+_LAZY_TYPES = (torch.nn.UninitializedParameter, torch.nn.UninitializedBuffer)
+_MOST_PLAIN_PARTS = 250_000  # in all entries of a state dict that are not tensors
+_MOST_EXPANDED_BYTES = 2**28  # of all tensors that repeat their elements, as the results of `expand` do
+
+
+@dataclass(frozen=True, eq=False)
+class Unreadable:
+    """Replaces an entry that cannot be loaded. That is an error only if the network needs the entry.
+
+    Attributes:
+        what: the entry's kind, as in "a tensor of an unusual kind (sparse)".
+    """
+
+    what: str
+
+    def error(self, path: str | Path, name: str) -> SupError:
+        """The error for the entry with this name."""
+        return SupError(f"{path}: refused, {sanitized(name)} is {self.what}; save the weights as dense tensors")
+
+
+def is_placeholder(value: Any) -> bool:
+    """Whether the reader has put this value in place of an unknown object; see ``supcore/files/_placeholders.py``."""
+    return hasattr(type(value), "is_placeholder")
+
+
+def is_tensor(value: Any) -> bool:
+    """Whether a value was a tensor when it was saved, even if it cannot be read."""
+    return isinstance(value, Tensor) or (is_placeholder(value) and value.is_tensor)
+
+
+def has_shape(value: Any) -> TypeGuard[Tensor]:
+    """Whether an entry of a state dict is a tensor, and not one that a lazy module has yet to initialize."""
+    return isinstance(value, Tensor) and not isinstance(value, _LAZY_TYPES)
+
+
+def is_extra_state(name: str) -> bool:
+    """Whether an entry is the result of a module's ``get_extra_state``, which can be any object."""
+    return name == "_extra_state" or name.endswith("._extra_state")
+
+
+def checked_entries(entries: Mapping[str, Any]) -> dict[str, Any]:
+    """The entries as detached tensors, plain values, or :class:`Unreadable`. No placeholder remains in them."""
+    check = _Check()
+    checked: dict[str, Any] = {}
+    for name, value in entries.items():
+        problem = check.problem(value)
+        if problem:
+            checked[name] = Unreadable(problem)
+        else:
+            checked[name] = value.detach() if isinstance(value, Tensor) else value
+    return checked
+
+
+def checked_metadata(metadata: Any) -> dict[str, Any] | None:
+    """The ``_metadata`` of a state dict, without the modules for which it is not plain; None if there is none."""
+    if not isinstance(metadata, dict):
+        return None
+    check = _Check()
+    checked = {}
+    for name, values in metadata.items():
+        if isinstance(name, str) and isinstance(values, dict) and not check.problem(values):
+            # `load_state_dict(assign=True)` leaves this switch behind. It would replace the network's tensors.
+            checked[name] = {key: value for key, value in values.items() if key != "assign_to_params_buffers"}
+    return checked
+
+
+class _Check:
+    """Checks the values of one state dict, within common limits on their size."""
+
+    def __init__(self) -> None:
+        self._parts_left = _MOST_PLAIN_PARTS
+        self._bytes_left = _MOST_EXPANDED_BYTES
+
+    def problem(self, value: Any) -> str:
+        """What prevents a value, or any value within it, from being loaded; empty if nothing does."""
+        waiting = [value]
+        while waiting:
+            part = waiting.pop()
+            if isinstance(part, dict | list | tuple | set):
+                self._parts_left -= len(part)
+                if self._parts_left < 0:  # also if it contains itself
+                    return "too large a value"
+                waiting += part
+                if isinstance(part, dict):
+                    waiting += part.values()
+                continue
+            problem = self._problem_of_leaf(part)
+            if problem:
+                return problem
+        return ""
+
+    def _problem_of_leaf(self, value: Any) -> str:
+        if isinstance(value, _PLAIN_TYPES):
+            return ""
+        if not is_tensor(value):
+            name = value.description if is_placeholder(value) else type(value).__name__
+            return f"an object of another kind ({sanitized(name)})"
+        if is_placeholder(value):
+            return f"a tensor of an unusual kind ({sanitized(value.description)})"
+
+        dtype = str(value.dtype).removeprefix("torch.")
+        if not (dtype.startswith(_NUMBER_TYPES) or dtype in _INTEGER_TYPES):
+            return f"a tensor of an unusual kind ({value.dtype})"
+        size = value.numel() * value.element_size()
+        if size > value.untyped_storage().nbytes():
+            if size > self._bytes_left:
+                return f"a tensor of an unusual kind (it would expand to {size} bytes)"
+            self._bytes_left -= size
+        return ""
