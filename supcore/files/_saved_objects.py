@@ -7,7 +7,7 @@ import argparse
 import re
 from collections import Counter, OrderedDict
 from dataclasses import dataclass
-from functools import partial
+from functools import cache, partial
 from pathlib import PurePosixPath
 from typing import Any, NoReturn
 
@@ -281,6 +281,7 @@ def _settings() -> dict[str, Any]:
 
 
 # ---- all names, and the states of their objects ----------------------------------------------------------------------
+@cache
 def _of_pytorch() -> dict[str, Any]:
     """The names that PyTorch's safe reader knows. A class of storages stands for the type of its numbers."""
     names: dict[str, Any] = {

@@ -1,5 +1,6 @@
 """Which values of a state dict in a file can be given to a network."""
 
+import sys
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
@@ -17,7 +18,9 @@ _INTEGER_TYPES = {f"{sign}int{bits}" for sign in ("", "u") for bits in (8, 16, 3
 _PLAIN_TYPES = (type(None), int, float, complex, str, bytes, bytearray, np.generic, torch.dtype, torch.device)
 _LAZY_TYPES = (torch.nn.UninitializedParameter, torch.nn.UninitializedBuffer)
 _MOST_PLAIN_PARTS = 250_000  # in all entries of a state dict that are not tensors
-_MOST_EXPANDED_BYTES = 2**28  # of all tensors that repeat their elements, as the results of `expand` do
+# Of all tensors that repeat their elements, as the results of `expand` do, and of all values within containers, which
+# may refer to one long text many times.
+_MOST_EXPANDED_BYTES = 2**28
 
 
 @dataclass(frozen=True, eq=False)
@@ -104,7 +107,16 @@ class _Check:
             problem = self._problem_of_leaf(part)
             if problem:
                 return problem
+            if part is not value and not self._reserve(_size_of(part)):
+                return "too large a value"
         return ""
+
+    def _reserve(self, size: int) -> bool:
+        """Count some bytes, unless they exceed the limit."""
+        if size > self._bytes_left:
+            return False
+        self._bytes_left -= size
+        return True
 
     def _problem_of_leaf(self, value: Any) -> str:
         if isinstance(value, _PLAIN_TYPES):
@@ -118,9 +130,12 @@ class _Check:
         dtype = str(value.dtype).removeprefix("torch.")
         if not (dtype.startswith(_NUMBER_TYPES) or dtype in _INTEGER_TYPES):
             return f"a tensor of an unusual kind ({value.dtype})"
-        size = value.numel() * value.element_size()
-        if size > value.untyped_storage().nbytes():
-            if size > self._bytes_left:
-                return f"a tensor of an unusual kind (it would expand to {size} bytes)"
-            self._bytes_left -= size
+        size = _size_of(value)
+        if size > value.untyped_storage().nbytes() and not self._reserve(size):
+            return f"a tensor of an unusual kind (it would expand to {size} bytes)"
         return ""
+
+
+def _size_of(value: Any) -> int:
+    """The bytes that a copy of a tensor or of a plain value needs."""
+    return value.numel() * value.element_size() if isinstance(value, Tensor) else sys.getsizeof(value)

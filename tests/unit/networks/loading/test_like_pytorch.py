@@ -263,6 +263,13 @@ def test_an_extra_state_that_is_not_read_is_reported(load, is_whole):
     assert network.weight.equal(trained.weight)
 
 
+def test_an_extra_state_that_would_be_saved_as_gigabytes_is_not_loaded(load):
+    network = WithExtraState("as built")
+    (doubt,) = load(network, WithExtraState(["a" * 100_000] * 10_000).state_dict())
+    assert "1 extra states are missing or unreadable" in doubt
+    assert network.extra == "as built"
+
+
 # ---- other tensors in the file ---------------------------------------------------------------------------------------
 def test_tensors_of_metrics_and_losses_are_not_taken_for_the_weights(load):
     trained, network = layers(nn.Conv2d(1, 2, 1)), layers(nn.Conv2d(1, 2, 1))
