@@ -4,7 +4,6 @@ from collections.abc import Mapping
 from typing import Any
 
 from supcore.checking.options import check_names
-from supcore.networks.registry import is_own
 from supcore.studies.plans._under_own_sups import SOURCES, UnderOwnSups
 from supcore.studies.plans.base import COMMON_KEYS
 from supcore.workflow.planning.plan import Plan
@@ -39,7 +38,7 @@ class FeaturesPlan(UnderOwnSups):
         if settings is None:
             return None
         chosen = [network for network in plan.networks if network in settings.get("networks", plan.networks)]
-        modules = [network for network in chosen if is_own(plan.architecture(network))]
+        modules = [network for network in chosen if plan._architecture(network).runs_user_code]
         if not modules:
             return settings
         return {**settings, _MODULES: modules}
