@@ -35,6 +35,6 @@ with job(snakemake) as running:
     records = evaluate(target, [Condition(CLEAN)])
     write_records(records, snakemake.output.records)
     write_text(snakemake.output.text, validation_block(records, None))
-    running.log.info(
-        "D1 %.2f %%, EPE %.3f px on %d pairs", records["d1"].mean(), records["epe"].mean(), len(target.pairs)
-    )
+
+    # Their means for the console, next to the published ones.
+    running._report_clean_errors(snakemake, records, [pair.left for pair in target.pairs.samples])

@@ -1,5 +1,7 @@
 """Optimize one SUP on one network, or on several networks at once."""
 
+import math
+
 import pandas as pd
 
 from supcore.attack.options import Goal, SupOptions
@@ -20,7 +22,7 @@ from supcore.workflow.jobs.pairs import read_pairs
 
 
 def validation_note(row):
-    """A row of the history in words, for the log."""
+    """A row of the history in words, for the log. supcore/workflow/launch/_console.py reads the errors in it."""
     note = (
         f"loss {row['loss']:.4f}, clipped {100 * row['clipped_fraction']:.1f} %, "
         f"D1 vs ground truth {row['d1_ground_truth']:.2f} %, vs clean {row['d1_clean']:.2f} %"
@@ -28,6 +30,20 @@ def validation_note(row):
     if "target_success" in row:
         note += f", within 3 px of the target {row['target_success']:.2f} %"
     return note
+
+
+def kept_note(history, options):
+    """Which step of the first start was kept, with its validation."""
+    if options.target is not None:
+        column, text = "target_success", "{:.1f} % on target"
+    elif math.isnan(history[-1]["d1_ground_truth"]):
+        column, text = "d1_clean", "D1 {:.1f} % against the clean prediction"
+    else:
+        column, text = "d1_ground_truth", "D1 {:.1f} %"
+    kept = history[-1]
+    if options.selection == "best":
+        kept = max(history, key=lambda row: row[column])  # the first of equal rows, as in the optimization
+    return f"kept step {kept['step']} of {history[-1]['step']} ({options.selection}), {text.format(kept[column])}"
 
 
 with job(snakemake) as running:
@@ -77,7 +93,7 @@ with job(snakemake) as running:
 
     # The optimization. It calls `report` after every step, with the latest row of its history.
     step_count = len(ordered_batches(len(training), options))
-    progress = StepProgress(step_count, name, running.log.info)
+    progress = StepProgress(step_count, name, running.log.info, seconds=20)
 
     def report(step, latest_row):
         was_validated = latest_row.get("step") == step
@@ -106,8 +122,10 @@ with job(snakemake) as running:
     # The results.
     if "stripes" not in result.header.get("start", ""):
         sup.train_step = (sup.train_step or 0) + earlier_steps
+    note = kept_note(result.history, options)
     if result.header:
-        running.log.info("%s: %s", name, choice_note(result.header))
+        note = f"the first start {note}; {choice_note(result.header)}"
+    running.log.info("result: %s", note)
     header = {"source": source, "weights": snakemake.wildcards.weights}
     if target:
         header["target"] = target

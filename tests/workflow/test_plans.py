@@ -44,6 +44,26 @@ def test_the_demo_has_its_sups_and_draws_studies_where_it_is_asked_to(workspace)
     assert names(planned, "figures/paper", "png") == set()
 
 
+def test_clean_evaluations_come_before_sups_unless_a_run_asks_only_for_a_sup(workspace):
+    sup = "results/sups/psmnet/demo/tile32_eps0.02/seed0/sup.safetensors"
+    plan = workspace.plan()
+    awaited = {path for path in plan.inputs[sup] if "evaluations" in path}
+    assert awaited == {"results/evaluations/synthetic_driving/psmnet/demo/clean.csv"}
+
+    priorities = {}
+    for rule, network, priority in re.findall(
+        r"rule (\w+):\n(?:    .*\n)*?    wildcards: .*?(?:network|source)=(\w+).*\n    priority: (\S+)", plan.text
+    ):
+        priorities[rule, network] = float(priority)
+    jobs = [("evaluate_clean", "psmnet"), ("evaluate_clean", "aanet"), ("train_sup", "aanet")]
+    order = [0, *(priorities[job] for job in jobs), priorities["evaluate_perturbed", "psmnet"]]
+    assert order == sorted(set(order), reverse=True)
+
+    for arguments in ([sup], ["--until", "train_sup"]):
+        rules = workspace.plan(*arguments).rules
+        assert (rules["evaluate_clean"], rules["render_scenes"]) == (0, 2)
+
+
 def test_fine_tuning_needs_weights_sups_and_pairs_and_is_attacked_itself(workspace):
     config = workspace.changed_config(
         networks__robust={"architecture": "psmnet", "weights": {"finetuned": {"finetune": "robust"}}},

@@ -10,6 +10,7 @@ import pytest
 from supcore.attack.sup.seen_pairs import warn_of_seen_pairs
 from supcore.data.manifest import read_manifest
 from supcore.ops.convolution_kernels import convolution_backend
+from supcore.workflow.launch._console import status_lines
 from tests.workflow.conftest import SMOKE, forked_snakemake, is_record, supcore
 
 pytestmark = pytest.mark.workflow
@@ -58,6 +59,18 @@ def test_a_run_whose_output_goes_to_a_file_counts_its_jobs(smoke):
     total = int(counts[-1][1])
     assert [int(done) for done, _ in counts] == list(range(1, total + 1))
     assert "jobs done: train_sup aanet demo tile32 0.02 0" in smoke.output.read_text()
+
+
+def test_a_run_prints_clean_errors_before_it_attacks_a_network_and_then_the_kept_step(smoke):
+    said = smoke.output.read_text()
+    for network in NETWORKS:
+        clean = re.search(rf"^evaluate_clean synthetic_driving {network} demo: clean D1 [\d.]+ %, EPE", said, re.M)
+        kept = re.search(rf"^train_sup {network} demo tile32 0.02 0: kept step 4 of 4 \(last\), (D1 .*)", said, re.M)
+        assert clean.start() < kept.start()
+        log = smoke.folder / f"logs/train_sup/{network}/demo/tile32_eps0.02_seed0.log"
+        assert status_lines({str(log): "job"}) == [f"job: step 4 of 4, {kept[1]}"]
+        provenance = json.loads(smoke.read(f"results/sups/{network}/demo/tile32_eps0.02/seed0/sup.json"))
+        assert "clean.csv" not in str(provenance["inputs"])
 
 
 def test_a_run_with_nothing_to_do_leaves_its_report(smoke, tmp_path):

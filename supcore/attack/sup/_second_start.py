@@ -43,6 +43,15 @@ class SecondStart:
     velocity: Tensor | None = None
     scores: dict[str, float] = field(default_factory=dict)
 
+    def progress_note(self, total_steps: int, column: str) -> str:
+        """A line for the log, with the scores so far, which belong to this column of the history."""
+        stage = f"step {self.steps} of {total_steps}"
+        if not self.steps:
+            stage = f"choosing stripes, {len(self.errors)} trials so far"
+        metric = {"d1_ground_truth": "D1", "d1_clean": "D1 against the clean prediction"}.get(column, "on target")
+        scores = ", ".join(f"{score:.1f} % from {name}" for name, score in self.scores.items())
+        return f"second start: {stage}, {metric} {scores}"
+
 
 def with_tiles(sup: StereoPerturbation, tiles: Tensor) -> StereoPerturbation:
     """A perturbation like another one and on its device, with 2×3×h×w tiles."""

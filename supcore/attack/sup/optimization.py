@@ -2,9 +2,9 @@
 
 import logging
 import math
+import time
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
-from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -26,11 +26,14 @@ from supcore.errors import NotFiniteError, SupError
 from supcore.networks import StereoNetwork
 from supcore.networks.modes import evaluation_mode
 from supcore.perturbation import StereoPerturbation
+from supcore.running.progress import Pace
 from supcore.running.resume import network_identity
 from supcore.running.seeding import derived_seed, numpy_generator, torch_generator
 from supcore.running.stage_versions import versions_of
 
 logger = logging.getLogger(__name__)
+
+_SECONDS_BETWEEN_LINES = 10  # in the log of a second start
 
 
 @dataclass(frozen=True)
@@ -172,8 +175,16 @@ def optimize_sup(
         column = state.score_column if options.target is not None or validator.has_ground_truth else "d1_clean"
         scores = state._second.scores
         scores[first_start] = next(row[column] for row in state.history if row["step"] == kept_step)
-        save = partial(state.save, checkpoint, step_count)
-        pattern, candidates = _start_from_stripes(networks, perturbation, training, options, state._second, save)
+        second = state._second
+        pace = Pace(_SECONDS_BETWEEN_LINES, time.monotonic)
+
+        def save() -> None:
+            state.save(checkpoint, step_count)
+            if pace.takes_line():
+                logger.info("%s", second.progress_note(min(REFINING_STEPS, step_count), column))
+
+        logger.info("%s", second.progress_note(min(REFINING_STEPS, step_count), column))
+        pattern, candidates = _start_from_stripes(networks, perturbation, training, options, second, save)
         for name, (candidate, _) in candidates.items():
             if name not in scores:
                 with evaluation_mode(*networks):

@@ -1,6 +1,7 @@
 """``supcore run`` runs the workflow in any folder, and ``supcore plan`` prints what it would make.
 
-``_planned_jobs`` counts the jobs of a dry run, and ``_job_lines`` prints those of a real one.
+``_planned_jobs`` counts the jobs of a dry run, ``_job_lines`` prints those of a real one, and ``_warnings`` drops
+repeated warnings.
 """
 
 import logging
@@ -58,6 +59,7 @@ def run(arguments: tuple[str, ...]) -> None:
     require_workflow("supcore run", "snakemake", "matplotlib", "seaborn", "skimage", "tabulate")
     from supcore.cli.run._job_lines import JobLines
     from supcore.cli.run._planned_jobs import JobTable
+    from supcore.cli.run._warnings import each_warning_once
     from supcore.files.package_files import shipped_file
     from supcore.workflow.config.experiments import Experiment
     from supcore.workflow.config.schema import check_config_files
@@ -116,7 +118,7 @@ def run(arguments: tuple[str, ...]) -> None:
         planned = JobTable()
         LOGGER.addFilter(planned)
     options = ["--snakefile", str(shipped_file("Snakefile")), *options]
-    with progress:
+    with progress, each_warning_once():
         status, missing = _run_without_missing_files(options, files, targets or [transfer_table, "all"])
     if planned and planned.text():
         click.echo(f"{planned.text()}. Add --quiet host to see the files and resources of each.")

@@ -52,7 +52,8 @@ _KINDS = [
     Weights("user's weights", readers=_readers(weights="weights"), source="content", repeats=True),
     Weights("converted weights", readers=_readers(weights="weights"), repeats=True),
     Weights("training", readers=_readers("training validation", "weights start teacher features"), uncounted=_IMAGES),
-    Sup("optimized SUP", readers=_readers(_MANIFESTS, "weights"), uncounted=_IMAGES),
+    # A SUP only waits for the clean errors, and does not read them.
+    Sup("optimized SUP", readers=_readers(_MANIFESTS, "weights"), uncounted=(*_IMAGES, "awaited")),
     Sup("fixed SUP", repeats=True),
     StereoKind("predictions", **_MEASURED),
     StereoKind("errors", **_MEASURED),

@@ -19,7 +19,7 @@ from supcore.running.provenance import write_provenance
 from supcore.workflow.fingerprints.making import Making
 from supcore.workflow.jobs.job_errors import explain_error, lasting_error, note_lasting_error
 from supcore.workflow.jobs.job_lock import lock_job
-from supcore.workflow.jobs.job_log import check_newest, open_log
+from supcore.workflow.jobs.job_log import _name_job_in_terminal, check_newest, open_log
 from supcore.workflow.jobs.job_provenance import known_provenance
 
 # How long a job with a GPU waits for another process that runs the same job.
@@ -55,6 +55,19 @@ class Job:
         for warning in dict.fromkeys(warnings):
             self.warn(warning)
 
+    def _report_clean_errors(self, snakemake: Any, records: Any, left_images: list[str]) -> None:
+        """Log the mean of the per-image ``records`` of ``evaluate_clean``, and warn if it is far from the paper's."""
+        # Other jobs start faster without pandas and the plan.
+        from supcore.workflow.jobs._clean_errors import CleanEvaluation
+        from supcore.workflow.planning.plan import Plan
+
+        names = snakemake.wildcards
+        evaluation = CleanEvaluation(Plan(snakemake.config), names.dataset, names.network, names.weights, left_images)
+        line, warning = evaluation.report(records)
+        self.log.info("result: %s", line)
+        if warning:
+            self.warn(f"{names.network} on {names.dataset}: {warning}")
+
 
 @contextmanager
 def job(snakemake: Any) -> Iterator[Job]:
@@ -80,6 +93,7 @@ def job(snakemake: Any) -> Iterator[Job]:
         log.error("error: %s", error_before)
         sys.exit(1)
 
+    _name_job_in_terminal(" ".join([snakemake.rule, *map(str, dict(snakemake.wildcards.items()).values())]))
     print_names(snakemake.config.get("names", {}))
     print_miniatures(snakemake.params.get("miniatures", {}))
 
@@ -88,6 +102,10 @@ def job(snakemake: Any) -> Iterator[Job]:
     running = Job(log)
     started = time.perf_counter()
     provenance = known_provenance(snakemake)
+    # Files that a job only waits for are no part of its history.
+    provenance["inputs"] = {
+        name: path for name, path in provenance["inputs"].items() if not name.startswith("awaited[")
+    }
     checkpoint = snakemake.params.get("checkpoint")
     lock: AbstractContextManager[None] = nullcontext()
     if checkpoint:

@@ -11,6 +11,8 @@ from supcore.errors import SupError
 # An environment variable with the path of a file. `supcore run` sets it, and then jobs show only new warnings in the
 # terminal.
 FOLLOWED = "SUPCORE_FOLLOWED"
+# The same under plain `snakemake`, where jobs show all else, too. supcore/workflow/launch/_console.py sets it.
+_SHOWN_WARNINGS = "SUPCORE_SHOWN_WARNINGS"
 
 # The library's messages, and warnings of Python, such as PyTorch's of an operation that is not deterministic.
 _LOGGERS = ("supcore", "py.warnings")
@@ -25,7 +27,7 @@ def open_log(path: Path) -> logging.Logger:
     path.parent.mkdir(parents=True, exist_ok=True)
     path.unlink(missing_ok=True)
     file = _LogFile(path, encoding="utf-8")
-    terminal = logging.StreamHandler(sys.stderr)
+    terminal = _Terminal(sys.stderr)
 
     with_time = logging.Formatter("%(asctime)s %(message)s", "%H:%M:%S")
     file.setFormatter(with_time)
@@ -33,7 +35,8 @@ def open_log(path: Path) -> logging.Logger:
     if FOLLOWED in os.environ:
         place = str(path).replace("%", "%%")
         terminal.setFormatter(logging.Formatter(f"%(message)s ({place})"))
-        terminal.addFilter(_is_new_warning)
+        terminal.addFilter(lambda record: record.levelno == logging.WARNING)
+    terminal.addFilter(_is_no_repeated_warning)
 
     logging.captureWarnings(True)
     for name in _LOGGERS:
@@ -42,6 +45,13 @@ def open_log(path: Path) -> logging.Logger:
     log = logging.getLogger("supcore")
     log.setLevel(logging.INFO)
     return log
+
+
+def _name_job_in_terminal(name: str) -> None:
+    """Add the job's name to the progress that it prints, since jobs that run at the same time share the terminal."""
+    for handler in logging.getLogger("supcore").handlers:
+        if isinstance(handler, _Terminal):
+            handler.job_name = name
 
 
 def check_newest(log: Path, opened: os.stat_result) -> None:
@@ -60,6 +70,19 @@ def check_newest(log: Path, opened: os.stat_result) -> None:
     raise SupError(f"{log}: a newer process runs this job; this one stops without saving results")
 
 
+class _Terminal(logging.StreamHandler):
+    """The terminal of the run."""
+
+    job_name = ""
+
+    def format(self, record: logging.LogRecord) -> str:
+        line = super().format(record)
+        if record.levelno != logging.INFO or not self.job_name:
+            return line
+        time, _, message = line.partition(" ")
+        return f"{time} {self.job_name}: {message.removeprefix('result: ')}"
+
+
 class _LogFile(logging.FileHandler):
     """A log file. If it cannot be written any more, the terminal says so once, and the job goes on without it."""
 
@@ -69,12 +92,13 @@ class _LogFile(logging.FileHandler):
         sys.stderr.write(f"warning: {self.baseFilename}: the log ends here ({sys.exception()})\n")
 
 
-def _is_new_warning(record: logging.LogRecord) -> bool:
-    """Whether this is a warning that no job of the run has shown; the file of ``supcore run`` lists those."""
-    if record.levelno != logging.WARNING:
-        return False
-    warning = " ".join(record.getMessage().split())
-    with suppress(OSError), Path(os.environ[FOLLOWED]).open("a+", encoding="utf-8") as shown_warnings:
+def _is_no_repeated_warning(record: logging.LogRecord) -> bool:
+    """False for a warning that a job of the run has already shown. A file of the run lists these."""
+    path = os.environ.get(FOLLOWED) or os.environ.get(_SHOWN_WARNINGS)
+    if record.levelno != logging.WARNING or not path:
+        return True
+    warning = " ".join(record.getMessage().split()).removeprefix("warning: ").removeprefix("Warning: ")
+    with suppress(OSError), Path(path).open("a+", encoding="utf-8") as shown_warnings:
         shown_warnings.seek(0)
         if warning in shown_warnings.read().splitlines():
             return False

@@ -13,6 +13,8 @@ from supcore.errors import SupError
 from supcore.workflow._kinds.cells import FORGOTTEN
 from supcore.workflow.fingerprints.planner import Planner
 from supcore.workflow.jobs.gpu_slots import count_gpus, has_gpu
+from supcore.workflow.launch._clean_first import CleanFirst
+from supcore.workflow.launch._console import JobConsole
 from supcore.workflow.launch._fetching import Fetching, kind_of
 from supcore.workflow.launch._timing import timed
 from supcore.workflow.planning.duration import Duration
@@ -48,6 +50,8 @@ class Preparation:
         self._shared = call.place("<shared>")
         self._uses_gpus = self._plan.config["device"] == "cuda"
         self._fetching = Fetching(call, self._plan, class_maps)
+        self._console = JobConsole(call)
+        self._clean_first = CleanFirst(call, self._plan)  # for the inputs of rules
 
     def before_planning(self) -> None:
         """What every call does before its first result is judged."""
@@ -81,7 +85,9 @@ class Preparation:
                 "This run measures nothing: its tables and figures come from stored errors. "
                 "To measure these again, add --forcerun evaluate_clean"
             )
-        if not self._call.makes_results:
+        if self._call.makes_results:
+            self._console.begin()
+        else:
             self._tell_of_duration(jobs)
 
     def before_jobs(self) -> None:

@@ -20,8 +20,9 @@ SLOW = 5
 def evaluation_priority(architecture: str, *, is_further: bool = False) -> float:
     """Snakemake's priority for the evaluations of a network; those of further studies come after all others.
 
-    It is below 0, that of all other jobs: one of these may be what the longest evaluation waits for. And it is near 0,
-    because the scheduler ``ilp`` would rather leave a core idle than lose much priority.
+    It is below that of all other jobs, since one of these may be what the longest evaluation waits for. It is near 0,
+    because the scheduler ``ilp`` would rather leave a core idle than lose much priority. The rule ``evaluate_clean``
+    scales it further toward 0, so that clean evaluations precede SUPs.
     """
     delay = 1 / TIMES.get(architecture, SLOW)
     if is_further:

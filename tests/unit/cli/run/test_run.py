@@ -10,7 +10,9 @@ from snakemake_interface_logger_plugins.common import LogEvent
 
 from supcore.cli.files import TEMPLATES
 from supcore.cli.run import _create_missing_logs, _sorted_arguments, default_config
+from supcore.cli.run._warnings import each_warning_once
 from supcore.files.package_files import shipped_file
+from supcore.workflow.snakemake_internals import LOGGER
 from tests.unit.cli.command import refused, supcore
 
 
@@ -83,6 +85,15 @@ def test_an_error_of_a_job_without_a_log_can_be_printed(tmp_path):
     record = logging.makeLogRecord({"event": LogEvent.JOB_ERROR, "log": list(map(str, logs))})
     assert _create_missing_logs(record)
     assert [log.read_text() for log in logs] == ["The job ended before it wrote anything.\n", "what the job wrote"]
+
+
+def test_a_warning_is_printed_once_although_the_workflow_may_start_twice(capsys):
+    with each_warning_once():
+        for _ in range(2):
+            logging.getLogger("supcore.download").warning("of the library")
+        records = [logging.makeLogRecord({"msg": "of Snakemake", "levelno": logging.WARNING}) for _ in range(2)]
+        assert [bool(LOGGER.filter(record)) for record in records] == [True, False]
+    assert capsys.readouterr().err == "of the library\n"
 
 
 def test_without_the_packages_of_the_workflow_one_line_says_what_to_install(monkeypatch):

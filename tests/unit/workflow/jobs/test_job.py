@@ -25,6 +25,7 @@ from supcore.running import provenance
 from supcore.workflow.jobs.job import Job, job
 from supcore.workflow.jobs.job_errors import explain_error, note_lasting_error
 from supcore.workflow.jobs.job_lock import lock_job
+from supcore.workflow.jobs.job_log import _is_no_repeated_warning
 from supcore.workflow.jobs.tables import note_backends, warn_of_precisions
 
 
@@ -69,6 +70,14 @@ def test_a_job_prints_the_names_of_the_configuration(tmp_path, monkeypatch):
     )
     with job(snakemake):
         assert labels.label("psmnet") == "Ours"
+
+
+@pytest.mark.parametrize("variable", ["SUPCORE_FOLLOWED", "SUPCORE_SHOWN_WARNINGS"])
+def test_the_jobs_of_a_run_show_each_warning_once(tmp_path, monkeypatch, variable):
+    monkeypatch.setenv(variable, str(tmp_path / "shown"))
+    messages = ["warning: far apart", "Warning: far apart", "warning: far apart", "warning: another"]
+    records = [logging.makeLogRecord({"msg": message, "levelno": logging.WARNING}) for message in messages]
+    assert list(map(_is_no_repeated_warning, records)) == [True, False, False, True]
 
 
 def job_runs(folder, attempt=1, **changed_params):

@@ -1,0 +1,156 @@
+"""Show on the console what the jobs of a run report: their progress, their main results and their warnings.
+
+Jobs may run on other machines, so all of this is read from their log files. A line that begins with ``result:`` is
+printed when its job ends. Progress is taken from the lines of :mod:`supcore.running.progress` and of the second start.
+"""
+
+import os
+import re
+import sys
+import tempfile
+import threading
+import time
+from pathlib import Path
+from typing import IO
+
+from supcore.workflow.jobs.job_log import FOLLOWED
+from supcore.workflow.snakemake_internals import LOGGER, Invocation, PlannedJob
+
+_MOST_NAMED = 4  # jobs in one update
+_SHORTEST_PAUSE = 20.0  # seconds between two updates
+_LONGEST_PAUSE = 300.0
+_QUIET = re.compile(r"-q|--quiet(=.*)?")
+
+_PROGRESS = re.compile(r"second start: .*|(?:step|pair) (?P<done>\d+) of \d+")
+# See `validation_note` in workflow_scripts/train_sup.py.
+_VALIDATION = re.compile(
+    r"D1 vs ground truth (?P<truth>\S+) %, vs clean (?P<clean>\S+) %(?:, within 3 px of the target (?P<target>\S+) %)?"
+)
+
+
+class JobConsole:
+    """Follows the jobs of one call of Snakemake.
+
+    Under plain ``snakemake`` on one machine, the jobs print their own logs, so only repeated warnings are suppressed.
+    """
+
+    def __init__(self, call: Invocation) -> None:
+        self._call = call
+        self._reads_logs = False
+        self._is_remote = False
+        self._running: dict[str, str] = {}  # the name of each job by the path of its log, the longest unnamed first
+        self._warnings: set[str] = set()
+        self._warnings_file: IO[bytes] | None = None
+        self._last_update = self._last_end = time.monotonic()
+        self._lock = threading.Lock()
+        call.around_each_job(self._start, self._end)
+        call.after_each_job(self._finish)
+
+    def begin(self) -> None:
+        """Call this before the first job of a run that executes jobs."""
+        self._is_remote = self._call.local_limit("_cores") is None
+        self._reads_logs = self._is_remote or FOLLOWED in os.environ
+        self._last_update = self._last_end = time.monotonic()
+        if not self._reads_logs:
+            # The file is deleted when this process ends. See `open_log`.
+            self._warnings_file = tempfile.NamedTemporaryFile(prefix="supcore-warnings-")  # noqa: SIM115
+            os.environ["SUPCORE_SHOWN_WARNINGS"] = self._warnings_file.name
+        elif not any(map(_QUIET.fullmatch, self._call.arguments)):
+            threading.Thread(target=self._update_regularly, daemon=True).start()
+
+    def _start(self, job: PlannedJob) -> None:
+        if self._reads_logs and job.log:
+            with self._lock:
+                self._running[job.log] = _name(job)
+
+    def _end(self, job: PlannedJob) -> None:
+        with self._lock:
+            self._running.pop(job.log or "", None)
+            self._last_update = self._last_end = time.monotonic()
+
+    def _finish(self, job: PlannedJob) -> None:
+        self._end(job)
+        if not self._reads_logs or not job.log:
+            return
+        for message in read_messages(job.log):
+            if message.startswith("result: "):
+                LOGGER.info(f"{_name(job)}: {message.removeprefix('result: ')}")
+            elif message.startswith("warning: ") and self._is_remote and message not in self._warnings:
+                self._warnings.add(message)  # local jobs print their warnings themselves
+                LOGGER.warning(f"{message} ({job.log})")
+
+    def _update_regularly(self) -> None:
+        """Break the silence while no job ends. In a long job, the pauses grow to a tenth of that silence."""
+        while True:
+            time.sleep(_SHORTEST_PAUSE / 10)
+            now = time.monotonic()
+            pause = min(max(_SHORTEST_PAUSE, (now - self._last_end) / 10), _LONGEST_PAUSE)
+            if now - self._last_update < pause:
+                continue
+            self._last_update = now
+            with self._lock:
+                running = dict(self._running)
+                for log in list(running)[:_MOST_NAMED]:  # the other jobs come first in the next update
+                    self._running[log] = self._running.pop(log)
+            for line in status_lines(running):
+                print(f"{time.strftime('%H:%M:%S')} {line}", file=sys.stderr, flush=True)
+
+
+def _name(job: PlannedJob) -> str:
+    return " ".join([job.rule_name, *job.wildcards.values()])
+
+
+def status_lines(running: dict[str, str]) -> list[str]:
+    """A line for each of the first jobs that reports progress, and one line for the other jobs.
+
+    Args:
+        running: the name of each job by the path of its log.
+    """
+    lines = []
+    silent_jobs = []
+    for log, name in list(running.items())[:_MOST_NAMED]:
+        progress = latest_progress(read_messages(log))
+        if progress:
+            lines.append(f"{name}: {progress}")
+        else:
+            silent_jobs.append(name)
+    if len(running) > _MOST_NAMED:
+        silent_jobs.append(f"{len(running) - _MOST_NAMED} more")
+    if silent_jobs:
+        lines.append(f"at work: {', '.join(silent_jobs)}")
+    return lines
+
+
+def read_messages(log: str) -> list[str]:
+    """The complete lines of a job's log without their times; none if the log cannot be read yet."""
+    try:
+        text = Path(log).read_text(encoding="utf-8", errors="replace")
+    except OSError:
+        return []
+    return re.findall(r"^\d\d:\d\d:\d\d (.*)\n", text, re.MULTILINE)
+
+
+def latest_progress(messages: list[str]) -> str:
+    """The last step in a log with the last validation before it, such as ``step 24 of 64, D1 71.3 %``; may be empty."""
+    latest = None
+    for message in reversed(messages):
+        progress = _PROGRESS.match(message)
+        if progress is None:
+            continue
+        latest = latest or progress
+        if latest["done"] is None:  # the lines of the second start include their errors
+            break
+        validation = _VALIDATION.search(message)
+        if validation:
+            earlier_step = "" if progress["done"] == latest["done"] else f" at step {progress['done']}"
+            return f"{latest[0]}, {_main_error(validation)}{earlier_step}"
+    return latest[0] if latest else ""
+
+
+def _main_error(validation: re.Match[str]) -> str:
+    """The number by which a validation judges a SUP."""
+    if validation["target"]:
+        return f"{float(validation['target']):.1f} % on target"
+    if validation["truth"] == "nan":
+        return f"D1 {float(validation['clean']):.1f} % against the clean prediction"
+    return f"D1 {float(validation['truth']):.1f} %"
