@@ -69,6 +69,7 @@ def network_of_ones_own():
     (package / "__init__.py").touch()
     (package / "my_module.py").write_text(source)
     (package / "model.py").write_text(AUTHORS_MODEL)
+    Path("mine.py").write_text("from my_package.model import PairModel as build")
     save_weights(build_network("my_package.my_module:MyNetwork", max_disparity=192), "weights.safetensors")
 
 
