@@ -37,7 +37,7 @@ nav:
           - Run on a SLURM cluster: how-to/cluster.md
       - Your own pairs: how-to/own-pairs.md
       - Your own network: how-to/own-network.md
-      - Your network in the paper's table: how-to/own-row.md
+      - Your network in the paper's table: how-to/compare.md
       - Test and defend a network: how-to/defense.md
       - Train and fine-tune: how-to/train.md
       - Extend: how-to/extend.md
@@ -101,6 +101,7 @@ plugins:
   - offline  # so that pages opened from the disk have their search
   - redirects:  # pages that were merged into others
       redirect_maps:
+        how-to/own-row.md: how-to/compare.md
         tutorial/real.md: tutorial/released.md
         how-to/make-robust.md: how-to/defense.md
         explanation/stripes.md: explanation/method.md

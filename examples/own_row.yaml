@@ -1,6 +1,8 @@
 # Your network in the paper's table: a column under all stored SUPs, and a row with its own SUPs.
 #   supcore run --configfile examples/own_row.yaml
 # Edit the three lines that are marked. Unchanged, they add the released AnyNet.
+# The stored AANet, DeepPruner and robust design are our distilled stand-ins, and are not baselines.
+# To compare your network with the authors' weights, use `supcore init compare`.
 
 networks:
   mine:
