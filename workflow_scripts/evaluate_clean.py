@@ -17,7 +17,8 @@ from supcore.workflow.jobs.job import job
 
 with job(snakemake) as running:
     device = prepare_device(snakemake, running)
-    running.repeat_warnings([Path(snakemake.input.manifest).with_suffix(".json")])
+    inputs = (snakemake.input.manifest, snakemake.input.weights)
+    running.repeat_warnings(Path(file).with_suffix(".json") for file in inputs)
 
     # Tables repeat these doubts, beside those of other networks.
     def warn(doubt):

@@ -135,6 +135,8 @@ def through_workflow(workspace, name, case):
     said = workspace.make(weights, config="mine.yaml", cores=1)
     settings = read_json((workspace.folder / weights).with_suffix(".json"))["settings"]
     assert all(warning in said for warning in settings.get("warnings", []))
+    for warning in settings.get("warnings", []):  # a later run converts nothing, and must still warn
+        assert warning.rpartition("/")[2] in workspace.make(weights, config="mine.yaml", cores=1)
     return load_network(settings["params"]["network"], weights, "cpu"), settings.get("warnings", []), weights
 
 

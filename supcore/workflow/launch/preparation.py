@@ -3,6 +3,7 @@
 Reading the workflow writes and deletes nothing: the Snakefile has the three methods called later.
 """
 
+import os
 import shutil
 from collections.abc import Callable, Sequence
 from pathlib import Path
@@ -10,6 +11,7 @@ from pathlib import Path
 from supcore.earlier.replaced_sups import keep_replaced_benchmark, keep_replaced_sups
 from supcore.earlier.results import unfinished_work
 from supcore.errors import SupError
+from supcore.networks._spec.resolution import configured_spec, examined
 from supcore.workflow._kinds.cells import FORGOTTEN
 from supcore.workflow.fingerprints.planner import Planner
 from supcore.workflow.jobs.gpu_slots import count_gpus, has_gpu
@@ -79,6 +81,7 @@ class Preparation:
             return
 
         self._tell_of_unused_gpu(jobs)
+        self._warn_of_converted_weights(jobs)
         kinds = set(map(kind_of, jobs))
         if self._plan.config.get("experiment") and "table" in kinds and kinds.isdisjoint(["errors", "errors by SUP"]):
             LOGGER.warning(
@@ -133,6 +136,26 @@ class Preparation:
             lines.append(f"Changed for {name}: {', '.join(dict.fromkeys(changes))}")
         if lines or not self._call.makes_results:
             LOGGER.info("\n".join(lines) or "No finished result is stale.", extra={"reasons_of_jobs": reasons})
+
+    def _warn_of_converted_weights(self, jobs: Sequence[PlannedJob]) -> None:
+        """Warn of users' files that lack options, unless a job of this run converts them and warns itself.
+
+        Otherwise a dry run would be silent, and so would every run after the first.
+        """
+        converted = set()
+        if self._call.makes_results:
+            for job in jobs:
+                if kind_of(job) == "user's weights":
+                    converted.add((job.wildcards["network"], job.wildcards["weights"]))
+        for network, weights in self._plan.used_weights:
+            if (network, weights) in converted:
+                continue
+            spec = configured_spec(self._plan.built(network, weights), self._plan.config, network, weights)
+            path = spec.weights.path
+            if path is None or not os.path.isfile(path) or not os.access(path, os.R_OK):  # noqa: PTH113, never raises
+                continue  # no file of the user's, or one that other checks report
+            for doubt in examined(spec).doubts:
+                LOGGER.warning(doubt.text)
 
     def _tell_of_duration(self, jobs: Sequence[PlannedJob]) -> None:
         """Say how long the jobs will take on this machine, if that is known."""
