@@ -58,6 +58,7 @@ class Preparation:
     def before_planning(self) -> None:
         """What every call does before its first result is judged."""
         self._fetching.warn_of_missing_files()
+        self._warn_of_missing_options()
         for unfinished in unfinished_work(self._shared):
             LOGGER.warning(
                 f"{unfinished}: belongs to an earlier release; its job begins anew, and you can delete the file"
@@ -81,7 +82,6 @@ class Preparation:
             return
 
         self._tell_of_unused_gpu(jobs)
-        self._warn_of_converted_weights(jobs)
         kinds = set(map(kind_of, jobs))
         if self._plan.config.get("experiment") and "table" in kinds and kinds.isdisjoint(["errors", "errors by SUP"]):
             LOGGER.warning(
@@ -137,18 +137,13 @@ class Preparation:
         if lines or not self._call.makes_results:
             LOGGER.info("\n".join(lines) or "No finished result is stale.", extra={"reasons_of_jobs": reasons})
 
-    def _warn_of_converted_weights(self, jobs: Sequence[PlannedJob]) -> None:
-        """Warn of users' files that lack options, unless a job of this run converts them and warns itself.
+    def _warn_of_missing_options(self) -> None:
+        """Warn if a user's weights file needs options that the configuration lacks.
 
-        Otherwise a dry run would be silent, and so would every run after the first.
+        The job that converts the file warns, too, but it runs only once, and never in a dry run.
         """
-        converted = set()
-        if self._call.makes_results:
-            for job in jobs:
-                if kind_of(job) == "user's weights":
-                    converted.add((job.wildcards["network"], job.wildcards["weights"]))
         for network, weights in self._plan.used_weights:
-            if (network, weights) in converted:
+            if self._call.makes_results and not Path(f"{self._shared}/weights/{network}/{weights}.json").exists():
                 continue
             spec = configured_spec(self._plan.built(network, weights), self._plan.config, network, weights)
             path = spec.weights.path
