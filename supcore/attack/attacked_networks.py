@@ -69,7 +69,8 @@ def own_loss(network: StereoNetwork, output: StereoOutput, target: Tensor) -> Te
     the finest map then takes its place.
     """
     try:
-        return network.loss(output, target)
+        with network._foreign.surrounded(network):  # the loss of a subclass is a user's code, too
+            return network.loss(output, target)
     except (IndexError, ValueError):
         if output.auxiliary:
             raise

@@ -42,11 +42,16 @@ def doubt_repetition(network: StereoNetwork, left: Tensor, right: Tensor) -> Non
         return
     network._foreign.was_repeated = True
     left, right = left[:1], right[:1]
-    first = repeatable_prediction(network, left, right, as_evaluated=True)
+
+    def trial(left: Tensor, right: Tensor, seed: int = 0) -> Tensor:
+        with network._foreign._trial(network.device):
+            return repeatable_prediction(network, left, right, seed, as_evaluated=True)
+
+    first = trial(left, right)
 
     def change_after_another_pair(seed: int) -> float:
-        repeatable_prediction(network, left.flip(2), right.flip(2), as_evaluated=True)
-        again = repeatable_prediction(network, left, right, seed, as_evaluated=True)
+        trial(left.flip(2), right.flip(2))
+        again = trial(left, right, seed)
         return float((again - first).nan_to_num(0, 0, 0).abs().mean())
 
     change = change_after_another_pair(seed=1)

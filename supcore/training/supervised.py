@@ -38,7 +38,8 @@ class Supervised:
 
     def _loss_of(self, network: StereoNetwork, output: StereoOutput, target: Tensor) -> Tensor:
         """A mean over the pixels of the N×1×h×w target that are above 0."""
-        return network.loss(output, target)
+        with network._foreign.surrounded(network):  # the loss of a subclass is a user's code, too
+            return network.loss(output, target)
 
     def _begin(self, options: TrainingOptions, state: dict[str, Any] | None) -> None:
         """Start anew, or from the :meth:`_state` in a checkpoint."""

@@ -50,12 +50,15 @@ class Deforming(nn.Module):
         return 5 + self.layer(torch.cat((left, right), 1))
 
 
-def test_trial_calls_of_a_users_module_do_not_count():
+@pytest.mark.parametrize("predicts_clean", [False, True])
+def test_trial_calls_of_a_users_module_do_not_count(predicts_clean):
     torch.manual_seed(0)
     pairs = StereoDataset(find_pairs(STREETS / "left", STREETS / "right")[:1], (32, 64))
     study = make_study("offsets", {})
     module = Deforming()
     target = with_clean(Target(as_users_module(module), pairs))
     target = replace(target, network=as_users_module(module))  # as in a job, it has not been called yet
+    if predicts_clean:
+        target = replace(target, clean_predictions=True)
     first, second = (study.measure(target, study.conditions(None))["offset"].tolist() for _ in range(2))
     assert first == second

@@ -4,6 +4,8 @@ import torch
 from torch import nn
 from torch.utils.checkpoint import checkpoint
 
+from tests.toy_network import Toy
+
 COMPILED = []
 
 
@@ -40,6 +42,12 @@ class Matcher(nn.Module):
 class Smoothing(nn.Module):
     def forward(self, costs):
         return nn.functional.avg_pool2d(costs, 3, 1, 1)
+
+
+class CompiledLoss(Toy):
+    @torch.compile(backend=recording)
+    def loss(self, output, target):
+        return (output.disparity - target).abs().mean()
 
 
 def build(reentrant=False):

@@ -39,6 +39,12 @@ def test_nothing_is_compiled_if_the_compiler_is_already_loaded(reentrant):
     check_eager_run(reentrant)
 
 
+def test_the_loss_of_a_subclass_is_not_compiled():
+    network = build_network(NAME.replace(":build", ":CompiledLoss"))
+    UniversalAttack(network, StereoPerturbation((8, 8), (32, 64), 0.02)).step(*torch.rand(2, 1, 3, 32, 64))
+    assert sys.modules[type(network).__module__].COMPILED == []
+
+
 @pytest.mark.promise
 def test_the_compiler_is_imported_only_by_code_that_uses_it():
     script = f"""
