@@ -26,6 +26,8 @@ from supcore.networks.own.surroundings import _AWAITS_WEIGHTS, Surroundings, bui
 from supcore.networks.registry import checked_classes, find_network, make_options, network_of_classes
 
 _OR = "and no other class of modules or function; name one"
+# These operators are implemented with torch.compile, and have no gradient if that is switched off.
+_CONTROL_FLOW = re.compile(rb"torch\.(cond|while_loop)\(|_higher_order_ops|from torch import [^\n]*\bcond\b")
 Result = TypeVar("Result")
 
 
@@ -48,7 +50,8 @@ def build_own(name: str, options: Mapping[str, Any]) -> StereoNetwork:
         files = own_sources(name) | files_of_layers(network)
         moves = rb"cuda|get_device|\.cpu\(\)" + (rb"|\.to\(|type_as|device=" if _has_constants(network) else b"")
         names_cuda = any(re.search(moves, file.read_bytes()) for file in files) or "cuda" in str(options)
-        network._foreign.surroundings = Surroundings(name, repository, names_cuda)
+        needs_tracing = any(_CONTROL_FLOW.search(file.read_bytes()) for file in files)
+        network._foreign.surroundings = Surroundings(name, repository, names_cuda, needs_tracing)
         return network
 
     # Outside of its surroundings, where its unregistered tensors would then count as moved to the GPU.

@@ -5,7 +5,7 @@ import re
 import traceback
 import warnings
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from contextvars import ContextVar
 from dataclasses import dataclass
 from functools import cache
@@ -60,6 +60,7 @@ class Surroundings:
     name: str
     repository: Repository
     names_cuda: bool = True
+    _needs_tracing: bool = False  # whether torch.compile must stay on
 
     def note_on_gpu(self, network: torch.nn.Module, views: Sequence[torch.Tensor]) -> None:
         """Note that the authors' script would have moved a network and these images to the GPU."""
@@ -73,7 +74,7 @@ class Surroundings:
             on_device = redirected(device, names_cuda=self.names_cuda)
             with self.repository.entered(), warnings.catch_warnings(record=True) as caught, on_device:
                 warnings.filterwarnings("ignore", "None of the inputs have requires_grad")  # in every prediction
-                with noting_opened_files(self.name), running_eagerly():
+                with noting_opened_files(self.name), nullcontext() if self._needs_tracing else running_eagerly():
                     yield
             # Code for an older PyTorch would repeat them in every pass.
             for warning in caught:

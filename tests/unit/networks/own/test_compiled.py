@@ -59,3 +59,10 @@ check_eager_run(reentrant=False)
 """
     done = subprocess.run([sys.executable, "-c", script], cwd=REPOSITORY, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
+
+
+@pytest.mark.slow
+def test_control_flow_that_pytorch_must_trace_keeps_its_gradient():
+    sup = StereoPerturbation((8, 8), (32, 64), 0.02)
+    UniversalAttack(build_network("tests.unit.networks.own.branching:build"), sup).step(*torch.rand(2, 1, 3, 32, 64))
+    assert sup.right.any()
