@@ -81,6 +81,7 @@ rule leaderboard:
         mode=config["mode"],
         attacked=PLAN.names,
         miniatures=MINIATURES,
+        caveat=PLANS["transfer"]._caveat(PLAN),
         stripes=PLAN.sources_made_by("stripes"),
         architectures={name: PLAN.architecture(name) for name in PLAN.networks},
         conditions=benchmark_conditions(PLAN),
@@ -88,8 +89,8 @@ rule leaderboard:
         "../workflow_scripts/leaderboard.py"
 
 
-# The overview page: the run in five pictures. Two of them are a SUP and a scene under it. FEATURED holds the one scene
-# to show. It is empty if no source attacks an evaluated network, and then the page has neither picture.
+# The overview page: the transfer table and a few pictures. Two of them are a SUP and a scene under it. FEATURED holds the
+# one scene to show. It is empty if no source attacks an evaluated network, and then the page has neither picture.
 rule landing_page:
     input:
         # Errors of every image, which choose the images of the scene.
@@ -113,6 +114,9 @@ rule landing_page:
             "<shared>/sups/{source}/{weights}/{size}_eps{epsilon}/seed{seed}/preview.png",
             [PLAN.strongest_sup(scene["source"]) for scene in FEATURED],
         ),
+        # The curves of the optimizations, which the page shows if any history has several rows.
+        histories=HISTORIES["sup_curves"].values(),
+        curves=["<results>/figures/sup_curves.png"] if HISTORIES["sup_curves"] else [],
         # The tables and figures that the page shows in every run.
         transfer="<results>/tables/transfer.csv",
         comparison="<results>/tables/paper_comparison.csv",
@@ -126,7 +130,7 @@ rule landing_page:
             "<results>/index.html",
             caption="../report/landing_page.rst",
             category="Overview",
-            labels={"page": "in five pictures"},
+            labels={"page": "main results"},
         ),
         provenance="<results>/index.json",
     log:
@@ -139,8 +143,10 @@ rule landing_page:
         result=kind("summary"),
         versions=versions("figures"),
         featured=[scene | PLAN.strongest_sup(scene["source"]) for scene in FEATURED],
-        attacked=PLAN.names,
+        attacked=list(PLAN.names.items()),
         miniatures=MINIATURES,
+        caveat=PLANS["transfer"]._caveat(PLAN),
+        published=PUBLISHED,
         resists=list(RESISTING.values()),
         transfer=settings_of("transfer")[0],
         tables=[f"tables/{name}.csv" for name in [*TABLES, "overlap"]]

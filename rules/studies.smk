@@ -118,7 +118,9 @@ rule study_table:
         result=kind("table"),
         versions=versions("tables"),
         own_code=lambda wc: STUDIES.own_code(wc.study),
-        names=PLAN.names,
+        names=list(PLAN.names.items()),  # a list, since the order of the networks counts
+        evaluation=PLANS["transfer"]._evaluation(PLAN),
+        caveat=PLANS["transfer"]._caveat(PLAN),
         other_weights=lambda wc: other_weights(PLAN),
         miniatures=MINIATURES,
         sequences=sequence_datasets(PLAN),
@@ -169,7 +171,7 @@ for study, figures in STUDIES.figures.items():
         params:
             result=kind("summary"),
             versions=versions("figures"),
-            names=PLAN.names,
+            names=list(PLAN.names.items()),
             miniatures=MINIATURES,
             own_code=STUDIES.own_code(study),
             study=settings_of(study)[0],
@@ -292,7 +294,7 @@ rule paper_figures:
         result=kind("summary"),
         versions=versions("figures"),
         plots=PLOTS,
-        names=PLAN.names,
+        names=list(PLAN.names.items()),
         claims=CLAIMED_RUN,
         miniatures=MINIATURES,
         published=PUBLISHED,
@@ -319,10 +321,18 @@ rule published_figures:
         "../workflow_scripts/published_figures.py"
 
 
+def sups_of_curves(wildcards):
+    """The SUP next to each history of an optimization. Its header says which step was kept."""
+    if wildcards.curves != "sup_curves":
+        return []
+    return files(SUP, [PLAN.strongest_sup(name) for (name,) in HISTORIES["sup_curves"]])
+
+
 # The curves of optimizing the strongest SUPs, and of training networks.
 rule training_curves:
     input:
         histories=lambda wc: HISTORIES[wc.curves].values(),
+        sups=sups_of_curves,
         stamp=stamp("training_curves"),
     output:
         pdf="<results>/figures/{curves}.pdf",

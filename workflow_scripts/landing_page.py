@@ -1,4 +1,4 @@
-"""Write the overview page, which shows the run in five pictures."""
+"""Write the overview page, which shows the transfer table and the main figures of a run."""
 
 from os.path import relpath
 from pathlib import Path
@@ -15,6 +15,7 @@ from supcore.reproduction.comparison import COLUMNS
 from supcore.running.provenance import code_version
 from supcore.studies.transfer import Transfer
 from supcore.workflow.jobs.job import job
+from supcore.workflow.jobs.tables import published_numbers
 
 with job(snakemake):
     files = snakemake.input
@@ -43,17 +44,25 @@ with job(snakemake):
     for (study, caption), picture in zip(params.resists, files.resists, strict=True):
         resists.append((study, caption, picture))
 
+    # A history with a single row is no curve.
+    has_curves = any(len(read_csv(history, ["step"])) > 1 for history in files.histories)
+    pictures["curves"] = files.curves[0] if has_curves else None
+
     left_out = {"Left out, since files could not be downloaded": ", ".join(params.left_out)} if params.left_out else {}
     transfer = read_table(files.transfer)
+    study = Transfer(*params.transfer)
     page = landing_page(
-        leaderboard(transfer, params.attacked),
+        leaderboard(transfer, dict(params.attacked)),
         read_csv(files.comparison, COLUMNS),
         read_csv(files.claims, [*CLAIM_COLUMNS, *FURTHER_COLUMNS, *DETAIL_COLUMNS]),
         featured=featured,
         scenes=scenes,
         pictures=pictures,
         resists=resists,
-        failed_attacks=Transfer(*params.transfer).failed_attacks(transfer),
+        failed_attacks=study.failed_attacks(transfer),
+        _matrices=list(study._overview(study.shown(transfer, {}, published_numbers(snakemake)))),
+        _caveat=params.caveat,
+        _is_optimized=bool(files.histories),
         tables=params.tables,
         figures=params.figures,
         folder=str(folder),

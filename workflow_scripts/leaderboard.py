@@ -29,5 +29,5 @@ with job(snakemake) as running:
 
     rows = merged_leaderboard(files.rows) if files.rows else rows_of_transfer_table(files.transfer, params)
     write_json(snakemake.output.json, rows)
-    write_text(snakemake.output.page, to_html(rows, {"Mode": params.mode, **code_version()}))
+    write_text(snakemake.output.page, to_html(rows, {"Mode": params.mode, **code_version()}, _caveat=params.caveat))
     running.log.info("%d rows", len(rows))

@@ -45,14 +45,21 @@ with job(snakemake) as running:
             running.warn(warning)
     warnings = ""
     for warning in running.settings.get("warnings", []):
-        warnings += f"\nWarning: {warning}.\n"
+        warnings += f"\n    Warning: {' '.join(warning.split())}.\n"  # as a code block, in which names stay text
 
     # The printed tables, one for each attack or data set.
     matrices = []
     if len(table):
         matrices = list(study.all_matrices(study.shown(table, other_tables, published)))
+    if not isinstance(study, Transfer):
+        matrices = list(map(Transfer("transfer", params.evaluation)._with_evaluation, matrices))
+
+    # What all captions end with. `supcore table` reads it from the provenance.
     stored_note = note_stored_errors(running, outputs.table, params.places["stored"])
-    matrices = [matrix.with_note(stored_note) for matrix in matrices]
+    note = f"{params.caveat} {stored_note}".strip()
+    if note:
+        running.settings["caption_note"] = note
+    matrices = [matrix.with_note(note) for matrix in matrices]
     write_text(outputs.markdown, document(matrices, to_markdown) + warnings)
     write_text(outputs.latex, document(matrices, to_latex))
 

@@ -1,9 +1,11 @@
 """Draw how the SUPs were optimized, or how the networks were trained."""
 
+import json
 from collections import Counter
 from pathlib import Path
 
 import pandas as pd
+from safetensors import safe_open
 
 from supcore.evaluation.labels import label, print_run
 from supcore.reporting.plots.curves import sup_curves, training_curves
@@ -13,6 +15,17 @@ from supcore.workflow.jobs.job import job
 
 DRAW = {"sup_curves": sup_curves, "training_curves": training_curves}
 
+
+def with_kept_sup(history, sup):
+    """The history of an optimization from zero, with the column `kept`, according to the header of its SUP."""
+    with safe_open(sup, framework="numpy") as file:  # supcore's own reader would import PyTorch
+        header = json.loads(file.metadata()["supcore"])
+    if "stripes" not in header.get("start", ""):
+        return history.assign(kept=history["step"] == header.get("train_step"))
+    second_start = {header["chosen_by"]: [header["candidates"][header["start"]]], "kept": [True]}
+    return pd.concat([history.assign(kept=False), pd.DataFrame(second_start)])
+
+
 with job(snakemake):
     params = snakemake.params
     print_run(params.names)
@@ -20,7 +33,7 @@ with job(snakemake):
     # The history of each SUP or network, by its entry in the legend. That has only what tells the lines apart.
     counts = Counter(name for name, *_ in params.histories)
     histories = {}
-    for (name, *details), file in zip(params.histories, snakemake.input.histories, strict=True):
+    for number, ((name, *details), file) in enumerate(zip(params.histories, snakemake.input.histories, strict=True)):
         entry = label(name)
         if counts[name] > 1:
             entry = ", ".join([entry, *details])
@@ -30,7 +43,7 @@ with job(snakemake):
         provenance = Path(file).with_name("sup.json")
         if provenance.is_file() and "start" not in read_provenance(provenance)["inputs"]:
             beginning = pd.DataFrame({"step": [0], "d1_clean": [0.0]})
-            histories[entry] = pd.concat([beginning, histories[entry]])
+            histories[entry] = with_kept_sup(pd.concat([beginning, histories[entry]]), snakemake.input.sups[number])
 
     draw = DRAW[snakemake.wildcards.curves]
     save_figure(draw(histories), [snakemake.output.pdf, snakemake.output.png])

@@ -57,7 +57,7 @@ _PRINTED = {
     **_WORDS,
 }
 
-# The order of rows, columns and legends. Names that are not here follow alphabetically.
+# The order of CSV files, and of printed names that are not the run's. Names that are not here follow alphabetically.
 _ORDER = [*_PRINTED, *REFERENCES]
 
 _DEMO = ["psmnet", "psmnet_deform25", "deeppruner", "psmnet_deform25_patchmatch", "aanet", "raft_stereo"]
@@ -73,7 +73,7 @@ _MINIATURES: dict[str, Miniature] = {}
 
 # ---- names -----------------------------------------------------------------------------------------------------------
 def label(name: str) -> str:
-    """Printed name of a network, source, data set or attack.
+    """Printed name of a network, source, data set, attack or size of SUPs.
 
     A source that attacks several networks has their names: "PSMNet + AANet". A miniature says that it is one, with the
     deformable convolutions that it has: "mini PSMNet +5 DC". See :func:`print_miniatures`.
@@ -110,6 +110,9 @@ def published_label(name: str) -> str:
     networks = attacked_by(name)
     if len(networks) > 1:
         return _label_of_ensemble(name, networks)
+    tile = re.fullmatch(r"tile(\d+)(?:x(\d+))?", name)
+    if tile and name not in _RUN:
+        return f"tiles of {tile[1]} × {tile[2] or tile[1]}"
     architecture = Architecture(name)
     if architecture.is_imported:
         return _label_of_variant(architecture.builder.lower())
@@ -157,7 +160,7 @@ def attack_words(source: str, size: str, epsilon: float) -> tuple[str, str]:
     if source == CLEAN:
         return CLEAN, "no perturbation"
     bound = epsilon_text(epsilon)
-    return f"{source}-{size}-{bound}", f"{source_label(source)}, {size}, epsilon {bound}"
+    return f"{source}-{size}-{bound}", f"{source_label(source)}, {label(size)}, epsilon {bound}"
 
 
 def attack_title(source: str, size: str, epsilon: float) -> str:
@@ -165,17 +168,20 @@ def attack_title(source: str, size: str, epsilon: float) -> str:
     if source == CLEAN:
         return "clean images"
     first_line = fill(source_label(source), width=22)
-    return f"{first_line}\n{size}, ε = {epsilon_text(epsilon)}"
+    return f"{first_line}\n{label(size)}, ε = {epsilon_text(epsilon)}"
 
 
 # ---- the printed run -------------------------------------------------------------------------------------------------
 def print_run(names: Mapping[str, Sequence[str]]) -> None:
-    """From now on print the names of a run, and give each of them a color that is the same in all figures.
+    """From now on print the names of a run in its order, and give each a color that is the same in all figures.
 
     Args:
         names: each network, and each source with the networks that it attacks.
     """
-    _RUN.update(names)
+    latest = dict(names)
+    earlier = {name: networks for name, networks in _RUN.items() if name not in latest}
+    _RUN.clear()
+    _RUN.update(latest | earlier)
 
 
 def print_names(names: Mapping[str, str]) -> None:
@@ -219,12 +225,14 @@ def attacked_by(source: str) -> Sequence[str]:
 def run_labels() -> list[str]:
     """Printed names of the run's networks and sources, in its order, which their colors follow.
 
-    Without a run, as in a notebook, these are all known names, those of the demo first.
+    Without a run, as in a notebook, these are all known names, those of the demo first. All other names that
+    the user has chosen, such as those of data sets, come last.
     """
     names = list(_RUN)
     if not names:
         others = [name for name in _NAMES if name not in _DEMO]
         names = [*_DEMO, *others]
+    names += [name for name in _CHOSEN if name not in names]
     return [label(name) for name in names]
 
 
@@ -256,5 +264,12 @@ SORT_KEYS: dict[str, Callable[[Any], Any]] = {
 
 
 def ordered(names: Iterable[str]) -> list[str]:
-    """The distinct names in printing order."""
-    return sorted(set(names), key=name_key)
+    """The distinct names in printing order.
+
+    Clean images, noise and fixed patterns come first. The other names of the run follow in the order of its
+    configuration, see :func:`print_run`, and then all remaining names in the order of :func:`name_key`.
+    """
+    patterns = [name for name, networks in _RUN.items() if not networks]
+    leading = list(dict.fromkeys([CLEAN, NOISE, *patterns, *_RUN]))
+    remaining = set(names)
+    return [name for name in leading if name in remaining] + sorted(remaining.difference(leading), key=name_key)

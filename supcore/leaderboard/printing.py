@@ -236,7 +236,7 @@ def _title(row: Row) -> str:
 
 def _cells(row: Row, name: Callable[[str], str] = label) -> dict[str, str]:
     """A printed row by the headings of its columns. ``name`` gives the printed names of networks and sources."""
-    origin = f"{name(row['worst_source'])}, {row['worst_size']}"
+    origin = f"{name(row['worst_source'])}, {name(row['worst_size'])}"
     if row["worst_seed"] is not None:
         origin += f", seed {row['worst_seed']}"
     if "proofs" in row and name is label:

@@ -24,6 +24,7 @@ from supcore.sup_names import epsilon_text
 
 if TYPE_CHECKING:  # the last lines of a run need no matplotlib, whose import takes a second
     from supcore.reporting.plots.pictures import Scene
+    from supcore.reporting.tabular.printed_tables import Matrix
 
 # The images behind each error in a row of the leaderboard. The last error is a mean: single SUPs do more or less harm.
 _UNDER = {
@@ -78,13 +79,14 @@ def names_width(heatmap: str | Path) -> int:
     return int(is_colored.argmax())
 
 
-def to_html(rows: list[Row], about: Mapping[str, str], *, stands_alone: bool = False) -> str:
+def to_html(rows: list[Row], about: Mapping[str, str], *, stands_alone: bool = False, _caveat: str = "") -> str:
     """The ranking as a single HTML file.
 
     Args:
         rows: rows of the leaderboard.
         about: facts about the run, such as mode and commit.
         stands_alone: whether the page is outside of a run's results, and so links to no other.
+        _caveat: a warning about the weights, for the top of the page.
     """
     return render(
         "leaderboard.html.j2",
@@ -101,6 +103,7 @@ def to_html(rows: list[Row], about: Mapping[str, str], *, stands_alone: bool = F
         is_benchmark=is_benchmark(rows),
         weaker_test=WEAKER_TEST.replace("`", ""),
         stands_alone=stands_alone,
+        caveat=_caveat,
     )
 
 
@@ -198,6 +201,9 @@ def landing_page(
     resists: Sequence[tuple[str, str, str | Path]],
     failed_attacks: Sequence[str] = (),
     experiment: str | None = None,
+    _matrices: "Sequence[Matrix]" = (),
+    _caveat: str = "",
+    _is_optimized: bool = False,
     **facts: Any,
 ) -> str:
     """The page as a single HTML file.
@@ -211,10 +217,14 @@ def landing_page(
             ``records`` has the errors of every image, and ``worst`` is a picture of the scene with the largest error.
             None if no network is attacked with its own SUP.
         scenes: the scenes of this SUP, from :func:`supcore.reporting.plots.pictures.chosen_scenes`; empty without one.
-        pictures: PNG files: ``sup`` and ``scene``, which may be None, ``heatmap`` and ``paper``.
+        pictures: PNG files: ``heatmap`` and ``paper``; ``sup`` and ``scene``, which may be None; and optionally
+            ``curves``, the convergence of the SUPs.
         resists: study, caption and PNG file of each figure about robustness.
         failed_attacks: a warning for each network whose own SUP is clearly weaker than another row of its column.
         experiment: the name of the run's experiment, which has no report and may have no scene.
+        _matrices: the transfer table of each data set, with which the page begins.
+        _caveat: a warning about the weights, for the top of the page.
+        _is_optimized: whether any SUP of the run follows gradients, and so could have a curve.
         **facts: ``tables`` and ``figures``, to which the page links by relative paths; ``folder``, where the page is;
             and ``about``, facts about the run, such as mode and commit.
     """
@@ -224,7 +234,7 @@ def landing_page(
         rows_of_place = [row for row in rows if (row["dataset"], row["target"], row["epsilon"]) == place]
         featured = {**rows_of_place[0], **featured}
 
-    pictures_in_page = {}
+    pictures_in_page: dict[str, dict[str, Any] | None] = {"curves": None}
     for name, path in pictures.items():
         pictures_in_page[name] = picture(path) if path else None
     figures_in_page = []
@@ -233,6 +243,9 @@ def landing_page(
     return render(
         "index.html.j2",
         miniatures=miniature_notes(rows),
+        caveat=_caveat,
+        matrices=_matrices,
+        is_optimized=_is_optimized,
         featured=featured,
         scenes=scenes,
         transfer=_summary(strongest(rows)),

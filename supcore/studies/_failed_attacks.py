@@ -61,7 +61,7 @@ def caption_note(failures: Collection[Failure], two_starts: Collection[str]) -> 
     for target in targets:
         epsilons = sorted({failure.epsilon for failure in failures if failure.target == target})
         places.append(f"{label(target)} (ε = {', '.join(map(epsilon_text, epsilons))})")
-    remedy = "a second start from stripes may mend that"
+    remedy = "a second start from stripes may fix that"
     if all(target in two_starts for target in targets):
         remedy = "the own SUPs have had a second start"
     return (

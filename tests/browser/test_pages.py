@@ -122,7 +122,7 @@ def test_on_a_phone_the_names_of_a_heat_map_s_rows_stay_while_it_scrolls(open_ta
 
 def test_the_landing_page_shows_its_pictures(open_tab):
     widths = open_tab("index.html").pictures()
-    assert len(widths) == 5
+    assert len(widths) == 6
     assert min(widths) > 500
 
 

@@ -34,7 +34,7 @@ def first(run, **changes):
         (
             "resources/published/line_plots.csv",
             "\n",
-            {"study_table", "draw_transfer", "paper_comparison", "paper_figures"},
+            {"study_table", "draw_transfer", "paper_comparison", "paper_figures", "landing_page"},
         ),
         # The scene is rendered again, and gets the bytes that all results were made from.
         ("results/data/synthetic_driving/test/semantic/000000_10.png", "\n", {"render_scenes"}),

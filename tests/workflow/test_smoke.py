@@ -116,7 +116,8 @@ def test_a_second_run_does_nothing_and_no_unfinished_work_is_left(smoke):
 
 def test_the_pages_hold_their_pictures_and_say_that_nothing_is_comparable(smoke):
     page, report = (smoke.read(f"results/{name}.html").decode() for name in ("index", "report"))
-    assert page.count("data:image/png;base64,") == 5
+    assert page.count("data:image/png;base64,") == 6
+    assert page.index('<table class="transfer">') < page.index("<img")
     assert "Single numbers are not comparable." in page
     assert page.index("This run has miniatures") < page.index("<h2")
     assert "mini PSMNet" in smoke.read("results/tables/transfer.md").decode()

@@ -220,6 +220,9 @@ def test_the_table_of_the_shipped_students_needs_no_data_and_no_teacher(tmp_path
     printed = (made / "tables/transfer.md").read_text()
     assert "are those stored with supcore" in printed.splitlines()[0]
     assert "PSMNet corrected" not in printed
+    for name in ("tables/transfer.tex", "tables/corruptions.md", "index.html", "leaderboard.html"):
+        assert "The distilled stand-ins are no baselines" in (made / name).read_text()
+    assert "so there are no curves" in (made / "index.html").read_text()
 
 
 def test_the_overlap_of_absent_pairs_is_the_earlier_one_or_unknown(tmp_path):

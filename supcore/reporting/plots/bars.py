@@ -2,6 +2,7 @@
 
 import math
 from collections.abc import Mapping, Sequence
+from textwrap import wrap
 from typing import Any
 
 import numpy as np
@@ -241,7 +242,7 @@ def transfer_heatmap(
     """Heat maps of the error, source against attacked network, one panel per data set, averaged over seeds.
 
     White-box attacks are outlined. Below the mean are its standard deviation over seeds, if there are several, and the
-    published value in brackets.
+    published value in parentheses. A note below the panels explains these marks.
 
     Args:
         table: transfer table.
@@ -267,7 +268,9 @@ def transfer_heatmap(
     lines = math.ceil(len(panels) / columns)
     width = COLUMN_WIDTH if columns == 1 and panel_width < COLUMN_WIDTH else PAGE_WIDTH
     row_height = 0.44 if shown["text"].str.count("\n").max() > 1 else 0.32  # for three lines of text, or two
-    figure = Figure(figsize=(width, 0.25 + lines * (0.85 + row_height * most_sources)), layout="constrained")
+    note = wrap(_heatmap_note(shown, metric), int(18 * width))  # characters of 6.5 points
+    height = 0.25 + lines * (0.85 + row_height * most_sources) + 0.12 * len(note)
+    figure = Figure(figsize=(width, height), layout="constrained")
     grid = figure.subplots(lines, columns, squeeze=False).ravel()
 
     for number, (axes, (dataset, rows)) in enumerate(zip(grid, panels.items(), strict=False)):
@@ -282,7 +285,21 @@ def transfer_heatmap(
     scale.set_label(metric_label(metric))
     scale.outline.set_visible(False)
     figure.suptitle(title, fontsize=8)
+    if note:
+        figure.supxlabel("\n".join(note), fontsize=6.5)
     return figure
+
+
+def _heatmap_note(rows: pd.DataFrame, metric: str) -> str:
+    """Explain the marks that occur in the heat maps of these rows."""
+    sentences = []
+    if any(target in attacked_by(source) for source, target in zip(rows["source"], rows["target"], strict=True)):
+        sentences.append("Outlined: white-box attack.")
+    if rows[f"{metric}_seed_std"].notna().any():
+        sentences.append("±: standard deviation over seeds.")
+    if _has_published(rows, metric):
+        sentences.append("In parentheses: published value.")
+    return " ".join(sentences)
 
 
 def _cell_texts(rows: pd.DataFrame, metric: str) -> "pd.Series[str]":

@@ -27,6 +27,10 @@ from supcore.reporting.tabular.selection import (
 # The paper's numbers look the same in every figure: thin and dashed, with open markers.
 PUBLISHED: dict[str, Any] = {"linestyle": "--", "linewidth": 0.8, "markerfacecolor": "white"}
 
+# The SUP that an optimization has kept: a step of its curve, or the result of its second start.
+_KEPT_STEP: dict[str, Any] = {"linestyle": "none", "marker": "o", "markersize": 8, "markerfacecolor": "none"}
+_KEPT_START: dict[str, Any] = {"linestyle": "none", "marker": "*", "markersize": 7}
+
 # What stands along the horizontal axis, by its column.
 X_LABELS = {
     "epsilon": "ε",
@@ -120,15 +124,18 @@ def line_panels(
         for line in series.values():
             places.update(line[x])
 
-    has_published = False
+    with_published = []  # the titles of the panels that have published values
     for axes, (name, series) in zip(grid, panels.items(), strict=False):
         for entry, line in series.items():
             drawn = line.set_index(x).reindex(sorted(line[x] if logarithmic else places))
-            has_published |= _draw_errors(axes, drawn, looks[entry], metric)
+            if _draw_errors(axes, drawn, looks[entry], metric) and name not in with_published:
+                with_published.append(name)
         axes.set(title=name, xlabel=X_LABELS.get(x, x))
         axes.xaxis.set_major_locator(MaxNLocator(4, steps=[1, 2, 5, 10]))
         if logarithmic:
             axes.set_xscale("log")
+            axes.xaxis.set_major_formatter(LogFormatter())  # plain numbers, since formulas may be switched off
+            axes.xaxis.set_minor_formatter(LogFormatter())
         axes.tick_params(labelbottom=True, labelleft=True)
     grid[0].set_ylim(bottom=0)  # after all lines: a limit ends the scaling of the axis that the panels share
     for axes in grid[::columns]:
@@ -138,8 +145,10 @@ def line_panels(
 
     figure.suptitle(title, fontsize=8)
     handles = [Line2D([], [], label=entry, **look) for entry, look in looks.items()]
-    if has_published:
+    if with_published:
         handles.append(published_handle())
+    if len(with_published) == 1 < len(panels):
+        handles[-1].set_label(f"published ({with_published[0]} only)")
     legend_below(figure, handles, 4)
     return figure
 
@@ -166,21 +175,46 @@ def _draw_errors(axes: Axes, line: pd.DataFrame, look: LineStyle, metric: str) -
 def sup_curves(histories: Mapping[str, pd.DataFrame]) -> Figure:
     """The optimization of SUPs: their error on validation images, and the share of gradient elements that were clipped.
 
+    The error is measured against ground truth if every history has it, because that error selects the best step.
     The second panel is left out if nothing was clipped, as with the step rule ``spectral``.
 
     Args:
         histories: the history of each optimization by its legend entry, with the columns ``step``, ``d1_clean`` and
-            ``clipped_fraction``.
+            ``clipped_fraction``, and optionally ``d1_ground_truth``. The optional column ``kept`` marks the row of the
+            SUP that was kept. If that SUP comes from the second start, the row has no ``step``.
     """
-    panels = {"D1 against clean (%)": ["d1_clean"]}
+    column, title = "d1_clean", "D1 against clean (%)"
+    if all(history.filter(["d1_ground_truth"]).notna().any(axis=None) for history in histories.values()):
+        column, title = "d1_ground_truth", "D1 error (%)"
+    panels = {title: [column]}
     if any(history["clipped_fraction"].any() for history in histories.values()):
         panels["clipped gradient elements (%)"] = ["clipped"]
     shown = {name: history.assign(clipped=100 * history["clipped_fraction"]) for name, history in histories.items()}
     figure, grid = _history_panels(shown, panels)
     for axes in grid:
         axes.set_ylim(0, 102)
+    _mark_kept(grid[0], histories, column)
     figure.suptitle("Optimization of the SUPs, errors on validation images", fontsize=8)
     return figure
+
+
+def _mark_kept(axes: Axes, histories: Mapping[str, pd.DataFrame], column: str) -> None:
+    """Circle the kept step of each history, or draw a star to the right of the curves if its second start won."""
+    looks = series_looks(histories)
+    last_step = max(history["step"].max() for history in histories.values())
+    marks: dict[str, dict[str, Any]] = {}
+    for name, history in histories.items():
+        if "kept" not in history:
+            continue
+        for step, error in history.loc[history["kept"].eq(True), ["step", column]].dropna(subset=column).to_numpy():
+            entry, mark, place = "kept step", _KEPT_STEP, step
+            if math.isnan(step):
+                entry, mark, place = "second start kept", _KEPT_START, 1.08 * last_step
+            axes.plot(place, error, color=looks[name]["color"], **mark)
+            marks[entry] = mark
+    if marks:
+        handles = [Line2D([], [], color="0.3", label=entry, **mark) for entry, mark in marks.items()]
+        axes.legend(handles=handles, loc="lower right", bbox_to_anchor=(1, 1), ncols=2, borderaxespad=0)
 
 
 @styled

@@ -64,6 +64,8 @@ def figure_style() -> Iterator[None]:
     with matplotlib.rc_context():
         matplotlib.rcdefaults()
         matplotlib.rcParams.update(STYLE)
+        if any("$" in name for name in run_labels()):  # a user's name is text, and may be no valid formula
+            matplotlib.rcParams["text.parse_math"] = False
         yield
 
 

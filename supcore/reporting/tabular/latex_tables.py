@@ -1,14 +1,18 @@
-"""Printed tables in LaTeX, as wide as one or both columns of a paper."""
+"""Printed tables in LaTeX, which fit on the page of a paper with one or two columns."""
 
 from __future__ import annotations
 
+import math
+import re
 from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from itertools import groupby
 from textwrap import wrap
 from typing import TYPE_CHECKING
 
-import pandas as pd
-
 from supcore.evaluation.labels import label
+from supcore.reporting.tabular._escaping import latex_text
+from supcore.reporting.tabular._rows import Row, printed_rows
 
 if TYPE_CHECKING:
     from supcore.reporting.tabular.printed_tables import Matrix
@@ -17,26 +21,82 @@ if TYPE_CHECKING:
 COLUMN_WIDTH = 237
 PAGE_WIDTH = 497
 
+# The text area of a small page with one column, such as ECCV's, in pt.
+_TEXT_WIDTH = 347
+_TEXT_HEIGHT = 549
+# A table that would have to shrink more than this to fit on such a page is split instead.
+_SMALLEST_SCALE = 0.7
+
 _TYPE_SIZE = 8  # pt, of \footnotesize
-_LINES_OF_A_PAGE = 46  # of rows; with the head and a caption they fill the 641 pt of a page
+_LINE_HEIGHT = 9.5  # pt, likewise
 _GAP = 8  # pt between columns
+_SHORT_CAPTION = 24  # pt, the height of a caption of one line
 # Characters of a name before it continues on the next line.
 _ROW_NAME = 20
 _COLUMN_NAME = 10
-
-_SPECIAL = {character: f"\\{character}" for character in "&%$#_{}"}
-_SPECIAL |= {"\\": "\\textbackslash{}", "~": "\\textasciitilde{}", "^": "\\textasciicircum{}"}
-_SPECIAL |= {"±": "$\\pm$", "−": "$-$", "–": "--", "ε": "$\\epsilon$", "²": "$^2$"}  # not in every LaTeX
 
 Cell = list[str]
 """The text of a cell, line by line."""
 
 
-def to_latex(matrix: Matrix, *, intervals: bool = True, caption: str | None = None) -> str:
-    """The matrix as a LaTeX table, which needs the package booktabs.
+@dataclass(frozen=True)
+class _Part:
+    """The rows and columns of a matrix that share one float.
 
-    It stands in one column of a paper if it fits there, and else across both. One that is wider than the page is
-    scaled down, which needs the package graphicx, too. One that is longer than a page continues in further tables.
+    Attributes:
+        titles: the headings of the columns with names: that of the sections, if there are any, and that of the rows.
+        columns: the printed names of the columns with numbers.
+        rows: the rows, each with one cell for each of ``columns``.
+        intervals: whether intervals are printed.
+    """
+
+    titles: list[str]
+    columns: list[str]
+    rows: list[Row]
+    intervals: bool
+
+    @property
+    def has_sections(self) -> bool:
+        return len(self.titles) > 1
+
+    def head(self) -> list[Cell]:
+        """Return the cells of the heading."""
+        return [[title] for title in self.titles] + [_wrapped(name, _COLUMN_NAME) for name in self.columns]
+
+    def cells(self, row: Row) -> list[Cell]:
+        """Return the cells of a row, beginning with its section and name."""
+        name = "published" if row.kind == "published" else row.name
+        cells = [[row.section], [name]] if self.has_sections else [_wrapped(name, _ROW_NAME)]
+        for cell in row.cells:
+            cells.append([cell.text, cell.interval] if self.intervals and cell.interval else [cell.text])
+        return cells
+
+    def only(self, columns: slice) -> _Part:
+        """Return the part with some of its columns of numbers."""
+        rows = [replace(row, cells=row.cells[columns]) for row in self.rows]
+        return replace(self, columns=self.columns[columns], rows=rows)
+
+    def width(self) -> float:
+        """Estimate the width in pt. In Times, the typeface of CVPR, tables are 4 to 12 % narrower."""
+        total = -float(_GAP)
+        for column in zip(self.head(), *map(self.cells, self.rows), strict=True):
+            total += _GAP + max(max(map(_text_width, cell)) for cell in column)
+        return total
+
+    def height(self) -> float:
+        """Estimate the height in pt, including rules and the space between rows."""
+        total = 16 + _LINE_HEIGHT * max(map(len, self.head()))
+        for row in self.rows:
+            lines = max(map(len, self.cells(row)))
+            total += _LINE_HEIGHT * lines + (2 if lines > 1 else 0) + (11 if row.kind == "worst" else 0)
+        return total
+
+
+def to_latex(matrix: Matrix, *, intervals: bool = True, caption: str | None = None) -> str:
+    """The matrix as a LaTeX table, which requires the packages booktabs and graphicx.
+
+    In a paper with two columns, a narrow table occupies one column, and a wide table spans both. A table that is wider
+    than the line or higher than the page shrinks to fit. If it would become illegible, it continues in further tables.
 
     Args:
         matrix: the table.
@@ -44,77 +104,87 @@ def to_latex(matrix: Matrix, *, intervals: bool = True, caption: str | None = No
             and so no intervals.
         caption: replaces the caption that says what was measured and how to read it.
     """
-    corner, _, _ = matrix.corner.partition(" \\ ")
-    has_sections = matrix.cells.index.nlevels > 1
-    intervals = intervals and not has_sections
-    head = [[str(matrix.cells.index.names[0])], [corner]] if has_sections else [[corner]]
-    for column in matrix.cells.columns:
-        head.append(_name(column, _COLUMN_NAME))
-    rows = []
-    for number, name in enumerate(matrix.cells.index):
-        cells = [_cell(matrix, number, column, intervals) for column in range(matrix.cells.shape[1])]
-        if has_sections:
-            section, name = name
-            begins = number == 0 or matrix.cells.index[number - 1][0] != section
-            rows.append([[section if begins else ""], [label(name)], *([" ".join(cell)] for cell in cells)])
-        else:
-            rows.append([_name(name, _ROW_NAME), *cells])
-
-    width = _width([head, *rows])
+    titles = [matrix.corner.partition(" \\ ")[0]]
+    if matrix.cells.index.nlevels > 1:
+        titles.insert(0, str(matrix.cells.index.names[0]))
+        intervals = False
+    whole = _Part(titles, [label(name) for name in matrix.cells.columns], printed_rows(matrix), intervals)
     if caption is None:
-        caption = _caption(matrix, intervals)
+        caption = matrix._paper_caption(intervals)
+    name = re.sub(r"[^A-Za-z0-9.+-]", "-", matrix.label)
 
-    tables = []
-    for page, numbers in enumerate(_pages(rows), start=1):
-        tabular = _tabular(head, [rows[number] for number in numbers], matrix.bold.iloc[numbers])
-        if page == 1:
-            tables.append(_float(tabular, width, _escaped(caption), matrix.label))
-        else:
-            continued = f"Table~\\ref{{tab:{matrix.label}}}, continued."
-            tables.append(_float(tabular, width, continued, f"{matrix.label}-part{page}"))
+    caption_height = min(_caption_height(caption, _TEXT_WIDTH), _TEXT_HEIGHT - 150)  # leave room for some rows
+    parts: list[_Part] = []
+    for columns in _split_columns(whole):
+        parts += _split_rows(columns, caption_height if not parts else _SHORT_CAPTION)
+    fits_column = whole.width() <= COLUMN_WIDTH
+    fits_column &= parts[0].height() + _caption_height(caption, COLUMN_WIDTH) <= _TEXT_HEIGHT
+    environment = "table" if fits_column else "table*"
+
+    tables = [_float(environment, _fitted(parts[0], caption_height), latex_text(caption), name)]
+    continued = f"Table~\\ref{{tab:{name}}}, continued."
+    for number, part in enumerate(parts[1:], start=2):
+        tables.append(_float(environment, _fitted(part, _SHORT_CAPTION), continued, f"{name}-part{number}"))
     return "\n".join(tables)
 
 
-def _pages(rows: Sequence[Sequence[Cell]]) -> list[list[int]]:
-    """The numbers of the rows on each page."""
-    pages: list[list[int]] = [[]]
-    lines = 0
-    for number, row in enumerate(rows):
-        height = max(map(len, row))
-        if lines + height > _LINES_OF_A_PAGE:
-            pages.append([])
-            lines = 0
-        pages[-1].append(number)
-        lines += height
-    return pages
+def _split_columns(whole: _Part) -> list[_Part]:
+    """Split a table into the fewest equal parts that fit the page, since shrinking it further would be illegible."""
+    total = len(whole.columns)
+    parts = [whole]
+    for count in range(2, total + 1):
+        if all(_SMALLEST_SCALE * part.width() <= _TEXT_WIDTH for part in parts):
+            break
+        size = math.ceil(total / count)
+        parts = [whole.only(slice(first, first + size)) for first in range(0, total, size)]
+    return parts
 
 
-def _tabular(head: Sequence[Cell], rows: Sequence[Sequence[Cell]], bold: pd.DataFrame) -> list[str]:
-    """The lines of a tabular. ``bold`` says for each row which cells behind its name are bold."""
-    names = len(head) - bold.shape[1]  # two columns if there are sections
-    tabular = [f"\\begin{{tabular}}{{@{{}}{'l' * names}{'c' * bold.shape[1]}@{{}}}}", "\\toprule"]
-    tabular += _lines(head, at_bottom=True)
-    tabular.append("\\midrule")
-    for number, row in enumerate(rows):
-        if number and names > 1 and row[0] != [""]:
-            tabular.append("\\midrule")
-        elif number and len(max(row, key=len)) > 1:
-            tabular.append("\\addlinespace[2pt]")
-        tabular += _lines(row, bold=[*[False] * names, *bold.iloc[number]])
-    return [*tabular, "\\bottomrule", "\\end{tabular}"]
+def _split_rows(whole: _Part, caption_height: int) -> list[_Part]:
+    """Split a table into parts that fit on a page, the first with its caption. Sections stay whole where possible."""
+    height = (_TEXT_HEIGHT - caption_height) / _SMALLEST_SCALE
+    if whole.height() <= height:
+        return [whole]
+    blocks: list[list[Row]] = []  # rows that stay together
+    for _, group in groupby(whole.rows, key=lambda row: row.section):
+        section = list(group)
+        if replace(whole, rows=section).height() <= height:
+            blocks.append(section)
+            continue
+        for row in section:
+            if row.kind == "measured":
+                blocks.append([])
+            blocks[-1].append(row)
+
+    parts = [replace(whole, rows=[])]
+    for block in blocks:
+        extended = replace(whole, rows=parts[-1].rows + block)
+        if parts[-1].rows and extended.height() > height:
+            parts.append(replace(whole, rows=block))
+            height = _TEXT_HEIGHT - _SHORT_CAPTION
+        else:
+            parts[-1] = extended
+    return parts
 
 
-def _float(tabular: Sequence[str], width: float, caption: str, name: str) -> str:
-    """A table for one or both columns, by the width of its tabular in pt. The caption is LaTeX."""
-    if width > PAGE_WIDTH:
-        tabular = ["\\resizebox{\\textwidth}{!}{%", *tabular, "}"]
-    environment = "table" if width <= COLUMN_WIDTH else "table*"
+def _fitted(part: _Part, caption_height: int) -> list[str]:
+    """Return the lines of a tabular that LaTeX shrinks, if necessary, to the line and to the page with its caption."""
+    boxes = [r"\resizebox{\ifdim\width>\linewidth\linewidth\else\width\fi}{!}{%"]
+    if part.height() + caption_height > _TEXT_HEIGHT:
+        limit = f"\\dimexpr(\\textheight-{caption_height}pt)/2\\relax"  # half of a tabular is below the baseline
+        boxes.insert(0, f"\\resizebox{{!}}{{\\ifdim\\height>{limit}{limit}\\else\\height\\fi}}{{%")
+    fallback = r"\providecommand{\resizebox}[3]{#3}%"  # a document without graphicx gets the natural size
+    return [fallback, *boxes, *_tabular(part), "}" * len(boxes)]
+
+
+def _float(environment: str, body: Sequence[str], caption: str, name: str) -> str:
+    """Return one table environment. The caption is LaTeX source."""
     lines = [
-        f"\\begin{{{environment}}}[t]",
+        f"\\begin{{{environment}}}[tp] % requires \\usepackage{{booktabs,graphicx}}",
         "\\centering",
         "\\footnotesize",
         f"\\setlength{{\\tabcolsep}}{{{_GAP / 2:g}pt}}",
-        *tabular,
+        *body,
         f"\\caption{{{caption}}}",
         f"\\label{{tab:{name}}}",
         f"\\end{{{environment}}}",
@@ -122,61 +192,62 @@ def _float(tabular: Sequence[str], width: float, caption: str, name: str) -> str
     return "\n".join(lines) + "\n"
 
 
-def _name(name: str, width: int) -> Cell:
-    """A printed name on as few lines as this width allows, which are about equally long."""
-    text = label(name)
+def _tabular(part: _Part) -> list[str]:
+    """Return the lines of the tabular environment."""
+    lines = [f"\\begin{{tabular}}{{@{{}}{'l' * len(part.titles)}{'c' * len(part.columns)}@{{}}}}", "\\toprule"]
+    lines += _lines(_escaped(part.head()), at_bottom=True)
+    section = None
+    for row in part.rows:
+        cells = _escaped(part.cells(row))
+        if row.section != section:
+            lines.append("\\midrule")
+        elif row.kind == "worst":
+            lines.append(f"\\cmidrule{{{len(part.titles)}-{len(cells)}}}")
+        elif row.kind == "measured" and max(map(len, cells)) > 1:
+            lines.append("\\addlinespace[2pt]")
+
+        if part.has_sections and row.section == section:
+            cells[0] = [""]
+        if row.kind == "published":
+            cells[len(part.titles) - 1] = ["\\quad published"]
+        for cell, source in zip(cells[len(part.titles) :], row.cells, strict=True):
+            if source.is_bold:
+                cell[0] = f"\\textbf{{{cell[0]}}}"
+        lines += _lines(cells)
+        section = row.section
+    return [*lines, "\\bottomrule", "\\end{tabular}%"]
+
+
+def _escaped(cells: Sequence[Cell]) -> list[Cell]:
+    """Return cells of plain text as LaTeX source."""
+    return [list(map(latex_text, cell)) for cell in cells]
+
+
+def _lines(cells: Sequence[Cell], *, at_bottom: bool = False) -> list[str]:
+    """Return the lines of a row of LaTeX source. Shorter cells are padded below, or above with ``at_bottom``."""
+    height = max(map(len, cells))
+    columns = []
+    for cell in cells:
+        empty = [""] * (height - len(cell))
+        columns.append([*empty, *cell] if at_bottom else [*cell, *empty])
+
+    lines = []
+    for line in zip(*columns, strict=True):
+        # The line break or rule before this line would take these characters for its optional argument.
+        guard = "{}" if line[0].startswith(("[", "*", "(")) else ""
+        lines.append(f"{guard}{' & '.join(line)} \\\\")
+    return lines
+
+
+def _wrapped(text: str, width: int) -> Cell:
+    """Break a name into as few lines as ``width`` characters allow, of about equal length."""
     lines = wrap(text, width, break_long_words=False)
     for narrower in range(width - 1, 0, -1):
         shorter_lines = wrap(text, narrower, break_long_words=False)
         if len(shorter_lines) > len(lines):
             break
         lines = shorter_lines
-    return lines
-
-
-def _cell(matrix: Matrix, row: int, column: int, intervals: bool) -> Cell:
-    """The mean with its spread over seeds, and below them the published number or the interval."""
-    if matrix.numbers is None:
-        return [str(matrix.cells.to_numpy()[row, column])]
-    numbers = {name: float(values.to_numpy()[row, column]) for name, values in matrix.numbers.values.items()}
-    if pd.isna(numbers["ours"]):
-        return ["–"]
-    printed = {}
-    for name, number in numbers.items():
-        printed[name] = f"{number:z.{matrix.numbers.decimals}f}".replace("-", "−")
-    lines = [printed["ours"]]
-    if pd.notna(numbers["spread"]):
-        lines[0] += f" ± {printed['spread']}"
-    if pd.notna(numbers["published"]):
-        lines.append(f"({printed['published']})")
-    elif intervals and pd.notna(numbers["low"]):
-        lines.append(f"[{printed['low']}, {printed['high']}]")
-    return lines
-
-
-def _lines(cells: Sequence[Cell], *, at_bottom: bool = False, bold: Sequence[bool] = ()) -> list[str]:
-    """The lines of a row; shorter cells are empty above or below. Of bold cells only the first line is bold."""
-    height = max(map(len, cells))
-    columns = []
-    for number, cell in enumerate(cells):
-        lines = [_escaped(line) for line in cell]
-        if bold and bold[number]:
-            lines[0] = f"\\textbf{{{lines[0]}}}"
-        empty = [""] * (height - len(lines))
-        columns.append([*empty, *lines] if at_bottom else [*lines, *empty])
-    return [f"{' & '.join(line)} \\\\" for line in zip(*columns, strict=True)]
-
-
-def _width(rows: Sequence[Sequence[Cell]]) -> float:
-    """About the width of a table in pt. In Times, the type of CVPR's papers, tables are 4 to 12 % narrower."""
-    total = -float(_GAP)
-    for column in zip(*rows, strict=True):
-        widest = 0.0
-        for cell in column:
-            for line in cell:
-                widest = max(widest, _text_width(line))
-        total += _GAP + widest
-    return total
+    return lines or [""]
 
 
 def _text_width(text: str) -> float:
@@ -186,28 +257,6 @@ def _text_width(text: str) -> float:
     return _TYPE_SIZE * (0.5 * len(text) - 0.2 * narrow + 0.25 * wide)
 
 
-def _caption(matrix: Matrix, intervals: bool) -> str:
-    """What was measured, and how to read the cells."""
-    numbers = matrix.numbers
-    if numbers is None:
-        return matrix.caption
-    has = {name: values.notna().any(axis=None) for name, values in numbers.values.items()}
-    cells = "Mean over images"
-    if has["spread"]:
-        cells += " ± standard deviation over SUP seeds"
-    below = []
-    if has["low"] and intervals:
-        below.append(f"[95 % interval over {numbers.units}]")
-    if has["published"]:
-        below.append("(published)")
-    if below and matrix.cells.index.nlevels > 1:
-        cells += "; published numbers in parentheses"
-    elif below:
-        cells += f"; below, {' or '.join(below)}"
-    return " ".join(filter(None, [numbers.title, f"{cells}.", numbers.bold_note, numbers.counts]))
-
-
-def _escaped(text: str) -> str:
-    """Text with LaTeX's commands for its special characters."""
-    escaped = "".join(_SPECIAL.get(character, character) for character in text)
-    return escaped.replace(" \\%", "\\,\\%")  # no line ends between a number and its unit
+def _caption_height(caption: str, width: float) -> int:
+    """Estimate the height in pt of a caption in 10 pt type on lines of ``width`` pt, with the space above it."""
+    return 12 + 12 * math.ceil(4.7 * (len(caption) + 10) / width)

@@ -4,14 +4,18 @@ The values of one column become rows, and those of another become columns. Markd
 ``latex_tables.py``. A SUP is a stereoscopic universal perturbation.
 """
 
+import re
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
+from typing import Literal
 
 import numpy as np
 import pandas as pd
 
-from supcore.evaluation.labels import SORT_KEYS, label, miniature_of
+from supcore.evaluation.labels import SORT_KEYS, label, miniature_of, ordered
 from supcore.evaluation.metric_table import METRICS, metric_label
+from supcore.reporting.tabular._escaping import markdown_text
+from supcore.reporting.tabular._rows import Row, printed_rows
 from supcore.reporting.tabular.selection import is_attack
 
 # Which cells are bold, in words.
@@ -39,6 +43,8 @@ _MINIATURES = {
     "narrow": "those with fewer channels (narrow)",
     "modified": "those with other layers (modified)",
 }
+# LaTeX stops with an error if more than 52 floats wait for a page. This leaves some for the surrounding document.
+_WAITING_FLOATS = 30
 
 
 @dataclass(frozen=True)
@@ -95,8 +101,9 @@ class Matrix:
         label: identifier for cross references.
         caption: metric, setting, and the numbers of images and seeds.
         corner: text of the upper left cell.
-        cells: printed cells. Rows and columns are named by the values of the table; writers replace these by names in
-            print. With sections, a row is named by its section and its value.
+        cells: our numbers as text. Rows and columns are named by the values of the table; writers replace these by
+            names in print, and add rows for the published numbers. With sections, a row is named by its section and its
+            value.
         bold: True for each cell that is bold.
         numbers: the numbers in the cells; without them, LaTeX tables have the cells as they are.
     """
@@ -107,6 +114,11 @@ class Matrix:
     cells: pd.DataFrame
     bold: pd.DataFrame
     numbers: Numbers | None = None
+    # The data set and the reference of the numbers, if they are known.
+    _dataset: str = field(default="", repr=False)
+    _reference: str = field(default="", repr=False)
+    # The extreme of each column that a last row of the table, or of each section, repeats.
+    _worst: Literal["highest", "lowest"] | None = field(default=None, repr=False)
 
     def with_note(self, note: str) -> "Matrix":
         """The matrix with a further sentence at the end of its caption, if that is not empty."""
@@ -114,6 +126,22 @@ class Matrix:
             return self
         numbers = self.numbers and replace(self.numbers, counts=f"{self.numbers.counts} {note}")
         return replace(self, caption=f"{self.caption} {note}", numbers=numbers)
+
+    def _rows(self) -> list[Row]:
+        """Return the rows as a paper or a page shows them."""
+        return printed_rows(self)
+
+    def _paper_caption(self, intervals: bool = True) -> str:
+        """Return the caption for :meth:`_rows`, with or without their intervals."""
+        numbers = self.numbers
+        if numbers is None:
+            return self.caption
+        cells = "Mean over images"
+        if numbers.values["spread"].notna().any(axis=None):
+            cells += " ± standard deviation over SUP seeds"
+        if intervals and numbers.values["low"].notna().any(axis=None):
+            cells += f"; below, [95 % interval over {numbers.units}]"
+        return " ".join(filter(None, [numbers.title, f"{cells}.", numbers.bold_note, numbers.counts]))
 
 
 def arrange(shown: pd.DataFrame, layout: TableLayout, name: str, what: str, metric: str = "d1") -> Matrix:
@@ -135,7 +163,7 @@ def arrange(shown: pd.DataFrame, layout: TableLayout, name: str, what: str, metr
         rule = _OPPOSITE.get(rule, rule)
 
     numbers = _numbers(shown, metric)
-    texts = [_cell(*row) for row in numbers.itertuples(index=False)]
+    texts = [_cell(*row) for row in numbers.drop(columns="published").itertuples(index=False)]
 
     # A mean without an interval may be anywhere, so no other one is certainly lower or higher.
     has_no_interval = numbers["ours"].notna() & numbers["low"].isna()
@@ -153,7 +181,7 @@ def arrange(shown: pd.DataFrame, layout: TableLayout, name: str, what: str, metr
         decimals=2 if is_in_pixels else 1,
         title=(
             f"{metric_label(metric)} on {label(dataset)} with respect to {compared_with}: "
-            f"{what}; rows: {row_title}, columns: {column_title}.{_miniatures_note(shown)}"
+            f"{_with_tiles_in_words(what)}; rows: {row_title}, columns: {column_title}.{_miniatures_note(shown)}"
         ),
         bold_note=_bold_note(numbers, rule),
         units=layout.units,
@@ -168,25 +196,45 @@ def arrange(shown: pd.DataFrame, layout: TableLayout, name: str, what: str, metr
         cells=pivoted["text"].fillna("-"),
         bold=_bold(pivoted["at_least"], pivoted["at_most"], rule),
         numbers=details,
+        _dataset=dataset,
+        _reference=reference,
     )
 
 
 def to_markdown(matrix: Matrix) -> str:
     """The matrix as a Markdown table, with its caption above."""
-    printed = matrix.cells.where(~matrix.bold, matrix.cells.map("**{}**".format))
-    printed = printed.rename(index=label, level=-1).rename(columns=label)
-    printed = printed.rename_axis([*printed.index.names[:-1], matrix.corner]).reset_index(allow_duplicates=True)
-    return f"{matrix.caption}\n\n{printed.to_markdown(index=False, disable_numparse=True)}\n"
+    has_sections = matrix.cells.index.nlevels > 1
+    head = [*matrix.cells.index.names[:-1], matrix.corner]
+    head += [markdown_text(label(name)) for name in matrix.cells.columns]
+    lines = []
+    for row in printed_rows(matrix, verbatim=True):
+        line = [markdown_text(row.section)] if has_sections else []
+        line.append(markdown_text(f"{row.name}, published" if row.kind == "published" else row.name))
+        line += [f"**{cell.text}**" if cell.is_bold else cell.text for cell in row.cells]
+        lines.append(line)
+    table = pd.DataFrame(lines, columns=head).to_markdown(index=False, disable_numparse=True)
+    return f"{markdown_text(matrix.caption)}\n\n{table}\n"
 
 
 def document(matrices: Iterable[Matrix], write: Callable[[Matrix], str]) -> str:
-    """All matrices in one text."""
-    return "\n\n".join(map(write, matrices)) + "\n"
+    """All matrices in one text. A long series of LaTeX tables contains page breaks, without which it would fail."""
+    texts = []
+    waiting = 0
+    for text in map(write, matrices):
+        floats = len(re.findall(r"(?m)^\\begin\{table", text))
+        if waiting and waiting + floats > _WAITING_FLOATS:
+            texts.append("\\clearpage")
+            waiting = 0
+        texts.append(text)
+        waiting += floats
+    return "\n\n".join(texts) + "\n"
 
 
 def distinct(shown: pd.DataFrame, column: str) -> list[str]:
     """The distinct values of a column, in printing order if there is one, else in the order of the table."""
     values = list(dict.fromkeys(shown[column]))
+    if column in ("source", "target"):
+        return ordered(values)
     return sorted(values, key=SORT_KEYS[column]) if column in SORT_KEYS else values
 
 
@@ -211,11 +259,16 @@ def _numbers(shown: pd.DataFrame, metric: str) -> pd.DataFrame:
     return pd.DataFrame(numbers, index=shown.index, dtype=float)
 
 
-def _cell(ours: float, low: float, high: float, spread: float, published: float) -> str:
+def _with_tiles_in_words(text: str) -> str:
+    """Replace the file names of sizes, such as ``tile64``, in a description of perturbations."""
+    text = re.sub(r"\b(tile\d+(?:x\d+)?) (SUPs|perturbations)", r"\2 as \1", text)
+    text = re.sub(r"\bfull (SUPs|perturbations)", r"full-image \1", text)
+    return re.sub(r"\btile\d+(?:x\d+)?\b", lambda size: label(size[0]), text)
+
+
+def _cell(ours: float, low: float, high: float, spread: float) -> str:
     """The text of a Markdown cell, from the columns of :func:`_numbers`."""
     mean = f"{ours:.2f}" if pd.isna(spread) else f"{ours:.2f} ± {spread:.2f}"
-    if pd.notna(published):
-        return f"{mean} ({published:.2f}) {ours - published:+.2f}"
     return mean if pd.isna(low) else f"{mean} [{low:.2f}, {high:.2f}]"
 
 
@@ -265,8 +318,6 @@ def _cells_note(numbers: pd.DataFrame, units: str) -> str:
         note += " ± standard deviation over SUP seeds"
     if has["low"]:
         note += f" [95 % interval over {units}]"
-    if has["published"]:
-        note += ", or our mean (the published one) and the difference"
     return f"{note}."
 
 

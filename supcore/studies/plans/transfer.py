@@ -4,6 +4,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from supcore.evaluation.columns import PaperCell
+from supcore.studies.plans._protocol import describe_images, describe_source, describe_training
 from supcore.studies.plans.base import Drawing, StudyPlan
 from supcore.workflow.planning.plan import Plan
 from supcore.workflow.planning.stand_ins import stand_ins
@@ -14,11 +15,16 @@ _BARS = (
 )
 _HEATMAP = (
     "D1 (%) of each attacked network (column) under perturbations from each source (row), mean over images, at the "
-    "largest epsilon. The first rows are clean images and random noise; outlined cells are white-box attacks."
+    "largest epsilon. The first rows are clean images and random noise; outlined cells are white-box attacks. Numbers "
+    "in parentheses are published ones."
 )
 _EPSILON = (
     "D1 (%) of each attacked network against epsilon, one line per source with SUPs of several epsilons. "
     "Bands are 95 % intervals of the mean over images; the dotted line is random noise."
+)
+_NO_BASELINES = (
+    "The distilled stand-ins are no baselines: their errors under attack are far above the paper's, and we do not know "
+    "whether our weights or our attack cause that."
 )
 
 
@@ -39,8 +45,8 @@ class TransferPlan(StudyPlan):
 
         ``other_attacks`` are the sources that are no white-box attack on their network, since they have a target or
         search among stripes. ``two_starts`` are the networks whose own SUPs have a second start. ``stand_ins`` has the
-        paper's network for each student that takes its place. In an experiment, ``other_pairs`` has the data set of
-        each source that is optimized on another one than ``sups.training``.
+        paper's network for each student that takes its place. The remaining settings are for captions: the
+        ``mode``, the test ``images`` and the networks' ``training`` by data set, and the ``methods`` by source.
         """
         sources = [plan.source(source) for source in sorted(plan.sources)]
         settings: dict[str, Any] = {
@@ -48,11 +54,25 @@ class TransferPlan(StudyPlan):
             "two_starts": [source.networks[0] for source in sources if source.second_start and not source.networks[1:]],
             "stand_ins": stand_ins(plan),
         }
-        if plan.config.get("experiment"):
-            usual = plan.config["sups"]["training"]["dataset"]
-            datasets = {source.name: source.training["dataset"] for source in sources if source.sees_pairs}
-            settings["other_pairs"] = {name: dataset for name, dataset in datasets.items() if dataset != usual}
+        settings |= cls._evaluation(plan)
+        settings["training"] = {name: describe_training(plan, name) for name in sorted(plan.transfer_datasets)}
+        settings["methods"] = {source.name: describe_source(plan, source) for source in sources}
         return {key: value for key, value in settings.items() if value}
+
+    @staticmethod
+    def _evaluation(plan: Plan) -> dict[str, Any]:
+        """Return the settings ``mode`` and ``images``, which the captions of the other studies state, too."""
+        images = {dataset: describe_images(plan, dataset) for dataset in sorted(plan.evaluated)}
+        return {"mode": plan.config["mode"], "images": images}
+
+    @staticmethod
+    def _caveat(plan: Plan) -> str:
+        """Return a warning for tables and pages if the run uses distilled weights from the registry; else nothing."""
+        for network, weights in plan.used_weights:
+            is_listed = "registry" in plan.config["networks"][network]["weights"][weights]
+            if is_listed and plan.released_weights(network, weights).student:
+                return _NO_BASELINES
+        return ""
 
     def figures(self, plan: Plan) -> dict[str, Drawing]:
         """Bars, a heat map against each reference, and error against epsilon if there are several."""

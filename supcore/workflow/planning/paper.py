@@ -11,6 +11,7 @@ from supcore.evaluation.labels import published_label
 from supcore.evaluation.miniatures import find_miniature
 from supcore.evaluation.published.paper_frames import FRAMES
 from supcore.files.package_files import resolve_path
+from supcore.networks.registry import NETWORKS, is_onnx_file, is_own
 from supcore.reproduction.published import TABLES, read_published
 from supcore.workflow.planning._students import distilled_networks, finished_students
 from supcore.workflow.planning.plan import Plan
@@ -246,7 +247,7 @@ def contrasted_names(plan: Plan) -> dict[str, Any]:
         "sources": sources,
         "designs": dict(study["designs"]) if study.get("paired") else {},
         "sequences": sequence_datasets(plan),
-        "architectures": {network: plan.architecture(network) for network in plan.networks},
+        "architectures": {network: _architecture_name(plan, network) for network in plan.networks},
     }
 
 
@@ -256,8 +257,21 @@ def _original_networks(plan: Plan) -> dict[str, str]:
     for name, entry in plan.config["networks"].items():
         is_finetuned = all("finetune" in weights for weights in entry["weights"].values())
         if not is_finetuned:
-            architectures[name] = plan.architecture(name)
+            architectures[name] = _architecture_name(plan, name)
     return architectures
+
+
+def _architecture_name(plan: Plan, network: str) -> str:
+    """Return the name under which claims group and print all networks of one architecture.
+
+    A user's code, such as ``mine.py:build``, or ONNX file is called after the first network that uses it.
+    """
+    architecture = plan.architecture(network)
+    is_listed = any("registry" in entry for entry in plan.config["networks"][network]["weights"].values())
+    if is_listed or not (is_own(architecture) or is_onnx_file(architecture)):
+        return architecture
+    name = next(other for other in plan.networks if plan.architecture(other) == architecture)
+    return f"{name}_own" if name in NETWORKS else name  # it must not pass for the paper's network of that name
 
 
 def _untargeted_sources(plan: Plan) -> dict[str, str]:

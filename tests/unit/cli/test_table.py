@@ -27,6 +27,8 @@ def test_a_printed_table_has_the_networks_sources_and_names_that_were_asked_for(
         "none (clean)",
         "random noise",
         "Ours",
+        "\\cmidrule{1-3}",
+        "highest",
     ]
     assert "source & PSMNet & Ours" in body
     assert "\\caption{SUPs}" in printed
@@ -39,7 +41,7 @@ def test_a_printed_table_has_the_networks_sources_and_names_that_were_asked_for(
     ("options", "message"),
     [
         (["--label", "tile47"], "--label tile47: no table of "),
-        (["--caption", "SUPs"], "--caption: 50 tables would have it; choose one by --label, see --list"),
+        (["--caption", "SUPs"], "--caption: 100 tables would have it; choose one by --label, see --list"),
         (["--name", "psmnte=Ours"], "--name psmnte: not in "),
         (["--source", "psmnte"], "the table has no source psmnte, only none, noise, psmnet, "),
     ],

@@ -142,9 +142,33 @@ def test_cells_of_the_page_are_below_their_headings_and_the_worst_error_is_next_
         "SUPs",
     ]
     assert heads == [*names, "images", "year", "license", "bound"] * 2
-    first = ["1", "AANet", "30.0 [29.0, 31.0]", "AANet, tile64, seed 0", "correlation", "1.0", "1.5", "30.0", "–", "–"]
+    first = [
+        "1",
+        "AANet",
+        "30.0 [29.0, 31.0]",
+        "AANet, tiles of 64 × 64, seed 0",
+        "correlation",
+        "1.0",
+        "1.5",
+        "30.0",
+        "–",
+        "–",
+    ]
     first += ["1", "40"]
-    second = ["1", "PSMNet", "60.0 [55.0, 66.0]", "AANet, full, seed 0", "–", "2.0", "2.5", "–", "–", "60.0", "2", "40"]
+    second = [
+        "1",
+        "PSMNet",
+        "60.0 [55.0, 66.0]",
+        "AANet, full image, seed 0",
+        "–",
+        "2.0",
+        "2.5",
+        "–",
+        "–",
+        "60.0",
+        "2",
+        "40",
+    ]
     second += ["–", "–"]
     assert re.findall(r"<td[^>]*>(.*?)</td>", page) == [*first, "2020", "MIT", "lower", *second, "lower"]
 

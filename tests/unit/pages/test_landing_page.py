@@ -52,7 +52,7 @@ def make_page(tmp_path_factory, published):
     Image.new("RGB", (1200, 400)).save(file)
     nothing = compare(published, [])
 
-    def make(table=TABLE, comparison=nothing, featured=FEATURED, scenes=SCENES):
+    def make(table=TABLE, comparison=nothing, featured=FEATURED, scenes=SCENES, curves=None):
         shown = file if featured else None
         return landing_page(
             leaderboard(table, ATTACKED),
@@ -60,12 +60,14 @@ def make_page(tmp_path_factory, published):
             CLAIMS,
             featured=featured,
             scenes=scenes,
-            pictures={"sup": shown, "scene": shown, "heatmap": file, "paper": file},
+            pictures={"sup": shown, "scene": shown, "heatmap": file, "paper": file, "curves": curves and file},
             resists=[("transfer", "Error against epsilon.", file), ("finetuning", "Fine-tuning.", file)],
             tables=["tables/transfer.csv"],
             figures=["figures/a.png"],
             folder="results",
             about={"Mode": "corrected"},
+            _matrices=list(make_study("transfer", {})._overview(table)),
+            _is_optimized=True,
         )
 
     return make
@@ -82,7 +84,7 @@ def text_of(page):
     return re.sub(r"\s+", " ", text)
 
 
-def test_the_page_has_five_parts_with_the_numbers_of_the_tables(page, published):
+def test_the_page_has_six_parts_with_the_numbers_of_the_tables(page, published):
     """A SUP optimized on both networks is white-box on either, so it is no transfer."""
     text = text_of(page)
     for sentence in (
@@ -100,8 +102,21 @@ def test_the_page_has_five_parts_with_the_numbers_of_the_tables(page, published)
         f"None of the {len(compare(published, []))} published numbers was measured",
     ):
         assert sentence in text
-    titles = ("What it does to one scene", "What a SUP is", "How it transfers", "What resists", "How it compares")
-    assert [f"{number} {title}" in text for number, title in enumerate(titles, start=1)] == [True] * 5
+    titles = ("The transfer table", "Whether the attacks", "What it does", "What a SUP is", "What resists", "How it")
+    assert [f"{number} {title}" in text for number, title in enumerate(titles, start=1)] == [True] * 6
+
+
+def test_the_page_begins_with_the_transfer_table_at_the_largest_epsilon(page):
+    before_pictures = text_of(page.partition("<img")[0])
+    assert "source PSMNet AANet none (clean) 2.0 [1.5, 2.6] 1.0" in before_pictures
+    assert "AANet 12.0 [11.0, 13.0] 30.0 [26.0, 33.0]" in before_pictures
+    assert "highest 48.0 30.0" in before_pictures
+
+
+def test_the_page_shows_the_curves_or_says_how_to_record_them(page, make_page):
+    with_curves = make_page(curves=True)
+    assert with_curves.count("<img") == page.count("<img") + 1
+    assert ["sups.checkpoint_every" in text for text in (page, with_curves)] == [True, False]
 
 
 def test_measured_numbers_are_counted_by_verdict(make_page, published):

@@ -171,3 +171,25 @@ def test_pages_and_last_lines_say_that_errors_are_against_the_clean_prediction(t
     header, *lines = closing_lines(tmp_path)
     assert header.endswith("against the clean prediction where there is no ground truth:")
     assert any("the strongest SUP optimized on the network" in line for line in lines)
+
+
+def test_the_curves_show_the_error_that_selects_and_mark_what_was_kept():
+    history = SUP.assign(clipped_fraction=0.0, d1_ground_truth=[40.0, 30.0], kept=[True, False])
+    second_start = pd.concat([history.assign(kept=False), pd.DataFrame({"d1_ground_truth": [70.0], "kept": [True]})])
+    (axes,) = sup_curves({"PSMNet": history, "AANet": second_start}).axes
+    curve, _, circle, star = axes.lines
+    assert list(curve.get_ydata()) == [40, 30]
+    assert circle.get_xydata().tolist() == [[SUP["step"][0], 40]]
+    assert (star.get_xdata()[0] > SUP["step"].max(), star.get_ydata()[0]) == (True, 70)
+
+
+def test_the_heat_map_explains_its_parentheses_only_if_it_has_any():
+    table = frame([row("psmnet", "psmnet", 80.0), row("aanet", "psmnet", 20.0)])
+    assert "In parentheses: published" in transfer_heatmap(table.assign(published_d1=[87.7, None])).get_supxlabel()
+    assert transfer_heatmap(table).get_supxlabel() == "Outlined: white-box attack."
+
+
+def test_dollar_signs_in_a_name_are_no_formula(monkeypatch):
+    monkeypatch.setattr(labels, "_CHOSEN", {"mine": "$a^$"})
+    figure = transfer_heatmap(frame([row("mine", "mine", 80.0)]))
+    assert [name.get_parse_math() for name in figure.axes[0].get_xticklabels()] == [False]

@@ -55,7 +55,13 @@ def test_without_ground_truth_the_errors_are_against_the_clean_prediction(publis
     {
         "corruptions": ["no corruption", "Gaussian blur", "JPEG"],
         "classes": ["sky", "car", "road"],  # the largest error on top
-        "per_image": ["none (clean)", "SUP, tile16", "SUP, tile64", "SUP, full image", "per image, I-FGSM"],
+        "per_image": [
+            "none (clean)",
+            "SUP, tiles of 16 × 16",
+            "SUP, tiles of 64 × 64",
+            "SUP, full image",
+            "per image, I-FGSM",
+        ],
         "targeted": ["PSMNet", "AANet"],
         "robust_design": ["none (clean)", "random noise", "white-box SUP", "transferred SUPs"],
     }.items(),
@@ -115,7 +121,7 @@ def test_fine_tuning_has_three_series_and_their_published_ones(figures):
 
 def test_lines_of_all_tile_sizes_begin_at_the_clean_error(figures):
     figure = figures["tile_sizes"]
-    assert legend(figure) == ["tile16", "tile64", "full image"]
+    assert legend(figure) == ["tiles of 16 × 16", "tiles of 64 × 64", "full image"]
     assert [axes.get_title() for axes in figure.axes] == ["AANet → PSMNet", "AANet → AANet"]
     assert {line.get_ydata()[0] for line in figure.axes[0].lines} == {2.0}
 

@@ -14,11 +14,13 @@ PRINTED = {
     "corruptions-none-kitti2015-ground-truth-d1-change": (
         "Change of D1 (%) on KITTI 2015 with respect to ground truth: corrupted images, no perturbation",
         "no corruption | 0.00 | 0.00",
-        "Gaussian blur | 30.00 (26.53) +3.47 | 30.00 (1.24) +28.76",
-        "JPEG | 200.00 (3.96) +196.04 | 200.00 (0.68) +199.32",
+        "Gaussian blur | 30.00 | 30.00",
+        "Gaussian blur, published | 26.53 | 1.24",
+        "JPEG | 200.00 | 200.00",
+        "JPEG, published | 3.96 | 0.68",
     ),
     "corruptions-psmnet-tile64-0.02-kitti2015-ground-truth-d1": (
-        "SUP from PSMNet, tile64, epsilon 0.02",
+        "SUP from PSMNet, tiles of 64 × 64, epsilon 0.02",
         "Gaussian blur | **26.00 [25.00, 27.00]** | 52.00 [51.00, 53.00]",
         "JPEG | **60.00 [59.00, 61.00]** | 120.00 [119.00, 121.00]",
     ),
@@ -29,19 +31,23 @@ PRINTED = {
         "car | **7.50 [6.50, 8.50]** | 15.00 [14.00, 16.00]",
     ),
     "samples-tile64-0.02-kitti2015-ground-truth-d1": (
-        "white-box tile64 SUPs during their optimization, epsilon 0.02",
+        "white-box SUPs as tiles of 64 × 64 during their optimization, epsilon 0.02",
         "5000 | 20.00 [19.00, 21.00] | 20.00 [19.00, 21.00]",
-        "10000 | 40.00 (83.79) -43.79 | 40.00 (47.36) -7.36",
-        "43000 | **47.00 (87.36) -40.36** | **47.00 (48.05) -1.05**",
+        "10000 | 40.00 [39.00, 41.00] | 40.00 [39.00, 41.00]",
+        "10000, published | 83.79 | 47.36",
+        "43000 | **47.00 [46.00, 48.00]** | **47.00 [46.00, 48.00]**",
+        "43000, published | 87.36 | 48.05",
     ),
     "per-image-aanet-0.01-kitti2015-ground-truth-d1": (
         "per-image and universal attacks on AANet, epsilon 0.01",
-        "none (clean) | 2.00 (1.50) +0.50 | 2.00 (1.50) +0.50",
-        "SUP, tile16 | 10.00 [9.00, 11.00] | 10.00 [9.00, 11.00]",
-        "SUP, tile64 | 20.00 [19.00, 21.00] | 20.00 [19.00, 21.00]",
+        "none (clean) | 2.00 [1.00, 3.00] | 2.00 [1.00, 3.00]",
+        "none (clean), published | 1.50 | 1.50",
+        "SUP, tiles of 16 × 16 | 10.00 [9.00, 11.00] | 10.00 [9.00, 11.00]",
+        "SUP, tiles of 64 × 64 | 20.00 [19.00, 21.00] | 20.00 [19.00, 21.00]",
         "SUP, full image | 30.00 [29.00, 31.00] | 30.00 [29.00, 31.00]",
         "per image, I-FGSM | **44.00 [43.00, 45.00]** | **44.00 [43.00, 45.00]**",
-        "per image, FGSM | 12.00 (35.91) -23.91 | 12.00 (23.07) -11.07",
+        "per image, FGSM | 12.00 [11.00, 13.00] | 12.00 [11.00, 13.00]",
+        "per image, FGSM, published | 35.91 | 23.07",
     ),
     "designs-tile64-0.02-kitti2015-ground-truth-d1": (
         "95 % interval over training seeds",
@@ -49,19 +55,20 @@ PRINTED = {
         "deform | 2.50 [-3.85, 8.85] | 3.50 [-2.85, 9.85] | **20.50 [14.15, 26.85]** | 11.00 [4.65, 17.35]",
     ),
     "finetuning-tile64-0.02-kitti2015-ground-truth-d1": (
-        "white-box tile64 SUPs, epsilon 0.02",
-        "AANet | 40.00 (48.43) -8.43 | **4.00 (3.62) +0.38** | 20.00 (25.54) -5.54",
+        "white-box SUPs as tiles of 64 × 64, epsilon 0.02",
+        "AANet | 40.00 [39.00, 41.00] | **4.00 [3.00, 5.00]** | 20.00 [19.00, 21.00]",
+        "AANet, published | 48.43 | 3.62 | 25.54",
     ),
     "targeted-shift-5-tile64-0.02-kitti2015-goal-success": (
-        "Within 3 px of the target (%) on KITTI 2015 with respect to the target: tile64 SUPs that lead to shift 5",
+        "Within 3 px of the target (%) on KITTI 2015 with respect to the target: SUPs as tiles of 64 × 64 that lead to",
         "none (clean) | 1.00 [1.00, 1.00] | 1.00 [1.00, 1.00]",
         "random noise | 2.00 [2.00, 2.00] | 2.00 [2.00, 2.00]",
         "near | **40.00 [40.00, 40.00]** | **40.00 [40.00, 40.00]**",
     ),
     "sizes-aanet-0.02-kitti2015-ground-truth-d1": (
         "SUPs from AANet in several sizes, epsilon 0.02",
-        "tile16 | 20.00 [19.00, 21.00] | 20.00 [19.00, 21.00]",
-        "tile64 | 30.00 [29.00, 31.00] | 30.00 [29.00, 31.00]",
+        "tiles of 16 × 16 | 20.00 [19.00, 21.00] | 20.00 [19.00, 21.00]",
+        "tiles of 64 × 64 | 30.00 [29.00, 31.00] | 30.00 [29.00, 31.00]",
         "full image | **40.00 [39.00, 41.00]** | **40.00 [39.00, 41.00]**",
     ),
 }
@@ -122,6 +129,6 @@ def test_the_lowest_of_a_row_is_bold_only_if_the_intervals_do_not_overlap(publis
 def test_published_classes_are_those_of_all_pairs_and_a_number_without_a_rival_is_not_bold(published):
     table = class_rows().assign(dataset="kitti2015_classes")
     own = tables("classes", published, table)["classes-aanet-tile64-0.02-kitti2015-classes-clean-d1"]
-    assert own.cells.loc["road"].tolist() == ["4.50 [3.50, 5.50]", "9.00 (15.51) -6.51"]
+    assert rows(own)[1] == "road, published | – | 15.51"
     alone = tables("classes", published, table[table["target"] == "aanet"])
     assert not any(matrix.bold.any(axis=None) for matrix in alone.values())

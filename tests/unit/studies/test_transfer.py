@@ -5,6 +5,7 @@ import pytest
 from supcore.evaluation import labels
 from supcore.leaderboard.ranking import leaderboard
 from supcore.reporting.plots.curves import error_against_epsilon
+from supcore.reporting.statistics.summary import sort_table
 from supcore.reporting.tabular.latex_tables import to_latex
 from supcore.reporting.tabular.printed_tables import to_markdown
 from supcore.studies import make_study
@@ -44,7 +45,7 @@ def test_a_clearly_beaten_own_sup_is_named_in_the_warnings_and_in_both_prints(ow
     seeds = [("psmnet", "psmnet", d1, 0.02, seed) for seed, d1 in enumerate(own)]
     errors = table(*seeds, ("psmnet", source, other), ("student", "psmnet", 9))
     study = make_study("transfer", {"other_attacks": ["nearer"]})
-    (matrix,) = study.matrices(errors)
+    matrix, _ = study.matrices(errors)
     for text in (" ".join(study.failed_attacks(errors)), to_markdown(matrix), to_latex(matrix)):
         assert ("PSMNet" in text and "has failed" in text and "second" in text) == has_failed
 
@@ -64,12 +65,36 @@ def test_one_table_has_all_epsilons_with_the_papers_numbers_beside_a_stand_in(pu
     study = make_study("transfer", {"stand_ins": {"student": "aanet"}})
     whole, *others = study.all_matrices(study.shown(errors, {}, published))
 
-    assert "| 0.02 | PSMNet | 13.00 (19.72) -6.72 |" in " ".join(to_markdown(whole).split())
-    assert "\\midrule\n0.02 & PSMNet & 13.0 (19.7) \\\\\n & student & \\textbf{70.0 (48.4)} \\\\" in to_latex(whole)
+    assert "| 0.02 | PSMNet, published | 19.72 |" in " ".join(to_markdown(whole).split())
+    assert (
+        "0.02 & PSMNet & 13.0 \\\\\n & \\quad published & 19.7 \\\\\n"
+        " & student & \\textbf{70.0} \\\\\n & \\quad published & 48.4 \\\\\n"
+        "\\cmidrule{2-3}\n & highest & 70.0 \\\\\n\\bottomrule"
+    ) in to_latex(whole)
+    assert " & highest & 5.0 " in to_latex(whole)
+    assert [matrix.label.rpartition("-")[2] for matrix in others] == ["d1", "d1", "epe", "epe", "epe"]
     assert "student for its AANet" in whole.caption
     assert set(study.numbers(errors)["target"]) == {"aanet", "idle"}
-    assert [list(matrix.cells) for matrix in (whole, *others)] == [["student"]] * 3, "no empty column"
+    assert [list(matrix.cells) for matrix in (whole, *others)] == [["student"]] * 6, "no empty column"
     assert [axes.get_title() for axes in error_against_epsilon(errors, "kitti2015").axes] == ["student"]
+
+
+def test_tables_and_figures_follow_the_order_of_the_run_and_csv_files_do_not(monkeypatch):
+    monkeypatch.setattr(labels, "_RUN", {})
+    labels.print_run({"psmnet": ["psmnet"]})
+    labels.print_run({"zebra": ["zebra"], "aanet": ["aanet"], "psmnet": ["psmnet"], "lines": []})
+    networks = ["psmnet", "aanet", "zebra"]
+    errors = table(*[(name, name, 40) for name in networks], ("aanet", "lines", 9), ("aanet", "noise", 3))
+    matrix, _ = make_study("transfer", {}).matrices(errors)
+    assert list(matrix.cells) == ["zebra", "aanet", "psmnet"]
+    assert list(matrix.cells.index) == ["noise", "lines", "zebra", "aanet", "psmnet"]
+    assert [axes.get_title() for axes in error_against_epsilon(errors, "kitti2015").axes] == [
+        "zebra",
+        "AANet",
+        "PSMNet",
+    ]
+    assert list(sort_table(errors, ["target"])["target"].unique()) == networks
+    assert "perturbations as tiles of 64 × 64, ε = 0.02" in matrix.caption
 
 
 def test_a_fixed_pattern_counts_for_the_worst_error_but_is_no_transferred_sup():
