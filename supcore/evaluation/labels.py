@@ -21,9 +21,12 @@ _DATASETS = {
     "middlebury2006": "Middlebury 2006",
     "driving_stereo": "DrivingStereo",
 }
+# CSV files have always had their rows in this order, in which three networks differ from the registry's.
+_LAST = ("raft_small", "nvresnet2d", "nvtiny")
+_BUILT_IN = [*(name for name in NETWORKS if name not in _LAST), *_LAST]
 # The networks in the paper's order, then newer ones, then data sets. Their variants keep these names: see `label`.
 _NAMES = {
-    **{name: Architecture(name).label or name for name in NETWORKS},
+    **{name: Architecture(name).label or name for name in _BUILT_IN},
     "hitnet": "HITNet",
     "hitnet_int8": "HITNet int8",
     **_DATASETS,

@@ -68,7 +68,6 @@ _DEFORM_25 = {"deformable_layers": (1, 2, 3, 4)}
 _FAST = {"matching_scale": 8, "pooling_sizes": (32, 16, 8)}
 _REALTIME = {"shared_backbone": True, "halvings": 3, "gru_levels": 2, "slow_fast": True, "iterations": 7}
 
-# The rows of tables have this order: the networks of the paper first, then newer ones.
 NETWORKS: dict[str, NetworkEntry] = {
     "psmnet": _entry(_PSMNET, "PSMNet"),
     "psmnet_deform6": _entry(_PSMNET, "PSMNet +6 DC", _DEFORM_6, relative_time=1.1, deforms=True),
@@ -88,9 +87,9 @@ NETWORKS: dict[str, NetworkEntry] = {
     "mccnn_sgm": _entry("mccnn.MCCNN", "MC-CNN, SGM", {"semi_global": True}, relative_time=0.9),
     "anynet": _entry("anynet.AnyNet", "AnyNet"),
     "rtstereonet": _entry("rtstereonet.RTStereoNet", "RTStereoNet"),
-    "raft_small": _entry("raft_small.RAFTSmall", "RAFT small"),
-    "nvresnet2d": _entry("nvresnet2d.NVResNet2D", "ResNet-18 2D"),
     "nvtiny": _entry("nvtiny.NVTiny", "NVTiny"),
+    "nvresnet2d": _entry("nvresnet2d.NVResNet2D", "ResNet-18 2D"),
+    "raft_small": _entry("raft_small.RAFTSmall", "RAFT small"),
 }
 """The networks by name."""
 
