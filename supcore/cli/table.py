@@ -56,7 +56,7 @@ def print_tables(
     """Print tables for a paper.
 
     FILE is the table of a study, such as results/tables/transfer.csv. Each LaTeX table fits into one or both columns of
-    a page, and needs the package booktabs.
+    a page, and needs the packages booktabs and graphicx.
     """
     from supcore.evaluation.columns import CLEAN, NOISE
     from supcore.evaluation.labels import print_names
