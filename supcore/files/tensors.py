@@ -36,7 +36,10 @@ def write_tensors(path: str | Path, tensors: Mapping[str, Tensor], metadata: Map
     # Some norms of RAFT-Stereo have two names; safetensors wants a copy for each.
     stored = {name: value.detach().cpu().contiguous().clone() for name, value in tensors.items()}
     header = {_KEY: json.dumps(dict(metadata), sort_keys=True)}
-    content = save(stored, metadata=header)  # save_file would leave a temporary file when killed
+    try:
+        content = save(stored, metadata=header)  # save_file would leave a temporary file when killed
+    except KeyError as error:  # from its table of types
+        raise SupError(f"{path}: not written, because safetensors cannot store {error}; use another type") from error
     with atomic_path(path) as temporary:
         temporary.write_bytes(content)
 

@@ -1,5 +1,6 @@
 """Which values of a state dict in a file can be given to a network."""
 
+import math
 import sys
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -130,6 +131,8 @@ class _Check:
         dtype = str(value.dtype).removeprefix("torch.")
         if not (dtype.startswith(_NUMBER_TYPES) or dtype in _INTEGER_TYPES):
             return f"a tensor of an unusual kind ({value.dtype})"
+        if value.is_neg() and dtype.startswith(("uint", "bool", "float8_")):  # PyTorch cannot copy such a view
+            return f"a tensor of an unusual kind (negated {value.dtype})"
         size = _size_of(value)
         if size > value.untyped_storage().nbytes() and not self._reserve(size):
             return f"a tensor of an unusual kind (it would expand to {size} bytes)"
@@ -138,4 +141,7 @@ class _Check:
 
 def _size_of(value: Any) -> int:
     """The bytes that a copy of a tensor or of a plain value needs."""
-    return value.numel() * value.element_size() if isinstance(value, Tensor) else sys.getsizeof(value)
+    if not isinstance(value, Tensor):
+        return sys.getsizeof(value)
+    # A reduction over an empty tensor can take as long as if its empty dimensions had one element.
+    return math.prod(max(side, 1) for side in value.shape) * value.element_size()

@@ -98,6 +98,12 @@ def test_safetensors_of_eight_bits_load(tmp_path):
     assert network.value.item() == 1.5
 
 
+def test_a_type_that_safetensors_lacks_is_an_error_of_one_line(tmp_path):
+    with pytest.raises(SupError, match=r"not written, because safetensors cannot store torch\.complex128"):
+        save_weights(with_buffer(torch.zeros(1, dtype=torch.complex128)), tmp_path / "w.safetensors")
+    assert not list(tmp_path.iterdir())
+
+
 # ---- modules with their own rules ------------------------------------------------------------------------------------
 class WithExtraState(nn.Linear):
     def __init__(self, extra=None):

@@ -246,9 +246,11 @@ def test_a_nested_alternative_is_reported_and_can_be_chosen(read):
         (torch.eye(2).to_sparse(), r"a tensor of an unusual kind \(sparse\)"),
         (nn.Parameter(torch.empty(2, device="meta")), r"a tensor of an unusual kind \(without content\)"),
         (torch.zeros(1).expand(10**6, 10**7), r"a tensor of an unusual kind \(it would expand to"),
+        (torch._neg_view(torch.ones(2, dtype=torch.uint8)), r"a tensor of an unusual kind \(negated torch\.uint8"),
+        (torch.empty(0, 2**40), r"a tensor of an unusual kind \(it would expand to"),
         (np.ones(2), r"an object of another kind \(numpy"),
     ],
-    ids=["sparse", "meta", "expanded", "NumPy"],
+    ids=["sparse", "meta", "expanded", "negated", "empty but long", "NumPy"],
 )
 @pytest.mark.parametrize("place", ["state_dict", "net"])
 def test_an_unreadable_weight_is_an_error_and_no_reason_to_take_others(read, value, what, place):
