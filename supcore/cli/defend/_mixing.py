@@ -3,6 +3,8 @@
 from pathlib import Path
 from typing import Any
 
+from torch import Tensor
+
 from supcore.attack.sup.seen_pairs import tuning_header
 from supcore.checking.doubts import Doubt, report
 from supcore.cli.common.options import chosen_network
@@ -34,7 +36,8 @@ def write_mix(finished: str, share: float, output: Path, network_arguments: dict
     after = tuned.state_dict()
 
     mismatch = f"{finished}: was not fine-tuned from these --weights; give the weights that its training began with"
-    if any(name not in before or before[name].shape != value.shape for name, value in after.items()):
+    shapes = {name: value.shape for name, value in after.items() if isinstance(value, Tensor)}
+    if any(name not in before or before[name].shape != shape for name, shape in shapes.items()):
         raise SupError(mismatch)
     if recorded.original_hash is None:
         report(Doubt(f"{finished}: does not record its original weights; check that --weights names them"))

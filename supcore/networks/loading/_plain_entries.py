@@ -11,6 +11,7 @@ from torch import Tensor
 
 from supcore.errors import SupError
 
+_FORMAT = 9  # of files with such entries; all others keep their bytes
 _KEY = "plain_entries"
 _SEQUENCES = {"list": list, "tuple": tuple, "set": set}
 
@@ -22,7 +23,7 @@ def header_for(state: Mapping[str, Any]) -> dict[str, Any]:
         if not isinstance(value, Tensor):
             with suppress(TypeError, RecursionError):
                 encoded[name] = _encoded(value)
-    return {_KEY: encoded} if encoded else {}
+    return {"format": _FORMAT, _KEY: encoded} if encoded else {}
 
 
 def entries_in(path: str | Path, header: Mapping[str, Any]) -> dict[str, Any]:

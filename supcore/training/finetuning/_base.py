@@ -71,6 +71,6 @@ def mixed_weights(
     mixed = {}
     for name, value in tuned.items():
         # Integers are counters, such as those of batch norm. An unchanged buffer may be infinite, as a mask is.
-        is_mixed = value.is_floating_point() and not value.equal(original[name])
+        is_mixed = isinstance(value, Tensor) and value.is_floating_point() and not value.equal(original[name])
         mixed[name] = value.lerp(original[name], weight) if is_mixed else value
     return mixed
