@@ -175,8 +175,14 @@ def with_key(section, key, value):
 
 
 def changed(config, changes):
-    """A copy of a configuration with changes, as ``evaluation__batch=1``, and all keys in another order."""
+    """A copy of a configuration with changes, as ``evaluation__batch=1``, and its keys in another order.
+
+    Networks and sources keep their order, since printed tables follow it.
+    """
+    networks, sources = list(config["networks"]), list(config["sups"]["sources"])
     config = yaml.safe_load(yaml.safe_dump(config))
+    config["networks"] = {name: config["networks"][name] for name in networks}
+    config["sups"]["sources"] = {name: config["sups"]["sources"][name] for name in sources}
     for key, value in changes.items():
         *parents, last = key.split("__")
         place = config
@@ -330,6 +336,11 @@ def test_a_tile_that_is_larger_than_the_images_is_refused_in_the_plan(finished):
     refused = finished.workspace.snakemake("--dry-run", target, config=finished.write(finished.config))
     assert refused.returncode != 0
     assert "is larger than the image_size" in refused.stdout
+
+
+@pytest.mark.promise
+def test_the_order_of_networks_and_sources_changes_only_the_printed_tables(finished):
+    assert finished.rules(yaml.safe_load(yaml.safe_dump(finished.config))) == {"study_table"}
 
 
 def test_a_dry_run_says_in_few_lines_what_has_changed(finished):

@@ -147,7 +147,7 @@ class Plan:
             common=entry.get("options", {}),
             needed={} if start is None else self.network_options(*start),
             releases=self._releases,
-            as_published=self.config["mode"] == "as_published",
+            as_published=self.config.get("mode") == "as_published",
         )
         return spec.options
 
@@ -298,7 +298,7 @@ class Plan:
 
     @cached_property
     def _releases(self) -> Releases:
-        return Releases(self.config["weights_registry"])
+        return Releases(self.config.get("weights_registry"))
 
     @cached_property
     def registry(self) -> Registry:
