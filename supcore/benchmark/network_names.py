@@ -80,8 +80,5 @@ def split_target(row: Row) -> tuple[str, str]:
         >>> split_target({"target": "model (1).onnx"}), split_target({"target": "model (1).onnx (a (2).json)"})
         (('model (1).onnx', ''), ('model (1).onnx', 'a (2).json'))
     """
-    target = row["target"]
-    start = target.find(" (", max(target.find(".onnx ("), 0))
-    if start < 0 or not target.endswith(")"):
-        return target, ""
-    return target[:start], target[start + 2 : -1]
+    architecture, addition = Architecture.split(row["target"])
+    return architecture.name, addition

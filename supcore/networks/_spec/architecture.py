@@ -27,6 +27,14 @@ class Architecture:
         """The architecture of a built network. A module that was not built by name has an unknown one."""
         return cls(getattr(network, "architecture", None) or "")
 
+    @classmethod
+    def split(cls, text: str) -> tuple["Architecture", str]:
+        """Split a text of the form ``NAME`` or ``NAME (REMARK)``. The path of an ONNX file may contain parentheses."""
+        start = text.find(" (", max(text.find(".onnx ("), 0))
+        if start < 0 or not text.endswith(")"):
+            return cls(text), ""
+        return cls(text[:start]), text[start + 2 : -1]
+
     # ---- the kind ----------------------------------------------------------------------------------------------------
     @property
     def is_known(self) -> bool:

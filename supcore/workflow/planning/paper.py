@@ -11,7 +11,7 @@ from supcore.evaluation.labels import published_label
 from supcore.evaluation.miniatures import find_miniature
 from supcore.evaluation.published.paper_frames import FRAMES
 from supcore.files.package_files import resolve_path
-from supcore.networks.registry import NETWORKS, is_onnx_file, is_own
+from supcore.networks._spec.architecture import Architecture
 from supcore.reproduction.published import TABLES, read_published
 from supcore.workflow.planning._students import distilled_networks, finished_students
 from supcore.workflow.planning.plan import Plan
@@ -268,10 +268,11 @@ def _architecture_name(plan: Plan, network: str) -> str:
     """
     architecture = plan.architecture(network)
     is_listed = any("registry" in entry for entry in plan.config["networks"][network]["weights"].values())
-    if is_listed or not (is_own(architecture) or is_onnx_file(architecture)):
+    kind = Architecture(architecture)
+    if is_listed or not (kind.runs_user_code or kind.is_onnx):
         return architecture
     name = next(other for other in plan.networks if plan.architecture(other) == architecture)
-    return f"{name}_own" if name in NETWORKS else name  # it must not pass for the paper's network of that name
+    return f"{name}_own" if Architecture(name).is_built_in else name  # it must not pass for the paper's network
 
 
 def _untargeted_sources(plan: Plan) -> dict[str, str]:
