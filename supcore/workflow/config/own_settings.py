@@ -21,7 +21,7 @@ COMMAND_LINE = "--config"
 
 # The step size of `clip` on top of these configurations, as a share of epsilon. Its default is for thousands of steps.
 FEW_STEPS_SHARE = 0.2
-_OTHER_BUNDLED = ("config/benchmark.yaml", "config/paper.yaml", "config/robust_design.yaml")
+_OTHER_BUNDLED = ("config/benchmark.yaml", "config/paper.yaml", "config/robust_design.yaml", "examples/compare.yaml")
 _MAY_BE_NULL = ("steps", "crop_size")  # and further_steps: the keys for which null is a value
 _OVERLAYS = "config/overlays/"
 _OPEN_DATA = "config/overlays/released/open_data.yaml"
