@@ -154,7 +154,7 @@ def _findings(plan: Plan, dataset: str, network: str, weights: str) -> Iterator[
             overlaps = _includes_test_frames(plan, pairs, dataset)
             if overlaps is not False:
                 yield "trained" if overlaps else "unknown"
-    elif "untrained" not in entry or plan.code(network):  # a user's code may load weights by itself
+    elif "untrained" not in entry or not plan._architecture(network).is_built_in:  # which may load its own weights
         yield "unknown"
 
     for role, origin in origins(plan.config, network, weights).items():
