@@ -11,7 +11,6 @@ default-resources:  # for the many small jobs
 
 jobs: 100  # submitted at the same time
 retries: 2  # not in the rules, which would retry inside the same allocation
-slurm-requeue: true  # the plugin waits for a preempted job to start again, forever if SLURM has ended it
 slurm-status-attempts: 900  # one per second: if SLURM is unreachable for longer, its jobs are lost track of
 max-status-checks-per-second: 1
 keep-going: true

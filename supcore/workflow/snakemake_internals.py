@@ -373,10 +373,17 @@ class Invocation:
                 rule.resources[name] = count
 
     def apply_site_partitions(self) -> None:
-        """Let a site's list of SLURM partitions replace our example. Call this once Snakemake plans."""
+        """Let a site's list of SLURM partitions replace our example, and ask for requeuing unless it forbids that.
+
+        Call this once Snakemake plans.
+        """
         settings = self._workflow.executor_settings
         if not hasattr(settings, "partition_config"):
             return
+        # The plugin waits for a preempted job to start again, forever if SLURM has ended it. A profile cannot set this,
+        # because the plugin rejects it next to a site's slurm-no-requeue before any Snakefile is read.
+        if not getattr(settings, "no_requeue", False):
+            settings.requeue = True
         file = self.options._site.partition_file()
         if file:
             settings.partition_config = Path(file)

@@ -15,6 +15,7 @@ from snakemake import api, cli
 from snakemake.settings import types as settings
 from snakemake_executor_plugin_slurm.partitions import read_partition_file
 
+from supcore.workflow.snakemake_internals import Invocation
 from tests.configurations import REPOSITORY
 
 pytestmark = pytest.mark.workflow
@@ -75,9 +76,9 @@ def submitted(tmp_path, monkeypatch):
     Path("Snakefile").write_text(SNAKEFILE)
     Path("site").mkdir()
 
-    def submit(defaults, limits=None, *, ours="slurm", by_rule=None, gpus=1, attempt=1):
+    def submit(defaults, limits=None, *, ours="slurm", by_rule=None, gpus=1, attempt=1, more=None):
         limits = {"max_runtime": "24h", **(limits or {})}
-        partitions = {"main": limits, "cards": limits | {"max_gpu": 4}}
+        partitions = {"main": limits, "cards": limits | {"max_gpu": 4}, **(more or {})}
         Path("site/theirs.yaml").write_text(yaml.safe_dump({"partitions": partitions}))
         profile = {"slurm-partition-config": "theirs.yaml", "default-resources": defaults, "set-resources": by_rule}
         Path("site/config.yaml").write_text(yaml.safe_dump({key: value for key, value in profile.items() if value}))
@@ -160,3 +161,17 @@ def test_no_job_names_a_model_for_no_gpus(submitted):
     _, by_gres = submitted({"gpu_model": "a100", "gres": "gpu:1"}, by_rule={"train_sup": {"gpu": 0}})
     assert "--gpus" not in on_cpu | by_gres
     assert (by_gres["-p"], by_gres["--gres"]) == ("cards", "gpu:1")
+
+
+@pytest.mark.parametrize(("attempt", "partition"), [(1, "brief"), (2, "main")])
+def test_a_job_leaves_the_default_partition_if_it_exceeds_its_time_limit(submitted, attempt, partition):
+    small, sup = submitted({"slurm_partition": "brief"}, more={"brief": {"max_runtime": 15}}, attempt=attempt, gpus=0)
+    assert (small["-p"], sup["-p"]) == (partition, "main")
+
+
+@pytest.mark.parametrize("forbids", [False, True])
+def test_jobs_are_requeued_unless_the_site_forbids_it(forbids):
+    executor_settings = plugin.ExecutorSettings(no_requeue=forbids)
+    Invocation(SimpleNamespace(executor_settings=executor_settings, modifier=None, rules=[])).apply_site_partitions()
+    assert executor_settings.requeue != forbids
+    assert "slurm-requeue" not in yaml.safe_load((REPOSITORY / "profiles/slurm/profile.yaml").read_text())

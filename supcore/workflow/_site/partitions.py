@@ -53,6 +53,18 @@ class Partitions:
         largest = [limits.get("max_mem_mb_per_cpu") for limits in suitable or self.limits.values()]
         return [size for size in largest if isinstance(size, int) and size > 0]
 
+    def longest_minutes(self, names: str) -> int | None:
+        """The time limit of a partition, or the longest of several that commas separate; None if one is not listed."""
+        limits = [self.limits.get(name.strip(), {}).get("max_runtime") for name in names.split(",")]
+        if None in limits:
+            return None
+        try:
+            from snakemake_executor_plugin_slurm.utils import parse_time_to_minutes  # type: ignore[import-untyped]
+
+            return max(int(parse_time_to_minutes(limit)) for limit in limits)
+        except Exception:  # the plugin is absent, the limit is infinite, or the plugin names the problem later
+            return None
+
     def file_for(self, cluster: str) -> str | Path | None:
         """The list with this cluster added to each partition, since the plugin skips partitions of other clusters."""
         names_clusters = any(limits.keys() & CLUSTER_KEYS for limits in self.limits.values())

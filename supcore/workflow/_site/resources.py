@@ -82,6 +82,8 @@ class Site:
             return value if needs_gpu and resources.get("gpu") == 0 else None
         if name == "slurm_partition" and self._leaves_choice_to_list(needs_gpu):
             return None
+        if name == "slurm_partition":
+            return _if_job_fits(value, self.partitions.longest_minutes(_text(value)), resources)
         return value
 
     def _leaves_choice_to_list(self, needs_gpu: bool) -> bool:
@@ -118,5 +120,19 @@ def _if_job_has(resource: Any, other: str, resources: Any) -> Callable[..., Any]
         if not resources.get(other).evaluate(wildcards, **job).value:
             return None
         return resource.evaluate(wildcards, **job).value
+
+    return value
+
+
+def _if_job_fits(partition: Any, minutes: int | None, resources: Any) -> Any:
+    """A partition that only jobs within its time limit name. The plugin chooses one from its list for the others."""
+    if minutes is None:
+        return partition
+
+    def value(wildcards: Any, **job: Any) -> Any:
+        runtime = resources["runtime"].evaluate(wildcards, **job).value if "runtime" in resources else None
+        if isinstance(runtime, int) and runtime > minutes:
+            return None
+        return partition.evaluate(wildcards, **job).value
 
     return value
