@@ -8,6 +8,7 @@ from typing import Any
 from supcore.errors import SupError
 from supcore.files.package_files import shipped_file
 from supcore.imports import make_own_code_importable
+from supcore.workflow.config._overridden import overridden_settings
 from supcore.workflow.config.checks import check_plan
 from supcore.workflow.config.experiments import Experiment
 from supcore.workflow.config.own_settings import prefer_own_settings
@@ -24,7 +25,7 @@ def read_plan(config: dict[str, Any], files: Sequence[str | Path] = (), typed: I
     Args:
         config: merged from all files and the command line.
         files: the files of the configuration. They tell which keys are there twice, and which file a value is from.
-        typed: top-level keys that the command line sets.
+        typed: top-level keys that the command line sets, or a mapping of these to their values.
 
     Raises:
         SupError: something is wrong; the message names the key.
@@ -38,6 +39,8 @@ def read_plan(config: dict[str, Any], files: Sequence[str | Path] = (), typed: I
     complete_config(config, shipped_file("config/config.schema.yaml"), typed=set(typed), blank=blank)
     find_places(config)
     plan = checked_plan(config)
+    for warning in overridden_settings(plan, files, typed if isinstance(typed, Mapping) else {}):
+        logger.warning(warning)
     for network in plan.networks:
         try:
             plan.code(network)

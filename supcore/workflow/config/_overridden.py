@@ -1,0 +1,133 @@
+"""Find the user's settings that have no effect, because a more specific key of an earlier file overrides them.
+
+A more specific key in the same or a later file is taken to be intended.
+"""
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from supcore.files.package_files import SHIPPED, portable_path
+from supcore.files.yaml_files import read_yaml
+from supcore.workflow.config.removals import Keys
+from supcore.workflow.planning.plan import Plan
+from supcore.workflow.planning.sources import OWN_KEYS
+
+# For keys of `sups`, those that replace them for some epsilons or networks.
+_MORE_SPECIFIC = {
+    "seeds": ("epsilon_seeds",),
+    "steps": ("further_steps",),
+    "alpha": ("network_alpha", "epsilon_alpha"),
+    "alpha_of_epsilon": ("network_alpha", "epsilon_alpha"),
+}
+
+
+def overridden_settings(plan: Plan, files: Sequence[str | Path], typed: Mapping[str, Any]) -> list[str]:
+    """A warning for each such setting, which names the overriding key and its file.
+
+    Args:
+        plan: the plan of the completed configuration.
+        files: the files of the configuration, in their order.
+        typed: the values from the command line, which come last.
+    """
+    names = []
+    contents = []
+    for file in map(Path, files):
+        if file.suffix in (".yaml", ".yml") and file.is_file():
+            names.append(portable_path(str(file.resolve())) if _is_shipped(file) else str(file))
+            contents.append(read_yaml(file))
+    is_users = [not _is_shipped(Path(name)) for name in names]
+    names.append("--config")
+    is_users.append(True)
+
+    # For each key, the position of the last file that sets it.
+    origins: dict[Keys, int] = {}
+    for position, content in enumerate([*contents, typed]):
+        origins |= dict.fromkeys(_keys_in(content), position)
+
+    warnings = []
+    for key, overriding, extent in _overrides(plan):
+        position = origins.get(key)
+        if position is None or not is_users[position]:
+            continue
+        # The weights registry precedes all files.
+        positions = [origins.get(each, -1) for each in overriding]
+        if max(positions) < position:
+            place = names[positions[0]] if positions[0] >= 0 else plan.config["weights_registry"]
+            warnings.append(
+                f"Warning: {_text(key)} in {names[position]} has no effect{extent}, because {_text(overriding[0])} in "
+                f"{place} overrides it; {_remedy(key, overriding[0])}"
+            )
+    return list(dict.fromkeys(warnings))
+
+
+def _overrides(plan: Plan) -> Iterator[tuple[Keys, list[Keys], str]]:
+    """Yield keys, each with the keys that override it and with words for the affected part, if it is only a part."""
+    config = plan.config
+    sups = config["sups"]
+    for key, specific_keys in _MORE_SPECIFIC.items():
+        for specific in specific_keys:
+            extent = _extent(plan, key, specific)
+            if extent:
+                yield ("sups", key), [("sups", specific)], extent
+
+    sources = {name: entry for name, entry in sups["sources"].items() if "pattern" not in entry}
+    for key in OWN_KEYS:
+        if sources and all(entry.get(key, sups.get(key)) != sups.get(key) for entry in sources.values()):
+            yield ("sups", key), [("sups", "sources", name, key) for name in sources], ""
+
+    datasets = {name: config["datasets"][name] for name in plan.evaluated}
+    if all(plan.image_size(name) != list(config["image_size"]) for name in datasets):
+        yield ("image_size",), [("datasets", name, "image_size") for name in datasets], " on the evaluation"
+
+    for network, weights in plan.used_weights:
+        entry = config["networks"][network]
+        in_use = plan.network_options(network, weights)
+        for option, value in entry.get("options", {}).items():
+            if in_use[option] != value:
+                overriding: Keys = ("networks", network, "weights", weights, "options", option)
+                is_released = "registry" in entry["weights"][weights]
+                if option not in entry["weights"][weights].get("options", {}):
+                    if not is_released:  # the option comes from the weights that a training run starts from
+                        continue
+                    overriding = ("weights", plan.architecture(network), plan.released_name(network, weights))
+                yield ("networks", network, "options", option), [overriding], f" with the weights {weights}"
+
+
+def _extent(plan: Plan, key: str, specific: str) -> str:
+    """The SUPs for which one key of ``sups`` replaces another, in words; empty if there are none."""
+    sups = plan.config["sups"]
+    values = sups.get(specific)
+    if not values or key not in sups:
+        return ""
+    if specific == "further_steps":
+        affected = sups["epsilons"][1:]
+    elif specific == "network_alpha":
+        affected = [network for network in values if values[network] != sups[key]]
+        return f" for {', '.join(affected)}" if affected else ""
+    else:
+        affected = [each for each in values if float(each) in sups["epsilons"] and values[each] != sups[key]]
+    return f" at epsilon {', '.join(map(str, affected))}" if affected else ""
+
+
+def _remedy(key: Keys, overriding: Keys) -> str:
+    if overriding[0] == "weights":
+        return f"set it in the options of these weights, below networks.{key[1]}.weights"
+    return f"set {_text(overriding)}, or remove it with null"
+
+
+def _keys_in(section: Any, above: Keys = ()) -> Iterable[Keys]:
+    """Every key in nested mappings, with the keys above it."""
+    for key, value in section.items() if isinstance(section, Mapping) else ():
+        yield (*above, str(key))
+        yield from _keys_in(value, (*above, str(key)))
+
+
+def _is_shipped(file: Path) -> bool:
+    """Whether a file is one of the library's configurations. Its templates count as the user's."""
+    place = (SHIPPED / file if not file.exists() else file).resolve()
+    return any(place.is_relative_to((SHIPPED / folder).resolve()) for folder in ("config", "reference_results"))
+
+
+def _text(key: Keys) -> str:
+    return ".".join(key)
