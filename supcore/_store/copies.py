@@ -1,7 +1,7 @@
 """The other places in which a result may be: its shelf, where it waits while a job replaces it, and a stored run."""
 
 import os
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -9,12 +9,26 @@ from pathlib import Path
 from supcore._store.contents import Contents
 from supcore._store.record import Record
 from supcore._store.result import Result
-from supcore._store.shelf import Shelf, discard, duplicate
-from supcore.errors import file_errors
+from supcore._store.shelf import MOST_REPLACED, Shelf, discard, duplicate
+from supcore.errors import SupError, file_errors
 from supcore.files import sha256
 
 _LOG = ".log"
 _RETIRED = ".retired"
+_DISPLACED = ".displaced"
+DISPLACED_NOTE = (
+    "Stored results have replaced stale ones of yours. Copies of these are kept in replaced_sups/, replaced_weights/ "
+    "and hidden folders .kept_* next to each result"
+)
+# Settings that only say where a result was computed. A stored result is valid whatever their values.
+_MACHINE = ("device", "threads", "deterministic")
+
+# For folders of a run, the folders that have the same paths in stored runs, in order of precedence.
+StoredRuns = Mapping[str, Sequence[Path]]
+
+
+class CopyError(SupError):
+    """A result cannot be copied, for example because the disk is full."""
 
 
 @dataclass(frozen=True)
@@ -47,10 +61,17 @@ class Copy:
         return (self.folder / _RETIRED).exists()
 
     def records(self, result: Result, present: Record, contents: Contents) -> tuple[Record, Record] | None:
-        """Its record, and ``present`` with the outputs that it has; None without a record."""
+        """Its record, and ``present`` with the outputs that it has; None without a record.
+
+        The record of a foreign copy is returned with today's machine settings. Its provenance keeps the real ones.
+        """
         recorded = result.recorded(contents, self.record_file)
         if recorded is None:
             return None
+        if self.is_foreign:
+            settings = {name: value for name, value in recorded.settings.items() if name not in _MACHINE}
+            machine = {name: present.settings[name] for name in _MACHINE if name in present.settings}
+            recorded = replace(recorded, settings=settings | machine)
         return recorded, replace(present, outputs=result.output_hashes(contents, self.places))
 
     def whole_record(self, result: Result, present: Record, contents: Contents) -> Record | None:
@@ -90,21 +111,19 @@ def in_folder(result: Result, folder: Path, *, is_foreign: bool = False) -> Copy
     return Copy(folder, {path: str(folder / name) for path, name in zip(paths, names, strict=True)}, is_foreign)
 
 
-def in_stored_run(result: Result, stored: Mapping[str, Path]) -> Copy | None:
-    """The copy in a stored run; None if that has no record of it.
-
-    Args:
-        result: the result.
-        stored: for folders of this run, the folder that has the same paths in the stored one.
-    """
+def in_stored_runs(result: Result, stored: StoredRuns) -> list[Copy]:
+    """The copies in all stored runs that have a record of the result, in order of precedence."""
     paths = list(in_place(result).places)
-    for own, folder in stored.items():
-        if all(Path(path).is_relative_to(own) for path in paths):
+    copies: list[Copy] = []
+    for own, folders in stored.items():
+        if not all(Path(path).is_relative_to(own) for path in paths):
+            continue
+        for folder in folders:
             places = {path: str(folder / Path(path).relative_to(own)) for path in paths}
             copy = Copy(folder, places, is_foreign=True)
-            if copy.record_file.is_file():
-                return copy
-    return None
+            if copy.record_file.is_file() and copy not in copies:
+                copies.append(copy)
+    return copies
 
 
 class Replaced:
@@ -159,12 +178,39 @@ class Replaced:
             if record is not None:
                 self._result.kind.rescue(self._result, copy, record)
 
+    def replace_with(self, copy: Copy, record: Record, present: Record, contents: Contents, log: str | None) -> bool:
+        """Put a copy in the place of the result, after :meth:`put`. A foreign copy never destroys a measurement.
+
+        Args:
+            copy: a current copy.
+            record: its record, from :meth:`Copy.records`.
+            present: what the result would be made from today.
+            contents: of files.
+            log: the path of the job's log.
+
+        Returns:
+            Whether :meth:`tidy` now keeps a result of the user's because of this copy.
+        """
+        result = self._result
+        has_displaced = False
+        if copy.is_foreign and not result.kind.repeats and not result.kind.is_quick:
+            for own in self:
+                hashes = replace(present, outputs=result.output_hashes(contents, own.places))
+                is_same = result.name in own.absent or not result.other_outputs(hashes, record)
+                if not is_same and not (own.folder / _DISPLACED).exists():
+                    with file_errors(f"{result.name}: cannot be kept in {own.folder}", "make room there"):
+                        _mark(own.folder, _DISPLACED)
+                    has_displaced = True
+        copy.take(result, log)
+        written = result.recorded(contents)
+        if written is not None and written.settings != record.settings:  # it comes from another machine
+            result.write(record)
+        return has_displaced
+
     def retire(self) -> None:
         """Let no job take the present copies, because the user wants the result to be computed again."""
         for folder in self._shelf.copies():
-            status = folder.stat()
-            (folder / _RETIRED).touch()
-            os.utime(folder, ns=(status.st_atime_ns, status.st_mtime_ns))
+            _mark(folder, _RETIRED)
 
     def tidy(self) -> None:
         """Delete the copies that are no longer needed, once the result is safely in its place."""
@@ -172,13 +218,16 @@ class Replaced:
         own_folder = self._own_folder()
         needless = []
         replaced = []
+        displaced = []
         for copy in self:
             is_another = copy.folder != own_folder and self._result.name not in copy.absent
-            if not (kind.copies and is_another and kind.took_work(copy.record_file)):
+            if is_another and not kind.copies and (copy.folder / _DISPLACED).exists():
+                displaced.append(copy.folder)
+            elif not (kind.copies and is_another and kind.took_work(copy.record_file)):
                 needless.append(copy.folder)
             elif kind.is_made_by_job(copy.record_file):
                 replaced.append(copy.folder)
-        discard(needless + replaced[kind.copies :])
+        discard(needless + replaced[kind.copies :] + displaced[MOST_REPLACED:])
         with suppress(OSError):  # a folder is not empty
             for folder in self._shelf.stem.parents:
                 if self.folder != Path(self._result.name).parent and folder.is_relative_to(self.folder):
@@ -192,11 +241,18 @@ class Replaced:
         return None
 
 
+def _mark(folder: Path, name: str) -> None:
+    """Put an empty file into the folder of a copy. The folder keeps its age, by which copies are ordered."""
+    status = folder.stat()
+    (folder / name).touch()
+    os.utime(folder, ns=(status.st_atime_ns, status.st_mtime_ns))
+
+
 def offers(
-    result: Result, stored: Copy | None, present: Record, contents: Contents, *, can_run: bool
+    result: Result, stored: Sequence[Copy], present: Record, contents: Contents, *, can_run: bool
 ) -> Iterator[Copy]:
     """The copies that may take the place of a result, the user's own first; see ``Kind.further_copies``."""
     shelf = Replaced(result)
     yield from shelf.offers()
-    copies = [in_place(result), *shelf, *filter(None, [stored])]
+    copies = [in_place(result), *shelf, *stored]
     yield from result.kind.further_copies(result, present, copies, contents, can_run=can_run)

@@ -4,11 +4,13 @@ import os
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
+from pathlib import Path
 from typing import Protocol
 
 from supcore._store.changes import Change
 from supcore._store.contents import Contents
-from supcore._store.copies import Copy, Replaced, offers
+from supcore._store.contradictions import OwnRecords
+from supcore._store.copies import DISPLACED_NOTE, Copy, CopyError, Replaced, offers
 from supcore._store.record import Record, hashes_by_path
 from supcore._store.steps import Step
 from supcore.errors import SupError
@@ -39,9 +41,6 @@ class Judge:
         mode: of this call.
         warn: prints a line.
         settings_count: False if the user has asked to compare only files.
-
-    Attributes:
-        taken: the steps whose results come from outside of the run's folders, or would.
     """
 
     def __init__(self, mode: Mode, warn: Callable[[str], None], *, settings_count: bool) -> None:
@@ -50,7 +49,6 @@ class Judge:
         self._told: set[str] = set()
         self.settings_count = settings_count
         self.contents = Contents(may_write=not mode.will_only_look)
-        self.taken: list[Step] = []
 
     def judge(self, step: Step) -> None:
         """Fill in the ``recorded``, ``changes`` and ``is_certain`` of a step, after those of its makers."""
@@ -64,8 +62,14 @@ class Judge:
         if written is None and step.exists:
             step.recorded = replace(step.present, doubt=_UNKNOWN)
         step.changes = self._changes(step, written)
-        if (step.changes or step.absent) and has_certain_inputs and not step.is_asked_for and self._take_copy(step):
+        own = OwnRecords(step, written, self.contents)
+        needs_copy = bool(step.changes or step.absent) and not step.is_asked_for
+        if needs_copy:
+            self._drop_contradicted_copies(step, own)
+        if needs_copy and has_certain_inputs and self._take_copy(step, own):
             written = step.recorded
+        elif step.contradictions and step.recorded is None:
+            own.assume_outputs()
         step.is_certain = has_certain_inputs and not step.is_asked_for and not step.changes
         step.is_certain |= has_certain_inputs and step.is_predictable and not self._mode.only_touches
 
@@ -119,7 +123,30 @@ class Judge:
 
     # ---- copies ----
 
-    def _take_copy(self, step: Step) -> bool:
+    def _drop_contradicted_copies(self, step: Step, own: OwnRecords) -> None:
+        """Keep only the stored copies that agree with the user's records, so that no job takes another one."""
+        for copy in list(step.stored):
+            records = copy.records(step.result, step.present, self.contents)
+            if records is None:
+                continue
+            reason = own.against_origin(records[0])
+            # A copy with other settings is never taken as a whole, but its parts may still be right.
+            if reason is None and not self._differences(step, *records):
+                reason = own.against_outputs(records[0])
+            if reason is not None:
+                step.stored.remove(copy)
+                step.contradictions[copy.folder] = reason
+
+    def why_not_stored(self, step: Step) -> dict[Path, list[Change]]:
+        """For each stored run with a copy of a result that has to be made, the settings and inputs that differ."""
+        reasons = {folder: [reason] for folder, reason in step.contradictions.items()}
+        for copy in step.stored if step.recipe else ():
+            records = copy.records(step.result, step.present, self.contents)
+            if records is not None:
+                reasons[copy.folder] = self._differences(step, *records)
+        return reasons if all(reasons.values()) else {}  # a current copy only lacks a file
+
+    def _take_copy(self, step: Step, own: OwnRecords) -> bool:
         """Put a current copy in the place of a stale or absent result. A dry run only counts on that."""
         result = step.result
         can_run = not any(path in maker.absent for path, maker in step.makers.items())
@@ -132,25 +159,32 @@ class Judge:
             # Later results were made from this one, so a copy may only complete it.
             if step.recorded and not step.changes and result.other_outputs(step.recorded, records[0]):
                 continue
+            if copy.is_foreign and copy not in step.stored and own.against_outputs(records[0]):  # made of parts
+                continue
 
             if copy.is_foreign:
-                self.taken.append(step)
+                step.taken = copy
             elif result.kind.noun(result):
                 self._tell(f"{result.name}: comes back from {copy.folder}, which has these settings")
             if self._mode.makes_results:
-                self._replace(step, copy)
+                self._replace(step, copy, records[0])
             step.recorded, step.present = records
             step.absent = absent
             step.changes = []
             return True
         return False
 
-    def _replace(self, step: Step, copy: Copy) -> None:
+    def _replace(self, step: Step, copy: Copy, record: Record) -> None:
         result = step.result
         shelf = Replaced(result)
-        shelf.put(step.job.log)
-        shelf.rescue(step.present, self.contents)
-        copy.take(result, step.job.log)
+        try:
+            shelf.put(step.job.log)
+            shelf.rescue(step.present, self.contents)
+            has_displaced = shelf.replace_with(copy, record, step.present, self.contents, step.job.log)
+        except SupError as error:
+            raise CopyError(str(error)) from error
+        if has_displaced:
+            self._tell(DISPLACED_NOTE)
         shelf.tidy()
         step.job.mark_finished()
         for path in copy.places:

@@ -120,7 +120,7 @@ class Kind:
         Args:
             result: the result.
             present: what it would be made from today.
-            copies: all that there is of it: the result in its place, the copies on its shelf, and a stored run's.
+            copies: all that there is of it: the result in its place, the copies on its shelf, and those of stored runs.
             contents: of files.
             can_run: whether all inputs of its job are there.
         """

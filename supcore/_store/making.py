@@ -10,7 +10,7 @@ from typing import Any
 
 from supcore._store.changes import Change
 from supcore._store.contents import Contents
-from supcore._store.copies import Copy, Replaced, in_place, in_stored_run, offers
+from supcore._store.copies import DISPLACED_NOTE, Copy, Replaced, in_place, offers
 from supcore._store.kind import Kind
 from supcore._store.order import Order, hand_in, order_of
 from supcore._store.record import Record
@@ -45,7 +45,7 @@ class Work:
         self._has_order = order is not None
         self.order = order or Order()
         self._shelf = Replaced(result)
-        self._stored = in_stored_run(result, {own: Path(folder) for own, folder in self.order.stored.items()})
+        self._stored = [Copy(Path(folder), places, is_foreign=True) for folder, places in self.order.stored]
         self._contents = Contents()
 
         result.declare(self._contents)
@@ -74,7 +74,7 @@ class Work:
             self._shelf.put(None)
         self._shelf.rescue(self._present, self._contents)
         reasons = []
-        stored = None if self.order.forced_by else self._stored
+        stored = [] if self.order.forced_by else self._stored
         for copy in offers(result, stored, self._present, self._contents, can_run=True):
             records = copy.records(result, self._present, self._contents)
             if records is None:
@@ -82,7 +82,8 @@ class Work:
             changes = self._changes(copy, *records)
             if not changes:
                 logger.info("%s: is kept, since all that decides it is the same", result.name)
-                copy.take(result, self._log)
+                if self._shelf.replace_with(copy, records[0], self._present, self._contents, self._log):
+                    logger.warning(DISPLACED_NOTE)
                 result.kind.settle(result, self._contents)
                 self._hand_in(records[0])
                 return True
@@ -100,9 +101,9 @@ class Work:
     def replaced(self) -> Iterator[tuple[Path, dict[str, Any]]]:
         """The folder and the fingerprint of each undamaged result that a job has made in this place before.
 
-        That of a stored run comes last.
+        Those of stored runs come last.
         """
-        for copy in filter(None, [*self._shelf.offers(), self._stored]):
+        for copy in [*self._shelf.offers(), *self._stored]:
             record = copy.whole_record(self._result, self._present, self._contents)
             if record is not None:
                 yield copy.record_file.parent, record.stored_form()

@@ -17,7 +17,7 @@ class Order:
         makers: the name of the kind, and the outputs, of each job that makes an input.
         settings_count: False if the user has asked to compare only files.
         forced_by: a name of the run if the user has forced the job; otherwise empty.
-        stored: for folders of the run, the folder that has the same paths in a stored run.
+        stored: the folder and the places of each copy in a stored run that the job may take.
     """
 
     inputs: dict[str, str | None] = field(default_factory=dict)
@@ -26,7 +26,7 @@ class Order:
     makers: list[tuple[str, Files]] = field(default_factory=list)
     settings_count: bool = True
     forced_by: str = ""
-    stored: dict[str, str] = field(default_factory=dict)
+    stored: list[tuple[str, dict[str, str]]] = field(default_factory=list)
 
 
 def give_order(result: str, order: Order) -> None:

@@ -1,12 +1,12 @@
 """The scheduler's side of a fingerprint: which jobs run, and the care of their results before and after."""
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from pathlib import Path
 from uuid import uuid4
 
 from supcore._store.changes import Change
-from supcore._store.copies import Copy, Replaced, in_stored_run
+from supcore._store.copies import Copy, CopyError, Replaced, StoredRuns, in_stored_runs
 from supcore._store.judge import Judge, Mode
 from supcore._store.order import Order, give_order, receipt_of
 from supcore._store.record import hashes_by_path
@@ -22,16 +22,14 @@ class Run:
         mode: of this call.
         warn: prints a line.
         settings_count: False if the user has asked to compare only files.
-        stored: for folders of this run, the folder that has the same paths in a stored run. It is never written.
+        stored: for folders of this run, the folders that have the same paths in stored runs. They are never written.
 
     Attributes:
         steps: by the path of each output.
         unfinished: the steps whose jobs are still to run.
     """
 
-    def __init__(
-        self, mode: Mode, warn: Callable[[str], None], *, settings_count: bool, stored: Mapping[str, Path]
-    ) -> None:
+    def __init__(self, mode: Mode, warn: Callable[[str], None], *, settings_count: bool, stored: StoredRuns) -> None:
         self.judge = Judge(mode, warn, settings_count=settings_count)
         self.steps: dict[str, Step] = {}
         self.unfinished: set[Step] = set()
@@ -45,15 +43,21 @@ class Run:
     def add(self, job: Job, result: Result) -> Step:
         """Add a job, after the jobs that make its inputs."""
         result.declare(self.judge.contents)
-        step = Step(job, result, self.steps, in_stored_run(result, self._stored))
+        step = Step(job, result, self.steps, in_stored_runs(result, self._stored))
         self.steps |= dict.fromkeys(job.outputs, step)
         return step
 
     def decide(self, new_steps: Iterable[Step], others: Iterable[Job]) -> None:
-        """Judge new steps in their order, and find the ``unfinished`` ones, given the other jobs that will run."""
+        """Judge new steps in their order, and find the ``unfinished`` ones, given the other jobs that will run.
+
+        Raises:
+            CopyError: a current copy cannot be put in place.
+        """
         for step in new_steps:
             try:
                 self.judge.judge(step)
+            except CopyError:
+                raise
             except Exception as error:  # of a user's code, say, or of a damaged record
                 step.changes = [Change(f"cannot be judged before its job ({error})")]
         self.unfinished = steps_to_run(self.steps, others)
@@ -96,7 +100,7 @@ class Run:
             makers=[(maker.result.kind.name, maker.result.outputs) for maker in dict.fromkeys(step.makers.values())],
             settings_count=self.judge.settings_count,
             forced_by=self._name if step.is_asked_for else "",
-            stored={own: str(folder) for own, folder in self._stored.items()},
+            stored=[(str(copy.folder), dict(copy.places)) for copy in step.stored],
         )
         give_order(result.name, order)
 

@@ -60,6 +60,9 @@ def duplicate(source: Path, target: Path, *, may_link: bool = True) -> None:
     if may_link:
         with suppress(OSError):  # another file system, or one without hard links
             os.link(source.resolve(), unfinished)
-    if not unfinished.exists():
-        shutil.copyfile(source, unfinished)
-    unfinished.replace(target)
+    try:
+        if not unfinished.exists():
+            shutil.copyfile(source, unfinished)
+        unfinished.replace(target)
+    finally:
+        unfinished.unlink(missing_ok=True)  # a part of the file, after a full disk

@@ -4,6 +4,7 @@ import os
 from collections.abc import Iterable, Mapping
 from functools import cached_property
 from itertools import chain
+from pathlib import Path
 from typing import Protocol
 
 from supcore._store.changes import Change
@@ -11,6 +12,9 @@ from supcore._store.contents import Contents, digest_of
 from supcore._store.copies import Copy
 from supcore._store.record import Record, hashes_by_path
 from supcore._store.result import UNLISTED, Result
+
+# Among the origins in a record, the name of the hash that a setting has of a user's files.
+SETTING = "<setting>"
 
 
 class Job(Protocol):
@@ -46,7 +50,7 @@ class Step:
         job: as the scheduler has it.
         result: what it makes.
         steps: the earlier steps, by the paths of their outputs.
-        stored: its copy in a stored run.
+        stored: its copies in stored runs, in order of precedence.
 
     Attributes:
         makers: the steps that make the inputs of its fingerprint, by the paths of these.
@@ -55,11 +59,14 @@ class Step:
         present: what it would be made from today.
         recorded: what it was made from; None if nothing of it is there.
         changes: why it is stale.
+        contradictions: for each stored copy that the user's own records rule out, the reason. Such a copy is no longer
+            in ``stored``.
+        taken: the foreign copy that has taken its place, or would.
         is_certain: whether no job of this run will change what its outputs contain.
         recipe: a hash of its settings, and of those of all steps before it.
     """
 
-    def __init__(self, job: Job, result: Result, steps: Mapping[str, "Step"], stored: Copy | None) -> None:
+    def __init__(self, job: Job, result: Result, steps: Mapping[str, "Step"], stored: list[Copy]) -> None:
         self.job = job
         self.result = result
         self.stored = stored
@@ -75,6 +82,8 @@ class Step:
         self.present = Record({}, {})
         self.recorded: Record | None = None
         self.changes: list[Change] = []
+        self.contradictions: dict[Path, Change] = {}
+        self.taken: Copy | None = None
         self.is_certain = False
         self.recipe = ""
 
@@ -93,7 +102,7 @@ class Step:
     @cached_property
     def is_new(self) -> bool:
         """Whether nothing of it is there or stored, nor of any result that follows from it."""
-        is_nowhere = self.absent.issuperset(self.job.outputs) and self.stored is None
+        is_nowhere = self.absent.issuperset(self.job.outputs) and not self.stored
         return is_nowhere and all(user.is_new for user in self.users)
 
     @property
@@ -153,7 +162,7 @@ class Step:
         files: dict[str, str] = {}
         for record in filter(None, (self.recorded, self.present)):
             hashes = hashes_by_path(self.result.inputs, record.inputs) | record.opened
-            hashes["<setting>"] = record.settings.get(self.result.hashed_setting)
+            hashes[SETTING] = record.settings.get(self.result.hashed_setting)
             files |= {name: digest for name, digest in hashes.items() if digest and name not in self.makers}
         return files
 
@@ -161,7 +170,7 @@ class Step:
         """Whether a later result says that this one was made with today's settings and files."""
         for step in self._ancestors:
             for name, digest in record.origins.get(step.recipe, {}).items():
-                if name == "<setting>":
+                if name == SETTING:
                     now = step._users_files().get(name)
                 else:
                     now = contents.of(step.result.kind.opened_path(step.result, name))

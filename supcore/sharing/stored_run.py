@@ -5,8 +5,10 @@ They are a results folder without images, weights and predictions. Their records
 
 import hashlib
 import json
+import os
 import re
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -89,9 +91,25 @@ def _is_record(path: Path) -> bool:
     return path.suffix == ".json" and path.name != "row.json"
 
 
+def _opened_files(record: str) -> list[str]:
+    """The absolute paths of the files that a user's code has read."""
+    with suppress(ValueError, LookupError, TypeError):
+        return [path for path in json.loads(record)["fingerprint"]["opened"] if Path(path).is_absolute()]
+    return []
+
+
+def _relative(path: Path) -> str:
+    """A path that still leads to a file outside the project, so that a later run notices a change of that file."""
+    if path.is_relative_to(Path.home()) and not Path.cwd().is_relative_to(Path.home()):
+        return f"~/{path.relative_to(Path.home())}"  # without the user's name
+    return os.path.relpath(path)
+
+
 def _portable(file: Path, replacements: Mapping[str, str]) -> str:
     """The text of a file without absolute paths. Of one outside the known folders, only the name is left."""
     text = file.read_bytes().decode()
+    for path in _opened_files(text) if _is_record(file) else ():
+        text = text.replace(json.dumps(path), json.dumps(_relative(Path(path))))
     for old, new in replacements.items():
         text = re.sub(rf"(?<![\w./-]){re.escape(old)}", new, text)
     return re.sub(r'(?<=[",\n])/[^",\n]*/', "", text)

@@ -61,6 +61,7 @@ class ErrorsBySup(StereoKind):
         """
         own: dict[str, Cell] = {}
         stored: dict[str, Cell] = {}
+        cells_of_stored: dict[Path, dict[str, Cell]] = {}
         tables = {}
         opened = self.opened(result)
         for copy in reversed(copies):
@@ -68,6 +69,7 @@ class ErrorsBySup(StereoKind):
             if record is not None:
                 cells = cells_in(copy.places[result.name], record.stored_form())
                 (stored if copy.is_foreign else own).update(cells)
+                cells_of_stored[copy.folder] = cells
                 tables.update(dict.fromkeys(cells, copy))
                 opened = opened or record.opened
         present = replace(present, opened=opened)
@@ -79,8 +81,11 @@ class ErrorsBySup(StereoKind):
             cell = read_cell(Path(result.places["kept"], name)) or own.get(name) or stored.get(name)
             if cell is not None:
                 found[name] = cell.of_dataset(dataset)
-        if all(found[name] == stored[name].of_dataset(dataset) for name in found.keys() & stored.keys()):
-            yield from (copy for copy in copies if copy.is_foreign)
+        for copy in copies:
+            cells = cells_of_stored.get(copy.folder, {})
+            shared = found.keys() & cells.keys()
+            if copy.is_foreign and all(found[name] == cells[name].of_dataset(dataset) for name in shared):
+                yield copy
 
         knows_inputs = None not in chain(*present.inputs.values())
         model = next((tables[name] for name in names if name in tables), None)

@@ -57,7 +57,7 @@ class StereoKind(Kind):
         for beginning, folder in _code_folders(result):
             if name.startswith(beginning):
                 return os.path.relpath(folder / name.removeprefix(beginning))
-        return name
+        return os.path.expanduser(name)  # noqa: PTH111, a stored run writes the home folder as ~
 
     def reworded(self, result: Result, change: Change) -> Change:
         if not change.setting.endswith(".code"):

@@ -15,6 +15,8 @@ from supcore.errors import SupError
 from supcore.workflow.fingerprints.kinds import _result_of
 from supcore.workflow.snakemake_internals import LOGGER, Invocation, PlannedJob, refusal
 
+_MOST_NAMED = 4  # differences of one rule in a warning
+
 
 class Planner:
     """Judges the results on disk once Snakemake has its graph, and looks after them while it runs.
@@ -23,15 +25,21 @@ class Planner:
         call: this call of Snakemake.
         rules: is not used.
         prepare: is called once, before the first result is judged.
-        stored: for folders of this run, the folder that has the same paths in a stored run.
+        stored: for folders of this run, the folder that has the same paths in a stored run, or several such folders in
+            order of precedence.
     """
 
     def __init__(
-        self, call: Invocation, rules: Any, prepare: Callable[[], None], stored: Mapping[str, Path] | None = None
+        self,
+        call: Invocation,
+        rules: Any,
+        prepare: Callable[[], None],
+        stored: Mapping[str, Path | Sequence[Path]] | None = None,
     ) -> None:
         self._call = call
         self._prepare = [prepare]
-        self._run = Run(call, LOGGER.warning, settings_count=not call.options.ignores_settings, stored=stored or {})
+        runs = {own: [folders] if isinstance(folders, Path) else folders for own, folders in (stored or {}).items()}
+        self._run = Run(call, LOGGER.warning, settings_count=not call.options.ignores_settings, stored=runs)
         call.around_each_job(self._with_step(self._run.start), self._with_step(self._run.restore))
         call.after_each_job(self._with_step(self._finish))
 
@@ -60,8 +68,11 @@ class Planner:
         if self._call.options.deletes_outputs:
             while new_steps:
                 run.forget(new_steps.pop(0))
-        run.decide(new_steps, others)
-        self._tell_of_taken([step for step in new_steps if step in run.judge.taken])
+        try:
+            run.decide(new_steps, others)
+        except SupError as error:
+            raise refusal(error) from None
+        self._tell_of_taken(new_steps)
 
         decisions = {}
         for job in jobs:
@@ -72,7 +83,7 @@ class Planner:
         return decisions
 
     def _tell_of_taken(self, steps: Sequence[Step]) -> None:
-        folders = [step.stored.folder for step in steps if step.stored]
+        folders = [_stored_folder(step) for step in steps if step.taken and step.stored]
         for folder, count in Counter(folders).items():
             verb = "Taken" if self._call.makes_results else "A run would take"
             LOGGER.info(f"{verb} from {folder}: {count} {'result' if count == 1 else 'results'}")
@@ -95,6 +106,30 @@ class Planner:
             else:
                 reasons[job] = ("is made of results that may change", [])
         return reasons
+
+    def _unused_stored(self, jobs: Sequence[PlannedJob]) -> list[str]:
+        """A warning for each stored run that has results of these jobs, with the settings and inputs that differ."""
+        words: dict[Path, dict[str, list[str]]] = {}
+        for job in jobs:
+            step = self._step(job)
+            if step is None or step.is_asked_for or step.result.kind.is_quick:
+                continue
+            for folder, changes in self._run.judge.why_not_stored(step).items():
+                # A table of errors with other perturbations still provides those that it has.
+                if any(each.setting == "perturbations" for each in changes):
+                    changes = [each for each in changes if each.setting != "perturbations" and "sups" not in each.words]
+                if changes:
+                    words.setdefault(folder, {}).setdefault(job.rule_name, []).extend(each.words for each in changes)
+
+        warnings = []
+        for folder, by_rule in words.items():
+            lines = [f"Warning: results in {folder} are not used, nor any that follow from them, because these differ:"]
+            for rule, texts in by_rule.items():
+                distinct = list(dict.fromkeys(texts))
+                more = f", and {len(distinct) - _MOST_NAMED} more" if len(distinct) > _MOST_NAMED else ""
+                lines.append(f"  {rule}: {', '.join(distinct[:_MOST_NAMED])}{more}")
+            warnings.append("\n".join(lines))
+        return warnings
 
     def working(self, jobs: Sequence[PlannedJob]) -> list[PlannedJob]:
         """The planned jobs that may compute something, which are all of them."""
@@ -141,3 +176,8 @@ class Planner:
     def _finish(self, step: Step) -> None:
         if not self._call.only_submits:
             self._run.finish(step)
+
+
+def _stored_folder(step: Step) -> Path:
+    """The stored run that a result was taken from. A table of errors that was joined counts for the first one."""
+    return next((copy for copy in step.stored if copy == step.taken), step.stored[0]).folder

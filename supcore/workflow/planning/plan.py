@@ -5,6 +5,7 @@ the order of the configuration: data sets, networks and their weights, SUPs, eva
 :mod:`supcore.workflow.config.configuration` makes a plan from a YAML configuration.
 """
 
+import os
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
@@ -17,7 +18,7 @@ from supcore.download.datasets import OPEN_DATASETS, dataset_folder, is_unpacked
 from supcore.download.registry import Checkpoint, HubSource, Registry, WeightsEntry
 from supcore.earlier.adapters import earlier_members, renamed_arguments
 from supcore.errors import SupError
-from supcore.files.package_files import resolve_path
+from supcore.files.package_files import SHIPPED, resolve_path
 from supcore.networks._spec.architecture import Architecture
 from supcore.networks._spec.resolution import resolve
 from supcore.networks._spec.weights import Releases, configured_weights
@@ -135,9 +136,8 @@ class Plan:
         start = self.start(network, weights)
         saved = {}
         if "bundled" in weights_entry:
-            record = f"{self._shared}/weights/{network}/{weights}.json"
-            if self.stored_run and not Path(record).exists():
-                record = f"{self.stored_run}/weights/{network}/{weights}.json"
+            records = [f"{folder}/weights/{network}/{weights}.json" for folder in (self._shared, *self._stored_runs)]
+            record = next(filter(os.path.exists, records), records[0])
             saved = _saved_options(self.architecture(network), weights_entry["bundled"], record)
         spec = resolve(
             self._architecture(network),
@@ -219,8 +219,17 @@ class Plan:
         return resolve_path(Path("reference_results", experiment, "run")) if experiment else None
 
     def is_stored(self, pattern: str) -> bool:
-        """Whether the stored run has a path like this."""
-        return self.stored_run is not None and any(self.stored_run.glob(pattern))
+        """Whether any stored run has a path like this."""
+        return any(any(folder.glob(pattern)) for folder in self._stored_runs)
+
+    @property
+    def _stored_runs(self) -> list[Path]:
+        """The stored runs of the experiment, in order of precedence: the user's, and then the library's."""
+        if self.stored_run is None:
+            return []
+        shipped = SHIPPED / "reference_results" / self.config["experiment"] / "run"
+        is_another = shipped.is_dir() and shipped.resolve() != self.stored_run.resolve()
+        return [self.stored_run, shipped] if is_another else [self.stored_run]
 
     # ---- weights of networks ---------------------------------------------------------------------------------------
 

@@ -7,6 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from supcore.errors import SupError
+from supcore.files import read_json
 from tests.unit.store.toy import TABLE, expected_texts, jobs_of, run
 
 CHOICES = {
@@ -15,6 +17,7 @@ CHOICES = {
     "steps": (1, 2),
     "metric": ("d1", "epe"),
     "seeds": ((0,), (0, 1), (1,)),
+    "device": ("cpu", "cuda"),
 }
 DEFAULTS = {name: values[0] for name, values in CHOICES.items()}
 
@@ -23,15 +26,15 @@ def files_in(folder):
     return {file: (file.read_bytes(), file.stat().st_mtime_ns) for file in Path(folder).rglob("*") if file.is_file()}
 
 
-def store(state):
+def store(state, folder="stored"):
     """Another user stores their run, without the weights."""
     here = Path.cwd()
-    shutil.rmtree("stored", ignore_errors=True)
+    shutil.rmtree(folder, ignore_errors=True)
     (here / "theirs").mkdir()
     os.chdir("theirs")
     run(state)
     os.chdir(here)
-    shutil.copytree("theirs/results", "stored", ignore=shutil.ignore_patterns("weights.txt", "replaced"))
+    shutil.copytree("theirs/results", folder, ignore=shutil.ignore_patterns("weights.txt", "replaced"))
     shutil.rmtree("theirs")
 
 
@@ -52,7 +55,7 @@ class User:
         self.state = self.other_state()
 
     def update_stored(self):
-        store(self.other_state())
+        store(self.other_state(), self.random.choice(["stored", "shipped"]))
 
     def delete(self):
         name = self.any_job()
@@ -81,10 +84,14 @@ class User:
     def finished_work(self):
         """The jobs whose right and whole result is anywhere to be had."""
         texts = set()
-        for file in [*Path("results").rglob("*.txt"), *Path("stored").glob("*.txt")]:
+        for file in [*Path("results").rglob("*.txt"), *Path("stored").glob("*.txt"), *Path("shipped").glob("*.txt")]:
             is_waiting = file.parent.name.startswith(".")  # for a killed job, whose inputs may be gone
-            if file.with_suffix(".json").exists() and not file.with_name(".retired").exists() and not is_waiting:
-                texts.add(file.read_text())
+            record = file.with_suffix(".json")
+            if record.exists() and not file.with_name(".retired").exists() and not is_waiting:
+                # The user's own results belong to one device.
+                device = read_json(record)["fingerprint"]["settings"].get("device", self.state["device"])
+                if device == self.state["device"] or file.parts[0] != "results":
+                    texts.add(file.read_text())
         return {Path(path).stem for path, text in expected_texts(self.state).items() if text in texts}
 
     def play(self):
@@ -121,3 +128,57 @@ def test_a_stored_run_needs_no_absent_file_and_shares_no_file(tmp_path, monkeypa
     assert not Path("results/sup0.txt").samefile("stored/sup0.txt")
     assert run(DEFAULTS | {"metric": "epe"}) == ["weights", "errors0", "table"]
     assert run(DEFAULTS, forced=["sup0"]) == ["sup0", "table"]
+
+
+def delete(*names):
+    for name in names:
+        for file in Path("results").glob(f"{name}.*"):
+            file.unlink()
+
+
+@pytest.mark.parametrize("deleted", [["weights"], ["weights", "sup0"], ["weights", "sup0", "errors0"]])
+def test_a_stored_run_of_other_weights_does_not_stand_in_for_absent_ones(tmp_path, monkeypatch, deleted):
+    monkeypatch.chdir(tmp_path)
+    state = DEFAULTS | {"weights": "b"}
+    run(state)
+    store(DEFAULTS)
+    delete(*deleted)
+    assert run(state, has_weights=False) == []
+    assert Path(TABLE).read_text() == expected_texts(state)[TABLE]
+
+
+def test_a_stored_sup_does_not_replace_the_deleted_one_behind_the_users_errors(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    run(DEFAULTS, rounding="on another processor")
+    table = Path(TABLE).read_text()
+    store(DEFAULTS)
+    delete("sup0")
+    assert (run(DEFAULTS), Path(TABLE).read_text()) == ([], table)
+
+    # A job that needs the SUP computes it again, instead of taking the stored one.
+    assert "sup0" in run(DEFAULTS | {"metric": "epe"}, rounding="on another processor")
+
+
+def test_a_measurement_that_a_stored_result_replaces_comes_back(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    run(DEFAULTS | {"metric": "epe"})
+    store(DEFAULTS)
+    assert run(DEFAULTS) == []
+    assert run(DEFAULTS | {"metric": "epe"}) == ["table"]
+
+
+def test_stored_results_are_valid_on_another_device_and_own_ones_are_not(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    run(DEFAULTS | {"seeds": (0, 1)})
+    store(DEFAULTS, "shipped")
+    assert run(DEFAULTS | {"seeds": (0, 1), "device": "cuda"}) == ["sup1"]
+    shutil.rmtree("shipped")
+    assert run(DEFAULTS | {"seeds": (0, 1), "device": "cuda"}, dry=True) == []
+
+
+def test_a_copy_that_fails_is_an_error_and_no_reason_to_compute(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    store(DEFAULTS)
+    Path("results/.sup0.json.begun").mkdir(parents=True)  # which cannot be deleted as a file
+    with pytest.raises(SupError, match=r"sup0.txt: cannot be taken from stored \(.+\); make room"):
+        run(DEFAULTS)

@@ -55,14 +55,17 @@ class Job:
 
     def text(self, read):
         files = [self.params["places"]["file"]] if self.kind == "converted" else self.inputs
-        return digest_of([self.name, self.params, list(map(read, files))])
+        params = {name: value for name, value in self.params.items() if name != "device"}
+        return digest_of([self.name, params, list(map(read, files))])
 
 
 def jobs_of(state):
     jobs = [Job("converted", "weights", {"places": {"file": "weights.txt"}})]
     for seed in state["seeds"]:
         inputs = {"weights": ["results/weights.txt"], "pairs": ["pairs.txt"]}
-        jobs.append(Job("costly", f"sup{seed}", {"steps": state["steps"]}, inputs))
+        jobs.append(
+            Job("costly", f"sup{seed}", {"steps": state["steps"], "device": state.get("device", "cpu")}, inputs)
+        )
         inputs = {"weights": ["results/weights.txt"], "sup": [f"results/sup{seed}.txt"]}
         jobs.append(Job("errors", f"errors{seed}", {"metric": state["metric"]}, inputs))
     errors = [f"results/errors{seed}.txt" for seed in state["seeds"]]
@@ -77,12 +80,14 @@ def expected_texts(state):
     return texts
 
 
-def run(state, *, forced=(), fails="", power_fails="", dry=False):
+def run(state, *, forced=(), fails="", power_fails="", dry=False, has_weights=True, rounding=""):
     """Make the table in the working directory; returns the names of the jobs that have computed something."""
     Path("weights.txt").write_text(state["weights"])
+    if not has_weights:
+        Path("weights.txt").unlink()
     Path("pairs.txt").write_text(state["pairs"])
     mode = SimpleNamespace(will_only_look=dry, makes_results=not dry, only_touches=False)
-    store = Run(mode, print, settings_count=True, stored={"results": Path("stored")})
+    store = Run(mode, print, settings_count=True, stored={"results": [Path("stored"), Path("shipped")]})
     jobs = jobs_of(state)
     for job in jobs:
         job.is_asked_for = job.name in forced
@@ -107,7 +112,8 @@ def run(state, *, forced=(), fails="", power_fails="", dry=False):
                 write_text(job.result().unfinished_mark, "")
                 break
             with work.unfinished():
-                write_text(job.outputs[0], job.text(lambda path: Path(path).read_text()))
+                text = job.text(lambda path: Path(path).read_text())
+                write_text(job.outputs[0], text if job.kind == "converted" else text + rounding)
                 write_json(job.outputs[1], {"fingerprint": work.fingerprint(), "made": sha256(job.outputs[0])})
             computed.append(job.name)
         store.finish(step)
