@@ -315,7 +315,8 @@ properties:
       second_start:
         description: >-
           also start each SUP from the strongest plain stripes, and let the validation pairs choose the result. This takes
-          up to twice the time of 64 steps. Reported pairs may choose only in mode `as_published`
+          up to twice the time of 64 steps. Outside of mode `as_published`, reported pairs must not choose
+          a new SUP; for finished SUPs, the run only warns
         type: boolean
       snapshots:
         description: >-

@@ -1,7 +1,6 @@
 """Check a configuration beyond its schema: values that contradict each other, or name what is not there."""
 
 import os
-import sys
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
@@ -17,13 +16,11 @@ from supcore.networks._spec.architecture import Architecture
 from supcore.networks.loading.building import check_network_options
 from supcore.networks.registry import NETWORKS
 from supcore.sup_names import check_tile, tile_size
+from supcore.workflow._checks.selection import selection_conflicts
 from supcore.workflow.planning.plan import Plan
 from supcore.workflow.planning.planned_studies import PlannedStudies
 from supcore.workflow.planning.recipes import SECTIONS, WEIGHT_KINDS, lineage, origins
 from supcore.workflow.planning.sources import CONTROLS, GRADIENT_KEYS, Source, source_networks
-
-# The keys of a data set that say which pairs its splits are taken from.
-_PLACE = ("layout", "root", "layout_options", "exclude")
 
 
 def check_plan(plan: Plan) -> None:
@@ -38,8 +35,16 @@ def check_plan(plan: Plan) -> None:
     _check_sups(plan)
     _check_recipes(plan)
     _check_evaluation(plan)
+    _check_selection(plan)
     _check_printed_names(plan)
     _ = PlannedStudies(plan).by_name  # each study checks its own settings when it is made
+
+
+def _check_selection(plan: Plan) -> None:
+    """Refuse to select new SUPs on reported pairs. If finished SUPs may exist, the run decides once it has a plan."""
+    for source, conflict in selection_conflicts(plan).items():
+        if not plan.is_stored(f"sups/{source}") and not os.path.isdir(f"{plan._shared}/sups/{source}"):  # noqa: PTH112
+            raise SupError(conflict.as_error())
 
 
 def _check_printed_names(plan: Plan) -> None:
@@ -231,8 +236,6 @@ def _check_source(plan: Plan, name: str) -> None:
     for size in source.settings["sizes"]:
         check_tile(f"config key {_key_of_sizes(plan, name)}", size, _sides(plan.source_size(name)))
 
-    if source.second_start and plan.config["mode"] != "as_published":
-        _check_choosing_pairs(plan, source)
     if source.stripes:
         _check_stripes(source, plan.own_keys[name], key)
     if source.released is not None:
@@ -252,41 +255,6 @@ def _check_pattern(own_keys: Mapping[str, Any], key: str) -> None:
             raise SupError(f"config key {key}.{name}: a fixed pattern has only sizes and epsilons; leave it out")
     if set(own_keys["pattern"]) not in ({"period"}, {"period", "offset"}, {"rows", "columns", "shift", "phase"}):
         raise SupError(f"config key {key}.pattern: give period and offset, or rows, columns, shift and phase")
-
-
-def _check_choosing_pairs(plan: Plan, source: Source) -> None:
-    """Refuse reported pairs as those that choose between two starts. ``overlap.csv`` also finds copies of them."""
-    datasets = plan.config["datasets"]
-    choosing = source.validation
-    entry = datasets[choosing["dataset"]]
-    for name, evaluation in plan.config["evaluation"]["datasets"].items():
-        if choosing == {"dataset": name, "split": evaluation["split"]}:
-            is_shared = True
-        elif name in plan.datasets_on_disk and all(datasets[name].get(key) == entry.get(key) for key in _PLACE):
-            is_shared = _share_frames(entry["splits"][choosing["split"]], datasets[name]["splits"][evaluation["split"]])
-        else:
-            is_shared = False
-        if is_shared:
-            own = f".sources.{source.name}" if "validation" in plan.own_keys[source.name] else ""
-            raise SupError(
-                f"config key sups{own}.validation: with second_start these pairs choose the SUP, but "
-                f"{name}/{evaluation['split']} reports on them; name other pairs, such as some of the training pairs"
-            )
-
-
-def _share_frames(first: str | Sequence[str], second: str | Sequence[str]) -> bool:
-    """Whether two splits of one folder surely overlap. Each is a slice such as ``:160``, or a list of names."""
-    if ":" in (first, second):
-        return True
-    if isinstance(first, str) and isinstance(second, str):
-        frames = []
-        for text in (first, second):
-            start, stop = (int(end) if end else None for end in text.split(":"))
-            frames.append(range(sys.maxsize)[start:stop])  # the number of pairs is not known here
-        return max(frames[0].start, frames[1].start) < min(frames[0].stop, frames[1].stop)
-    if isinstance(first, str) or isinstance(second, str):
-        return False
-    return not set(first).isdisjoint(second)
 
 
 def _key_of_sizes(plan: Plan, source: str) -> str:

@@ -49,6 +49,7 @@ class Fetching:
         self._results = call.place("<results>")
         self._shared = call.place("<shared>")
         self._missing = missing_files(plan)
+        self._warned = ""
 
     def warn_of_missing_files(self) -> None:
         """Name the data sets and weights of the configuration that are not there, whether or not a job needs them."""
@@ -57,30 +58,45 @@ class Fetching:
         stored = {f"datasets.{name}.root" for name in datasets if self._plan.is_stored(f"manifests/{name}")}
         missing = {key: path for key, path in self._missing.items() if key not in stored}
         if missing:
-            LOGGER.warning(f"Warning: {_not_found(missing)}")
+            self._warned = _not_found(missing)
+            LOGGER.warning(f"Warning: {self._warned}")
 
-    def refuse_missing_files(self, jobs: Sequence[PlannedJob]) -> None:
-        """Stop if one of the jobs reads a data set or weights that are not there."""
+    def unreadable_files(self, jobs: Sequence[PlannedJob]) -> str | None:
+        """A message about the datasets and weights that the jobs read, but that are not there; None if all are."""
         keys = {_KEYS.get(kind_of(job), "").format_map(job.wildcards) for job in jobs}
         needed = {key: path for key, path in self._missing.items() if key in keys}
-        if needed:
-            raise refusal(_not_found(needed))
+        return _not_found(needed) if needed else None
 
-    def refuse_missing_frames(self, jobs: Sequence[PlannedJob]) -> None:
-        """Stop if a data set lacks pairs of a split. Its own job might start hours later."""
-        if self._call.keeps_going:
-            return
+    def missing_frames(self, jobs: Sequence[PlannedJob], *, of_fetched: bool) -> list[str]:
+        """A message for each dataset that lacks pairs of a split. Its own job might start hours later.
+
+        Args:
+            jobs: the planned jobs.
+            of_fetched: whether to check the datasets that the run downloads, or those that the user provides.
+        """
+        problems: dict[str, str] = {}
         for job in jobs:
-            if kind_of(job) != "listed pairs":
+            dataset = job.wildcards.get("dataset", "")
+            if kind_of(job) != "listed pairs" or (dataset in self._plan.fetched_datasets) != of_fetched:
                 continue
-            dataset = job.wildcards["dataset"]
             entry = self._plan.dataset_entry(dataset)
-            if class_maps_lie_in(self._class_maps, entry):  # which a job has yet to unpack
+            is_reported = dataset in problems or f"datasets.{dataset}.root" in self._missing
+            if is_reported or class_maps_lie_in(self._class_maps, entry):  # which a job has yet to unpack
                 continue
             try:
                 listed_pairs(entry, job.wildcards["split"], self._plan.layout_options(dataset))
             except SupError as error:
-                raise refusal(error) from None
+                problems[dataset] = str(error)
+        return list(problems.values())
+
+    def warn_of_needed_files(self, jobs: Sequence[PlannedJob]) -> None:
+        """In a dry run, name the problems with datasets and weights that would stop a real run."""
+        problems = self.missing_frames(jobs, of_fetched=False)
+        unreadable = self.unreadable_files(jobs)
+        if unreadable and unreadable != self._warned:
+            problems.insert(0, unreadable)
+        for problem in problems:
+            LOGGER.warning(f"Warning: a real run would stop: {problem}")
 
     def fetch_released_files(self, jobs: Sequence[PlannedJob]) -> None:
         """Download what the jobs need, and name everything that cannot be had.

@@ -32,6 +32,8 @@ def _maker(plan: Plan, sup: Row) -> str:
     source = plan.source(sup["source"])
     if source.released:
         return f"released by {source.released}"
+    if source.pattern:
+        return "a fixed pattern"
     if source.stripes:
         return f"{source.stripes} predictions of stripes"
     options = source.options(float(sup["epsilon"]))

@@ -12,6 +12,7 @@ from supcore.earlier.replaced_sups import keep_replaced_benchmark, keep_replaced
 from supcore.earlier.results import unfinished_work
 from supcore.errors import SupError
 from supcore.networks._spec.resolution import configured_spec, examined
+from supcore.workflow._checks.selection import selection_conflicts
 from supcore.workflow._kinds.cells import FORGOTTEN
 from supcore.workflow.fingerprints.planner import Planner
 from supcore.workflow.jobs.gpu_slots import count_gpus, has_gpu
@@ -59,6 +60,8 @@ class Preparation:
         """What every call does before its first result is judged."""
         self._fetching.warn_of_missing_files()
         self._warn_of_missing_options()
+        for warning in dict.fromkeys(each.as_warning() for each in selection_conflicts(self._plan).values()):
+            LOGGER.warning(f"Warning: {warning}")
         for unfinished in unfinished_work(self._shared):
             LOGGER.warning(
                 f"{unfinished}: belongs to an earlier release; its job begins anew, and you can delete the file"
@@ -73,6 +76,9 @@ class Preparation:
         """Say what has changed, and which finished work is made again."""
         jobs = self._call.jobs()
         self._tell_of_changes(jobs)
+        for warning in self._planner._unused_stored(jobs):
+            LOGGER.warning(warning)
+        self._check_selection(jobs)
         try:
             self._keep_earlier_results()
             self._planner.protect(jobs)
@@ -91,17 +97,35 @@ class Preparation:
         if self._call.makes_results:
             self._console.begin()
         else:
+            self._fetching.warn_of_needed_files(jobs)
             self._tell_of_duration(jobs)
 
     def before_jobs(self) -> None:
         """Stop a run that cannot finish before its first job, and fetch what its jobs need."""
         jobs = self._call.jobs()
-        self._fetching.refuse_missing_files(jobs)
+        unreadable = self._fetching.unreadable_files(jobs)
+        if unreadable:
+            raise refusal(unreadable)
         self._tell_of_idle_gpus()
         if not self._call.only_touches:
+            self._refuse_missing_frames(jobs, of_fetched=False)
             self._fetching.fetch_released_files(jobs)
-            self._fetching.refuse_missing_frames(jobs)
+            self._refuse_missing_frames(jobs, of_fetched=True)
             self._tell_of_duration(jobs)
+
+    def _refuse_missing_frames(self, jobs: Sequence[PlannedJob], *, of_fetched: bool) -> None:
+        """Stop if a dataset lacks pairs. A run that keeps going only warns."""
+        for problem in self._fetching.missing_frames(jobs, of_fetched=of_fetched):
+            if not self._call.keeps_going:
+                raise refusal(problem)
+            LOGGER.warning(f"Warning: jobs will fail: {problem}")
+
+    def _check_selection(self, jobs: Sequence[PlannedJob]) -> None:
+        """Stop if a SUP would be selected on reported pairs."""
+        optimized = {job.wildcards["source"] for job in jobs if kind_of(job) == "optimized SUP"}
+        for source, problem in selection_conflicts(self._plan).items():
+            if source in optimized:
+                raise refusal(problem.as_error())
 
     # ---- files that are no outputs ----
 

@@ -1,0 +1,78 @@
+"""Find the sources whose SUPs are selected on reported pairs. ``overlap.csv`` also finds copies of such pairs."""
+
+import sys
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from supcore.workflow.planning.plan import Plan
+
+# The keys of a dataset that determine which pairs its splits are taken from.
+_PLACE = ("layout", "root", "layout_options", "exclude")
+
+
+@dataclass(frozen=True)
+class Conflict:
+    """Validation pairs that choose between two starts, and that are also reported.
+
+    Attributes:
+        key: the configuration key that names the validation pairs.
+        reported: the dataset and the split that include them.
+    """
+
+    key: str
+    reported: str
+
+    def as_error(self) -> str:
+        """The message for SUPs that have yet to be optimized."""
+        return (
+            f"config key {self.key}: with second_start these pairs choose the SUP, but {self.reported} reports on "
+            "them; name other pairs, such as some of the training pairs"
+        )
+
+    def as_warning(self) -> str:
+        """The message for finished SUPs."""
+        return (
+            f"{self.reported} includes pairs of {self.key}, on which the SUPs are selected, so errors under attack may "
+            "be slightly too high; overlap.csv lists these pairs"
+        )
+
+
+def selection_conflicts(plan: Plan) -> dict[str, Conflict]:
+    """The conflict of each source that has one. Mode ``as_published`` allows them, since the paper's code does."""
+    conflicts: dict[str, Conflict] = {}
+    if plan.config["mode"] == "as_published":
+        return conflicts
+    for name in plan.sources:
+        reported = _reporting_split(plan, **plan.source(name).validation) if plan.source(name).second_start else None
+        if reported:
+            own = f".sources.{name}" if "validation" in plan.own_keys[name] else ""
+            conflicts[name] = Conflict(f"sups{own}.validation", reported)
+    return conflicts
+
+
+def _reporting_split(plan: Plan, dataset: str, split: str) -> str | None:
+    """The first evaluated split that certainly has pairs of this split, as ``dataset/split``."""
+    datasets = plan.config["datasets"]
+    entry = datasets[dataset]
+    for name, evaluation in plan.config["evaluation"]["datasets"].items():
+        is_same_split = (name, evaluation["split"]) == (dataset, split)
+        is_same_place = name in plan.datasets_on_disk and all(datasets[name].get(k) == entry.get(k) for k in _PLACE)
+        frames = datasets[name]["splits"][evaluation["split"]]
+        if is_same_split or (is_same_place and _share_frames(entry["splits"][split], frames)):
+            return f"{name}/{evaluation['split']}"
+    return None
+
+
+def _share_frames(first: str | Sequence[str], second: str | Sequence[str]) -> bool:
+    """Whether two splits of one folder surely overlap. Each is a slice such as ``:160``, or a list of names."""
+    if ":" in (first, second):
+        return True
+    if isinstance(first, str) and isinstance(second, str):
+        frames = []
+        for text in (first, second):
+            start, stop = (int(end) if end else None for end in text.split(":"))
+            frames.append(range(sys.maxsize)[start:stop])  # the number of pairs is not known here
+        return max(frames[0].start, frames[1].start) < min(frames[0].stop, frames[1].stop)
+    if isinstance(first, str) or isinstance(second, str):
+        return False
+    return not set(first).isdisjoint(second)
