@@ -42,8 +42,8 @@ def overridden_settings(plan: Plan, files: Sequence[str | Path], typed: Mapping[
 
     # For each key, the position of the last file that sets it.
     origins: dict[Keys, int] = {}
-    for position, content in enumerate([*contents, typed]):
-        origins |= dict.fromkeys(_keys_in(content), position)
+    for index, content in enumerate([*contents, typed]):
+        origins |= dict.fromkeys(_keys_in(content), index)
 
     warnings = []
     for key, overriding, extent in _overrides(plan):
