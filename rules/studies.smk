@@ -321,13 +321,6 @@ rule published_figures:
         "../workflow_scripts/published_figures.py"
 
 
-def sups_of_curves(wildcards):
-    """The SUP next to each history of an optimization. Its header says which step was kept."""
-    if wildcards.curves != "sup_curves":
-        return []
-    return files(SUP, [PLAN.strongest_sup(name) for (name,) in HISTORIES["sup_curves"]])
-
-
 # The curves of optimizing the strongest SUPs, and of training networks.
 rule training_curves:
     input:

@@ -1,8 +1,10 @@
 """Predict every pair of a data set once, without perturbation, and measure the errors."""
 
 from pathlib import Path
+from typing import cast
 
 from supcore.checking.doubts import noting_doubts
+from supcore.data.dataset import StereoDataset
 from supcore.evaluation.columns import CLEAN
 from supcore.evaluation.conditions import Condition
 from supcore.evaluation.disparity_range import check_range
@@ -38,4 +40,5 @@ with job(snakemake) as running:
     write_text(snakemake.output.text, validation_block(records, None))
 
     # Their means for the console, next to the published ones.
-    running._report_clean_errors(snakemake, records, [pair.left for pair in target.pairs.samples])
+    samples = cast(StereoDataset, target.pairs).samples
+    running._report_clean_errors(snakemake, records, [sample.left for sample in samples])
