@@ -143,7 +143,7 @@ def test_settings_can_be_ignored_for_one_run_or_touched_for_good(project):
     assert "Nothing to be done" in project.make(TABLE, "--rerun-triggers", "mtime", "input")
     project.make(TABLE, "--touch")
     assert json.loads(project.read(RECORD))["fingerprint"]["touched"]
-    assert b"touched" not in project.read("results/tables/transfer.json")
+    assert b"touched" not in project.read("results/evaluations/mine/own/mine/perturbed.json")
     assert (project.plan(TABLE).rules, project.read(SUP)) == ({}, before)
     project.change(steps=3)
     assert project.plan(SUP).rules == {"train_sup": 1}
