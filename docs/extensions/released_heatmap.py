@@ -26,6 +26,13 @@ def draw(folder: str, dataset: str, picture: str, left_out: tuple[str, ...] = ()
     save_figure(transfer_heatmap(table), [REPOSITORY / "docs/images" / picture])
 
 
+def draw_compare() -> None:
+    """Draw the error against epsilon of the experiment ``compare``, as its rule does."""
+    print_run(plan_of(*RUNS["compare"]).names)
+    curves = error_against_epsilon(read_table(STORED / "compare/transfer.csv"), "kitti2015")
+    save_figure(curves, [REPOSITORY / "docs/images/compare_transfer.png"])
+
+
 def draw_distilled() -> None:
     """Draw the students' table beside the paper's, as the rule ``paper_figures`` does."""
     plan = plan_of(*RUNS["distilled"])
@@ -49,6 +56,7 @@ def draw_study(folder: str, name: str) -> None:
 if __name__ == "__main__":
     curves = error_against_epsilon(read_table(STORED / "paper_psmnet/transfer.csv"), "kitti2015")
     save_figure(curves, [REPOSITORY / "docs/images/paper_psmnet.png"])
+    draw_compare()
     draw_distilled()
     STYLE["savefig.dpi"] = 150
     draw_study("distilled", "features")

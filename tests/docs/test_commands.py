@@ -60,6 +60,7 @@ def dry_run(tmp_path_factory):
     for block in blocks("yaml"):
         if name := re.match(r"# (\w+\.yaml)", block.code):
             (folder / name[1]).write_text(block.code)
+    shutil.copy(REPOSITORY / "examples/compare.yaml", folder)  # as `supcore init compare` writes it
 
     def dry_run(*arguments):
         # Ours first: a command may end with "--" and its targets.

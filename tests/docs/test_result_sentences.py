@@ -112,7 +112,14 @@ def test_every_experiment_makes_files_that_are_stored():
     assert elsewhere == {"released/transfer", "sensor/waves", "distillation", "released_finetuning"}
 
 
-OTHER_RESULTS = {"paper_psmnet", "paper_psmnet_longer", "released_eth3d", "claims/step_rule", "claims/defense"}
+OTHER_RESULTS = {
+    "compare",
+    "paper_psmnet",
+    "paper_psmnet_longer",
+    "released_eth3d",
+    "claims/step_rule",
+    "claims/defense",
+}
 
 
 @pytest.mark.parametrize("folder", sorted(OTHER_RESULTS.union(*claim_table.EVIDENCE.values())))
