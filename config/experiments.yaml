@@ -11,7 +11,7 @@
 compare:
   about: The paper's table on four pretrained networks, made by the template of `supcore init compare`
   data: KITTI 2015
-  time: 3 to 4 hours
+  time: 3 hours
   files: [../examples/compare.yaml, overlays/compare/measured.yaml]
   makes: [tables/transfer.csv, tables/image_errors.csv, tables/overlap.csv, index.html]
 
