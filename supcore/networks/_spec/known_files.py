@@ -75,7 +75,7 @@ def recognize(
 
 
 def recognize_onnx(path: Path, registry: "Registry") -> KnownFile | None:
-    """Find the release for which the library wrote an ONNX file; None for any other file."""
+    """Identify the pretrained weights from which supcore generated this ONNX file, or return None."""
     for network, entries in registry.weights.items():
         architecture = Architecture(network)
         for name, entry in entries.items():

@@ -193,7 +193,7 @@ def _with_saved_options(spec: NetworkSpec, path: Path) -> tuple[NetworkSpec, Opt
 
 
 def _with_known_file(spec: NetworkSpec, path: Path, known: KnownFile | None) -> NetworkSpec:
-    """Apply the options of a release to the file that supcore wrote for it, and warn of them for any other copy."""
+    """Apply the registered options of pretrained weights if supcore generated the file; otherwise only warn."""
     if known is None:
         return spec
     if known.is_unpacked and not spec.is_planned:

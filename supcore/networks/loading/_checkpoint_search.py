@@ -142,7 +142,8 @@ def _module_attributes(value: Any) -> dict[str, Any] | None:
         inner = parts[0][0]
         parts = inner.contents[-3:] if is_placeholder(inner) else [inner]
     for part in parts:
-        attributes = part[0] if isinstance(part, tuple) and part else part  # a pair, if the class has slots
+        # For a class with __slots__, pickle stores the state as (attributes, slot values).
+        attributes = part[0] if isinstance(part, tuple) and part else part
         if isinstance(attributes, dict) and all(isinstance(attributes.get(name), dict) for name in _MODULE_PARTS):
             return attributes
     return None

@@ -15,7 +15,7 @@ from supcore.errors import SupError, sanitized
 
 # Packed and quantized types are missing here, because PyTorch cannot convert them.
 _NUMBER_TYPES = ("float64", "float32", "float16", "bfloat16", "float8_", "complex", "bool")
-_INTEGER_TYPES = {f"{sign}int{bits}" for sign in ("", "u") for bits in (8, 16, 32, 64)}
+_INTEGER_TYPES = {"int8", "int16", "int32", "int64", "uint8", "uint16", "uint32", "uint64"}
 _PLAIN_TYPES = (type(None), int, float, complex, str, bytes, bytearray, np.generic, torch.dtype, torch.device)
 _LAZY_TYPES = (torch.nn.UninitializedParameter, torch.nn.UninitializedBuffer)
 _MOST_PLAIN_PARTS = 250_000  # in all entries of a state dict that are not tensors
