@@ -10,20 +10,20 @@ properties:
   mode:
     description: >-
       `as_published` reproduces the behavior of the paper's code, including its known mistakes. `corrected` fixes these
-      mistakes, which concern the network options of each checkpoint (see `weights.yaml`), the options of some dataset
-      layouts, and the selection of SUPs and fine-tuned weights (see `sups.selection`). The mode is recorded with every
-      result.
+      mistakes. The mode affects the network options of some pretrained weights (see `corrected` in `weights.yaml`), how
+      FlyingThings3D ground truth is read (layout option `saturated`), and which step of a SUP optimization or
+      fine-tuning is kept (see `sups.selection`). The mode is recorded with every result.
     enum: [as_published, corrected]
   benchmark:
     description: >-
-      Name and version of the benchmark for which a leaderboard is written. Leaderboards with the same value can be
-      merged. With the value that `config/benchmark.yaml` sets, the leaderboard contains the rows that `supcore
-      benchmark` computes. With any other value, the leaderboard is derived from the transfer table.
+      Name and version of the benchmark for which a leaderboard is written. Only leaderboards with the same value can be
+      merged. With `supcore benchmark 3` or `supcore benchmark 2`, the networks are tested with that version of the
+      protocol of `supcore benchmark`. With any other value, the leaderboard is derived from the transfer table.
     type: string
   seed:
     description: >-
-      Base random seed of the run. The same configuration and seed produce byte-identical results on the same kind of
-      machine.
+      Base random seed of the run. The same configuration and seed produce byte-identical results on the same type of
+      CPU. On a GPU, this requires `deterministic: true`.
     type: integer
     minimum: 0
     default: 0
@@ -35,8 +35,8 @@ properties:
     default: cpu
   threads:
     description: >-
-      Number of CPU threads for each job that runs a network. The thread count affects rounding in the results, so set
-      `--cores` to at least this value.
+      Number of CPU threads for each job that runs a network. Jobs use this number even if `--cores` is lower, because
+      the thread count affects rounding in the results. Set `--cores` to at least this value.
     type: integer
     minimum: 1
     default: 1
@@ -49,8 +49,9 @@ properties:
     default: 0
   scenes:
     description: >-
-      Which example scenes to draw. `all` (the default) draws a scene for every combination of source and dataset.
-      `featured` draws only the scene that is shown on the overview page.
+      Which example figures to draw. Each figure shows the effect of a SUP on two stereo pairs, those with the median
+      and the largest error. `all` (the default) draws one for each dataset and each SUP source that attacks a network.
+      `featured` draws only the one that is shown on the overview page, `index.html`.
     enum: [all, featured]
   despite_doubts:
     description: >-
@@ -59,29 +60,32 @@ properties:
     type: boolean
     default: false
   keep_in_memory:
-    description: If `true`, each training image is decoded once and then kept in memory. Use this for small datasets.
+    description: >-
+      If `true`, each training image is decoded once per job and then kept in memory. Use this for small datasets.
     type: boolean
     default: false
   precision:
     description: >-
       Floating-point precision of convolutions. Disparities are always computed in float32. For the demo's networks,
-      `bfloat16` changes the predicted disparities by 0.01 px on average. `auto` uses bfloat16 for training and SUP
-      optimization if the CPU or GPU has fast bfloat16 support, and always uses float32 for evaluation.
+      `bfloat16` changes the predicted disparities by 0.01 px on average, compared with `float32`. `auto` uses bfloat16
+      for training and SUP optimization if the CPU or GPU has fast bfloat16 support, and always uses float32 for
+      evaluation.
     enum: [float32, bfloat16, auto]
     default: float32
   deterministic:
     description: >-
-      If `true`, repeated runs on a GPU produce byte-identical results, but take up to six times as long. This requires
-      that all operations of the network are deterministic in PyTorch. PSMNet and DeepPruner meet this requirement and
-      AANet does not. Deformable convolutions meet it only if the library's kernels were compiled with `nvcc`. Results
-      on a CPU are always deterministic.
+      If `true`, repeated runs on a GPU produce byte-identical results, but take up to six times as long as with
+      `false`. This requires that all operations of the network are deterministic in PyTorch. PSMNet and DeepPruner meet
+      this requirement and AANet does not. Deformable convolutions meet it only if the library's kernels were compiled
+      with `nvcc`. Results on a CPU are always deterministic.
     type: boolean
     default: false
   image_size:
     description: >-
-      `[height, width]` in pixels to which all images are resized, unless a dataset sets its own `image_size`. Images
-      are resized with a Lanczos filter. Ground truth is resized with nearest-neighbor interpolation, and its
-      disparities are scaled by the ratio of the widths. The paper uses `[256, 640]`.
+      `[height, width]` in pixels to which images are resized for SUP optimization and evaluation, unless a dataset sets
+      its own `image_size` or `fit: crop`. Images are resized with a Lanczos filter. Ground truth is resized with
+      nearest-neighbor interpolation, and its disparities are scaled by the ratio of the widths. The paper uses `[256,
+      640]`.
     $ref: "#/$defs/size"
   weights_registry:
     description: Path of the weights registry, the file that lists the pretrained weights and their download sources.
@@ -89,18 +93,20 @@ properties:
     default: config/weights.yaml
   downloads:
     description: >-
-      Folder for downloaded files. Pretrained weights with a known hash are not downloaded if this folder already
-      contains a copy. The copy can have any file name, and can be in a subfolder or behind a symbolic link.
+      Folder for downloaded files. Pretrained weights are not downloaded if this folder already contains a copy, which
+      can be in a subfolder or behind a symbolic link. If the weights registry lists the file's hash and size, the copy
+      can have any file name.
     $ref: "#/$defs/path"
     default: downloads
   published:
-    description: Folder that contains the numbers published in the paper.
+    description: >-
+      Folder that contains the numbers published in the paper, with which the results are compared.
     $ref: "#/$defs/path"
     default: resources/published
   names:
     description: >-
-      Display names of networks, SUP sources and datasets in tables, figures and HTML pages, such as `{my_network:
-      Ours}`. Set an entry to `null` to remove a display name.
+      Display names of networks, SUP sources and datasets in Markdown and LaTeX tables, figures and HTML pages, such as
+      `{my_network: Ours}`. Set an entry to `null` to remove a display name.
     type: object
     additionalProperties: {type: string, minLength: 1}
   experiment:
@@ -118,9 +124,9 @@ properties:
         $ref: "#/$defs/path"
       shared:
         description: >-
-          Folder for prepared data, weights, SUPs and the cached errors of each perturbation. The default is the results
-          folder. Configurations that compute the same files can share this folder, even if they run on different
-          machines.
+          Folder for prepared data, weights, SUPs and the cached metrics of each network under each perturbation. The
+          default is the results folder. Configurations that compute the same files can share this folder, even if they
+          run on different machines.
         $ref: "#/$defs/path"
       logs:
         description: Folder for job logs. The default is `logs`.
@@ -159,8 +165,8 @@ properties:
         $ref: "#/$defs/split_reference"
       validation:
         description: >-
-          `{dataset, split}` on which the errors in `history.csv` are measured during optimization. These pairs also
-          select the result if `second_start` is `true` or `selection` is `best`.
+          `{dataset, split}` on which the errors in `history.csv` are measured during optimization. These pairs are also
+          used to choose the final SUP if `second_start` is `true` or `selection` is `best`.
         $ref: "#/$defs/split_reference"
       weights:
         description: >-
@@ -192,8 +198,9 @@ properties:
               $ref: "#/$defs/names"
             released:
               description: >-
-                Name of a collection of published SUPs in `weights.yaml`, such as `authors`. These SUPs are used instead
-                of optimizing new ones. The collection must contain the requested `sizes` and `epsilons`.
+                Name of a collection of existing SUPs under `perturbations` in the weights registry, such as `authors`.
+                These SUPs are used instead of optimizing new ones. The collection must contain the requested `sizes`
+                and `epsilons`.
               $ref: "#/$defs/name"
             stripes:
               description: >-
@@ -204,10 +211,10 @@ properties:
               minimum: 1
             pattern:
               description: >-
-                Use a fixed pattern of plain stripes as a control. This requires neither a network nor training pairs.
-                For horizontal stripes, which have opposite signs in the two views, specify `period` and optionally
-                `offset`, as in `{period: 8, offset: 0}`. For slanted stripes, specify `rows`, `columns`, `shift` and
-                `phase`.
+                Use a fixed pattern of plain stripes as a control. This requires neither a network nor training pairs,
+                and the only other keys that the source accepts are `sizes` and `epsilons`. For horizontal stripes,
+                which have opposite signs in the two views, specify `period` and optionally `offset`, as in `{period: 8,
+                offset: 0}`. For slanted stripes, specify `rows`, `columns`, `shift` and `phase`.
               type: object
               additionalProperties: false
               properties:
@@ -323,14 +330,16 @@ properties:
           Optimizer that updates the SUP. `spectral` produces strong SUPs in a few dozen steps. `two_stage` is the
           optimizer of `supcore benchmark`. It is designed for 40 steps on a tile as tall as the images. `clip` is the
           paper's optimizer. `sign`, `clipped_sign` and `normalized` are simpler optimizers for short runs. The default
-          is `clip` if a step size such as `alpha` is set, and `spectral` otherwise. If your file is an overlay on a
-          configuration that sets `spectral`, a step size alone does not change the optimizer, so set this key as well.
-          See `docs/explanation/method.md` for details.
+          is `clip` if a step size such as `alpha` is set, and `spectral` otherwise. If your overlay adds a step size to
+          a configuration that sets `spectral`, also set this key to an optimizer that uses a step size. See
+          `docs/explanation/method.md` for details.
         registry: step rules
       alpha:
         description: >-
           Step size, for images in [0, 1]. `spectral` and `two_stage` do not use a step size. The default for `clip` is
-          1e-4. The paper uses 5e-5 for the deformable networks. Do not set both `alpha` and `alpha_of_epsilon`.
+          1e-4, or 0.2 times epsilon in an overlay on `config.yaml`, `real.yaml`, `released.yaml` or
+          `paper_psmnet.yaml`. The paper uses 5e-5 for its PSMNet variants with deformable convolutions, and 1e-4
+          otherwise. Do not set both `alpha` and `alpha_of_epsilon`.
         $ref: "#/$defs/positive"
       alpha_of_epsilon:
         description: >-
@@ -374,9 +383,9 @@ properties:
         minimum: 1
       store_clean:
         description: >-
-          If `true`, the clean predictions for the training pairs are computed once per network and stored for all of
-          its SUPs, instead of being recomputed in every step. This saves up to a third of the computation if training
-          pairs are used more than once, counted over all SUPs of the network. It requires 4 bytes of disk space per
+          If `true`, the clean predictions for the training pairs are computed once per network and stored, instead of
+          being recomputed in every step. This saves up to a third of the computation if each pair is used several
+          times, whether for one SUP or for several SUPs of the same network. It requires 4 bytes of disk space per
           pixel and pair. The key has no effect if `crop_size` is set.
         type: boolean
         default: false
@@ -387,18 +396,18 @@ properties:
         default: 500
       selection:
         description: >-
-          Which SUP of an optimization to keep. `last` keeps the SUP of the final step. `best` keeps the SUP with the
-          highest validation D1, or with the highest success rate if the source sets a `target`. In mode `as_published`,
-          the default is `best`, as in the paper's code, which validates on the same frames that it reports results on.
-          In mode `corrected`, the default is `last`.
+          Which SUP of an optimization to keep. `last` keeps the SUP of the final step. `best` keeps the checkpoint with
+          the highest validation D1. If the source sets a `target`, `best` instead maximizes the percentage of pixels
+          within 3 px of the target disparity. In mode `as_published`, the default is `best`, as in the paper's code,
+          which validates on the same frames that it reports results on. In mode `corrected`, the default is `last`.
         registry: selections
       second_start:
         description: >-
-          If `true`, each SUP is also optimized from a second initialization, the strongest plain stripes, and the
-          result that is strongest on the validation pairs is kept. For an optimization of 64 steps, this can double the
-          run time. Except in mode `as_published`, the validation pairs must not be among the pairs on which results are
-          reported. Such an overlap is an error if SUPs still have to be optimized, and a warning if they are already
-          finished.
+          If `true`, a short search finds the strongest plain stripes, which are then refined for up to 16 steps. Of the
+          regular SUP, the plain stripes and the refined stripes, the candidate that is strongest on the validation
+          pairs is kept. For an optimization of 64 steps, this can double the run time. Except in mode `as_published`,
+          the validation pairs must not be among the pairs on which results are reported. Such an overlap is an error if
+          SUPs still have to be optimized, and a warning if they are already finished.
         type: boolean
       snapshots:
         description: >-
@@ -422,7 +431,7 @@ properties:
         default: 1
       metrics:
         description: >-
-          Additional metrics to report in every table. For example, `bad1` is the percentage of pixels whose disparity
+          Metrics to report in addition to D1 and EPE. For example, `bad1` is the percentage of pixels whose disparity
           error exceeds 1 px.
         type: array
         uniqueItems: true
@@ -430,13 +439,14 @@ properties:
         default: []
       paired_seeds:
         description: >-
-          If `true`, weights that set a `seed` are evaluated only under the noise and the transferred SUPs that have the
-          same seed. White-box SUPs, published SUPs and fixed patterns are applied regardless of their seed.
+          If `true`, a network whose weights entry sets a training `seed` is evaluated only under the noise and the
+          transferred SUPs whose seed is the same number. White-box SUPs, published SUPs and fixed patterns are applied
+          regardless of their seed.
         type: boolean
       held_out:
         description: >-
-          If `true`, a SUP is never evaluated on the split on which it was optimized. This allows each of several
-          datasets to be used both for optimizing its own SUPs and for evaluating the SUPs of the other datasets.
+          If `true`, a SUP is never evaluated on the split on which it was optimized. The same split can then be used to
+          optimize the SUPs of one source and to evaluate those of other sources.
         type: boolean
       datasets:
         description: >-
@@ -536,8 +546,8 @@ properties:
           description: >-
             Teacher network for distillation. Its predictions are used as labels for the pairs without ground truth, at
             the pixels that pass a left-right consistency check. The labels are computed once and shared by all networks
-            distilled from this teacher. Distillation uses crops, an initialization and a loss that are designed for
-            short training runs. This key requires `crop_size`.
+            distilled from this teacher. Distillation is designed for short training runs, so its random crops, weight
+            initialization and loss differ from those of ordinary training. This key requires `crop_size`.
           type: object
           additionalProperties: false
           required: [network, weights]
@@ -558,7 +568,7 @@ properties:
           description: >-
             Initialize only the feature extractor from another network. This key cannot be combined with `start`.
             PSMNet's feature extractor is compatible with DeepPruner and with the deformable variants of both networks.
-            The offsets of deformable convolutions are then initialized with zeros.
+            Deformable convolutions that the other network lacks start with zero offsets.
           type: object
           additionalProperties: false
           required: [network, weights]
@@ -596,9 +606,9 @@ properties:
       properties:
         validation:
           description: >-
-            `{dataset, split}` on which the errors in the training history are measured. The errors on clean pairs are
-            always included. A recipe with `sups` adds the errors under the SUP with the largest epsilon, and a recipe
-            with `stripes` adds the errors under stripes.
+            `{dataset, split}` on which the errors in the training history are measured. The history lists the errors
+            against the ground truth on clean pairs. A recipe with `sups` adds the errors under the SUP with the largest
+            epsilon, and a recipe with `stripes` adds the errors under stripes.
           $ref: "#/$defs/split_reference"
         start:
           description: Weights to fine-tune.
@@ -661,10 +671,10 @@ properties:
               default: 0.25
         universal:
           description: >-
-            Fine-tune against SUPs that are optimized together with the network, as `supcore defend` does. The labels
-            are the network's own clean predictions from before the fine-tuning, so no ground truth is needed. This
-            method requires `crop_size` and always keeps the weights of the final step. Use `{}` for the default
-            settings.
+            Fine-tune against SUPs that are optimized together with the network, as `supcore defend` does. No ground
+            truth is needed: where it is missing, the labels are the original network's clean predictions. This method
+            requires `crop_size`, draws its pairs at random even with `epochs`, and ignores
+            `augmentation.input_diversity`. Use `{}` for the default settings.
           type: object
           additionalProperties: false
           properties:
@@ -679,8 +689,8 @@ properties:
               default: 0
             stripe_share:
               description: >-
-                Fraction of the perturbed crops that receive stripes instead of a SUP. The periods of these stripes are
-                not restricted to those that fit a tile. The default is 0.
+                Fraction of the perturbed crops that receive stripes instead of a SUP. These stripes can have any
+                period, whereas a SUP can contain only periods that divide its tile size. The default is 0.
               $ref: "#/$defs/probability"
             original_share:
               description: >-
@@ -704,7 +714,7 @@ properties:
           description: >-
             Which weights to keep. `last` keeps the weights of the final step. `best` keeps the weights with the lowest
             D1 on the perturbed validation pairs. The default is `best` in mode `as_published` and `last` in mode
-            `corrected`. This key has no effect with `universal`.
+            `corrected`. With `universal`, the weights of the final step are always kept.
           registry: selections
       oneOf:
         - required: [sups]
@@ -782,13 +792,14 @@ $defs:
       processes:
         description: >-
           Number of processes among which each batch is divided. With `device: cuda`, each process uses one GPU. The
-          result equals that of a single process, up to rounding.
+          result equals that of a single process up to rounding, except for networks that draw random numbers, such as
+          DeepPruner.
         $ref: "#/$defs/count"
         default: 1
       optimizer:
         description: >-
-          Optimizer for the network's weights. The default is `adam`. Steps with `soap` take longer, but `soap` may suit
-          short training runs.
+          Optimizer for the network's weights. The default is `adam`. `soap` (Vyas et al., 2024) takes longer per step,
+          and is intended for training runs of a few hundred steps.
         enum: [adam, soap]
       schedule:
         description: >-
@@ -929,9 +940,9 @@ $defs:
     properties:
       layout:
         description: >-
-          How the dataset's files are named and arranged on disk. Three layouts need no files of your own. `synthetic`
+          How the dataset's files are named and arranged on disk. Three layouts provide their own pairs: `synthetic`
           renders pairs, `motorcycle` is the real pair included in scikit-image, and `oak_d` provides twelve pairs
-          without ground truth from the package stereodemo.
+          without ground truth from the package stereodemo. The import path of your own layout is also accepted.
         registry: layouts
       root:
         description: >-
@@ -944,10 +955,10 @@ $defs:
         description: >-
           Subsets of the dataset, under names that you choose. For a synthetic dataset, a split is a number of pairs or
           `{count, image_size, max_disparity}`. For a dataset on disk, a split is a slice such as `":160"` or a list of
-          distinct, quoted frame names such as `["000150_10"]`. A name that ends in a slash selects a whole folder. For
-          KITTI 2012 and 2015, slices refer to frame numbers, so `"160:"` selects frame 000160 and all later frames even
-          if some frames are missing or excluded. For other datasets, slices refer to positions in the sorted list of
-          pairs, in which `frame_2` comes before `frame_10`.
+          distinct, quoted frame names such as `["000150_10"]`. A list entry that ends in a slash selects all pairs in
+          that folder. For KITTI 2012 and 2015, slices refer to frame numbers, so `"160:"` selects frame 000160 and all
+          later frames even if some frames are missing or excluded. For other datasets, slices refer to positions in the
+          sorted list of pairs, in which `frame_2` comes before `frame_10`.
         type: object
         minProperties: 1
         propertyNames: {$ref: "#/$defs/name"}
@@ -960,8 +971,8 @@ $defs:
       exclude:
         description: >-
           Path of a text file that lists pairs to exclude before the splits are selected. Each line is the path of a
-          left image or of a folder, such as a KITTI raw drive, relative to `root`. `#` starts a comment. The job log
-          reports how many lines match no pair.
+          left image or of a folder, such as a KITTI raw drive, relative to `root`. `#` starts a comment. A line that
+          matches no pair is an error, or only a warning if the dataset on disk is known to be incomplete.
         $ref: "#/$defs/path"
       fit:
         description: >-
@@ -978,8 +989,9 @@ $defs:
         maxItems: 2
       cache:
         description: >-
-          If `true`, each pair is decoded and resized once and stored in `results/cache`, from which it loads about 50
-          times faster. The cache for KITTI raw at 256 × 640 requires 47 GB.
+          If `true`, each pair is decoded and resized once and stored in the folder `cache` under `pathvars.shared`. A
+          cached pair loads about 50 times faster than its original files. Training and fine-tuning recipes do not use
+          the cache. The cache for KITTI raw at 256 × 640 requires 47 GB.
         type: boolean
         default: false
       sequence:
@@ -1051,9 +1063,10 @@ $defs:
     properties:
       architecture:
         description: >-
-          Name of the architecture. The default is the name of the network's entry in `networks`. Use
-          `stereo_matching/NAME` for a network from the package stereo-matching, and `package.module:ClassName` for your
-          own network (see `docs/how-to/own-network.md`).
+          Name of the architecture. The default is the name of the network's entry in `networks`. Besides the built-in
+          names, you can use `stereo_matching/NAME` for a network from the package stereo-matching, and
+          `package.module:Name`, `file.py:Name` or the path of an ONNX file for your own network (see
+          `docs/how-to/own-network.md`).
         $ref: "#/$defs/architecture"
       options:
         description: >-
@@ -1112,7 +1125,9 @@ $defs:
                 module as `self.net`. By default, the prefix is detected automatically.
               type: string
             registry:
-              description: Name of pretrained weights in the weights registry, which is `weights.yaml` by default.
+              description: >-
+                Name of pretrained weights in the weights registry, which is `weights.yaml` by default. Options that the
+                registry lists for these weights override the network's `options`.
               type: string
               minLength: 1
             hub:
@@ -1134,8 +1149,8 @@ $defs:
               $ref: "#/$defs/name"
             seed:
               description: >-
-                Random seed of the training run that produces these weights. Training runs with the same seed receive
-                the same batches. By default, every set of weights has a different seed.
+                Random seed of the training run that produces these weights. Training runs with the same seed and recipe
+                receive the same batches. By default, every set of weights has a different seed.
               type: integer
               minimum: 0
             untrained:
