@@ -47,7 +47,7 @@ def finished_jobs(said):
     return Counter(re.findall(r"^Finished jobid: \d+ \(Rule: (\w+)\)", said, re.MULTILINE))
 
 
-@pytest.fixture(params=[*WITH_A_FILE_PER_SOURCE, *BEFORE_FINGERPRINTS, "151dff67", "c262f344", "0.9.0"])
+@pytest.fixture(params=[*WITH_A_FILE_PER_SOURCE, *BEFORE_FINGERPRINTS, "151dff67", "c262f344", "0.9.0", "0.10.0"])
 def release(request, tmp_path, monkeypatch):
     """The name of a release; the working directory is one that it has left."""
     with tarfile.open(STORED / f"{request.param}.tar.xz") as archive:
@@ -124,7 +124,9 @@ def test_runs_go_on(release, tmp_path):
 
 
 @pytest.mark.workflow
-@pytest.mark.parametrize("release", [*in_ci(*BEFORE_FINGERPRINTS, "151dff67", "c262f344"), "0.9.0"], indirect=True)
+@pytest.mark.parametrize(
+    "release", [*in_ci(*BEFORE_FINGERPRINTS, "151dff67", "c262f344", "0.10.0"), "0.9.0"], indirect=True
+)
 def test_a_run_with_one_file_for_all_sources_only_finishes_what_it_has_begun(release, tmp_path):
     finished = [f"{SUP}.safetensors", f"{EVALUATION}/clean.csv"]
     workspace = Workspace(tmp_path)
@@ -209,7 +211,7 @@ def test_errors_of_a_release_outlast_their_predictions_and_weights(release, tmp_
 
 
 @pytest.mark.workflow
-@pytest.mark.parametrize("release", in_ci("c262f344", "0.9.0"), indirect=True)
+@pytest.mark.parametrize("release", in_ci("c262f344", "0.9.0", "0.10.0"), indirect=True)
 def test_cells_keep_their_names(release, tmp_path):
     for file in Path(EVALUATION).glob("perturbed.*"):
         file.unlink()
