@@ -74,7 +74,7 @@ properties:
     default: float32
   deterministic:
     description: >-
-      If `true`, repeated runs on a GPU produce byte-identical results, but take up to six times as long as with
+      If `true`, repeated runs on a GPU produce byte-identical results, but can be several times slower than with
       `false`. This requires that all operations of the network are deterministic in PyTorch. PSMNet and DeepPruner meet
       this requirement and AANet does not. Deformable convolutions meet it only if the library's kernels were compiled
       with `nvcc`. Results on a CPU are always deterministic.
@@ -990,7 +990,7 @@ $defs:
       cache:
         description: >-
           If `true`, each pair is decoded and resized once and stored in the folder `cache` under `pathvars.shared`. A
-          cached pair loads about 50 times faster than its original files. Training and fine-tuning recipes do not use
+          cached pair loads much faster than its original files. Training and fine-tuning recipes do not use
           the cache. The cache for KITTI raw at 256 × 640 requires 47 GB.
         type: boolean
         default: false

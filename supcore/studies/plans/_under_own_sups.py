@@ -7,7 +7,8 @@ from supcore.sup_names import SupName
 from supcore.workflow.planning.plan import Plan
 
 SOURCES = COMMON_KEYS["sources"] | {
-    "description": "Sources whose strongest SUP is applied in addition to each network's white-box SUP"
+    "description": "Sources whose strongest SUP is applied to every network. Each network is also evaluated under the "
+    "strongest SUP of the source that has the network's name"
 }
 
 

@@ -22,7 +22,7 @@ class ClassesPlan(StudyPlan):
         "min_pixels": {
             **_COUNT,
             "default": 25,
-            "description": "Minimum number of pixels of a class that an image must contain to be included for that "
+            "description": "An image contributes to a class only if it contains at least this many pixels of that "
             "class",
         },
         "min_images": {
