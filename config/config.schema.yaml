@@ -66,7 +66,8 @@ properties:
     default: false
   precision:
     description: >-
-      Floating-point precision of convolutions. Disparities are always computed in float32. For the demo's networks,
+      Floating-point precision of convolutions. The library's networks compute disparities in float32. Your own module
+      runs entirely under autocast, and only its output is converted to float32. For the demo's networks,
       `bfloat16` changes the predicted disparities by 0.01 px on average, compared with `float32`. `auto` uses bfloat16
       for training and SUP optimization if the CPU or GPU has fast bfloat16 support, and always uses float32 for
       evaluation.

@@ -3,8 +3,9 @@
 # It changes nothing in the paper's grid, so it uses the same folders: existing results are reused, and the tables
 # contain both. The fine-tuned networks are attacked with the original SUPs and with SUPs optimized on them. The
 # settings follow what the authors' code did, not what it was meant to do. AANet's images were never flipped, because
-# probability 1 means never; for the intended flip, remove inverted_flip. The others were only cropped; the intended
-# setting was input_diversity: 0.5. The authors' code has a script for AANet only; the other networks use its numbers.
+# probability 1 means never; for the intended flip, remove inverted_flip and set vertical_flip: 0.5. The images of the
+# other networks were only cropped; the intended setting was input_diversity: 0.5. The authors' code has a script for
+# AANet only; the other networks use its numbers.
 
 networks:
   psmnet_finetuned:

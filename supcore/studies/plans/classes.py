@@ -34,9 +34,9 @@ class ClassesPlan(StudyPlan):
             "type": "boolean",
             "default": False,
             "description": "If `true`, follow the paper's code. The table then also lists classes that occur in fewer "
-            "than `min_images` images. The figure omits the five classes with the lowest D1, where a "
-            "class with too few images is assigned a D1 of 0. EPE against the clean prediction is "
-            "computed over all pixels of a class",
+            "than `min_images` images. For each network and attack, the figure omits the five classes with the "
+            "lowest D1. In this ranking, a class with too few images is assigned a D1 of 0. EPE against the clean "
+            "prediction is computed over all pixels of a class",
         },
     }
     required = ("datasets",)
