@@ -12,18 +12,20 @@ properties:
       `as_published` reproduces the behavior of the paper's code, including its known mistakes. `corrected` fixes these
       mistakes. The mode affects the network options of some pretrained weights (see `corrected` in `weights.yaml`), how
       FlyingThings3D ground truth is read (layout option `saturated`), and which step of a SUP optimization or
-      fine-tuning is kept (see `sups.selection`). The mode is recorded with every result.
+      fine-tuning is kept by default (see `sups.selection`). The mode is recorded with every result.
     enum: [as_published, corrected]
   benchmark:
     description: >-
       Name and version of the benchmark for which a leaderboard is written. Only leaderboards with the same value can be
       merged. With `supcore benchmark 3` or `supcore benchmark 2`, the networks are tested with that version of the
-      protocol of `supcore benchmark`. With any other value, the leaderboard is derived from the transfer table.
+      protocol of `supcore benchmark`. With any other value, or without this key, the leaderboard is derived from the
+      transfer table.
     type: string
   seed:
     description: >-
-      Base random seed of the run. The same configuration and seed produce byte-identical results on the same type of
-      CPU. On a GPU, this requires `deterministic: true`.
+      Base random seed of the run. The same configuration and seed produce byte-identical results, provided that the CPU
+      type, the package versions and the compute kernels are the same. On a GPU, identical results also require
+      `deterministic: true`.
     type: integer
     minimum: 0
     default: 0
@@ -49,28 +51,29 @@ properties:
     default: 0
   scenes:
     description: >-
-      Which example figures to draw. Each figure shows the effect of a SUP on two stereo pairs, those with the median
-      and the largest error. `all` (the default) draws one for each dataset and each SUP source that attacks a network.
-      `featured` draws only the one that is shown on the overview page, `index.html`.
+      Which example figures to draw. An example consists of two figures, which show the stereo pairs with the median and
+      the largest D1 under a SUP. `all` (the default) draws an example for each dataset and SUP source, except for fixed
+      patterns and sources from a stored run. `featured` draws only the example for the overview page, `index.html`.
     enum: [all, featured]
   despite_doubts:
     description: >-
       If `true`, a failed plausibility check of the stereo pairs, the ground truth or a network's output produces a
-      warning instead of stopping the run. The warning is repeated in the tables.
+      warning instead of stopping the run. The warning is repeated below the Markdown tables.
     type: boolean
     default: false
   keep_in_memory:
     description: >-
-      If `true`, each training image is decoded once per job and then kept in memory. Use this for small datasets.
+      If `true`, jobs that optimize a SUP or train a network decode each image once and then keep it in memory. Use this
+      for small datasets.
     type: boolean
     default: false
   precision:
     description: >-
-      Floating-point precision of convolutions. The library's networks compute disparities in float32. Your own module
-      runs entirely under autocast, and only its output is converted to float32. For the demo's networks,
-      `bfloat16` changes the predicted disparities by 0.01 px on average, compared with `float32`. `auto` uses bfloat16
-      for training and SUP optimization if the CPU or GPU has fast bfloat16 support, and always uses float32 for
-      evaluation.
+      Floating-point precision of convolutions. With `bfloat16`, the built-in networks still compute their final
+      disparities in float32. Your own module runs entirely under autocast, and only its output is converted to float32.
+      For the demo's networks, `bfloat16` changes the predicted disparities by about 0.01 px on average, compared with
+      `float32`. `auto` uses bfloat16 for training and SUP optimization where it is expected to be faster than float32
+      (see `docs/how-to/machines.md`), and always uses float32 for evaluation.
     enum: [float32, bfloat16, auto]
     default: float32
   deterministic:
@@ -78,7 +81,7 @@ properties:
       If `true`, repeated runs on a GPU produce byte-identical results, but can be several times slower than with
       `false`. This requires that all operations of the network are deterministic in PyTorch. PSMNet and DeepPruner meet
       this requirement and AANet does not. Deformable convolutions meet it only if the library's kernels were compiled
-      with `nvcc`. Results on a CPU are always deterministic.
+      with `nvcc`. The key is not needed on a CPU.
     type: boolean
     default: false
   image_size:
@@ -166,8 +169,9 @@ properties:
         $ref: "#/$defs/split_reference"
       validation:
         description: >-
-          `{dataset, split}` on which the errors in `history.csv` are measured during optimization. These pairs are also
-          used to choose the final SUP if `second_start` is `true` or `selection` is `best`.
+          `{dataset, split}` on which each SUP is validated during its optimization. The errors are written to the SUP's
+          `history.csv`. These pairs are also used to choose the final SUP if `second_start` is `true` or `selection` is
+          `best`.
         $ref: "#/$defs/split_reference"
       weights:
         description: >-
@@ -205,9 +209,9 @@ properties:
               $ref: "#/$defs/name"
             stripes:
               description: >-
-                Search for the strongest stripe pattern instead of optimizing with gradients. The value is the number of
-                network predictions that the search may use, such as 400. The search works on any network, including
-                `target_only` networks.
+                Search for the strongest stripe pattern instead of optimizing with gradients. The value is the
+                approximate number of forward passes for the search, such as 400. The search works on any network,
+                including `target_only` networks.
               type: integer
               minimum: 1
             pattern:
@@ -339,8 +343,8 @@ properties:
         description: >-
           Step size, for images in [0, 1]. `spectral` and `two_stage` do not use a step size. The default for `clip` is
           1e-4, or 0.2 times epsilon in an overlay on `config.yaml`, `real.yaml`, `released.yaml` or
-          `paper_psmnet.yaml`. The paper uses 5e-5 for its PSMNet variants with deformable convolutions, and 1e-4
-          otherwise. Do not set both `alpha` and `alpha_of_epsilon`.
+          `paper_psmnet.yaml`. At epsilon 0.02, the paper uses 5e-5 for its PSMNet variants with deformable
+          convolutions, and 1e-4 otherwise. Do not set both `alpha` and `alpha_of_epsilon`.
         $ref: "#/$defs/positive"
       alpha_of_epsilon:
         description: >-
@@ -398,9 +402,10 @@ properties:
       selection:
         description: >-
           Which SUP of an optimization to keep. `last` keeps the SUP of the final step. `best` keeps the checkpoint with
-          the highest validation D1. If the source sets a `target`, `best` instead maximizes the percentage of pixels
-          within 3 px of the target disparity. In mode `as_published`, the default is `best`, as in the paper's code,
-          which validates on the same frames that it reports results on. In mode `corrected`, the default is `last`.
+          the highest D1 against the ground truth of the validation pairs. If the source sets a `target`, `best` instead
+          maximizes the percentage of pixels within 3 px of the target disparity. In mode `as_published`, the default is
+          `best`, as in the paper's code, which validates on the same frames that it reports results on. In mode
+          `corrected`, the default is `last`.
         registry: selections
       second_start:
         description: >-
@@ -446,8 +451,8 @@ properties:
         type: boolean
       held_out:
         description: >-
-          If `true`, a SUP is never evaluated on the split on which it was optimized. The same split can then be used to
-          optimize the SUPs of one source and to evaluate those of other sources.
+          If `true`, the transfer table does not evaluate the SUPs of a source on that source's `training` split. The
+          same split can then be used to optimize the SUPs of one source and to evaluate those of other sources.
         type: boolean
       datasets:
         description: >-
@@ -492,8 +497,8 @@ properties:
               $ref: "#/$defs/epsilons"
             network_sources:
               description: >-
-                Restricts `sources` further for individual networks. For example, `{psmnet: [aanet]}` evaluates `psmnet`
-                only under the SUPs of the source `aanet`.
+                Restricts `sources` further for individual networks. For example, `{psmnet: [aanet]}` applies the SUPs
+                of the source `aanet` to the network `psmnet`, but not the SUPs of other sources.
               type: object
               additionalProperties: {$ref: "#/$defs/names"}
             network_epsilons:
@@ -530,7 +535,9 @@ properties:
           minItems: 1
           items: {$ref: "#/$defs/split_reference"}
         start:
-          description: Weights that initialize the network, such as Scene Flow weights when training for KITTI.
+          description: >-
+            Weights that initialize the network, such as Scene Flow weights when training for KITTI. They must belong to
+            the same architecture.
           type: object
           additionalProperties: false
           required: [weights]
@@ -547,8 +554,9 @@ properties:
           description: >-
             Teacher network for distillation. Its predictions are used as labels for the pairs without ground truth, at
             the pixels that pass a left-right consistency check. The labels are computed once and shared by all networks
-            distilled from this teacher. Distillation is designed for short training runs, so its random crops, weight
-            initialization and loss differ from those of ordinary training. This key requires `crop_size`.
+            distilled from this teacher. Distillation is designed for short training runs. Its random crops differ from
+            those of ordinary training. For PSMNet, DeepPruner and AANet, the weight initialization and the loss differ
+            as well. This key requires `crop_size`.
           type: object
           additionalProperties: false
           required: [network, weights]
@@ -561,14 +569,14 @@ properties:
               $ref: "#/$defs/name"
             pairs:
               description: >-
-                Maximum number of pairs that the teacher labels. They are chosen at even intervals, and the remaining
-                unlabeled pairs are not used for training.
+                Maximum number of pairs that the teacher labels. They are chosen at even intervals among the pairs
+                without ground truth. The other pairs without ground truth are not used for training.
               $ref: "#/$defs/count"
               default: 400
         features:
           description: >-
-            Initialize only the feature extractor from another network. This key cannot be combined with `start`.
-            PSMNet's feature extractor is compatible with DeepPruner and with the deformable variants of both networks.
+            Initialize only the feature extractor from another network. This key cannot be combined with `start`. Both
+            networks must use PSMNet's feature extractor, as PSMNet, DeepPruner and their deformable variants do.
             Deformable convolutions that the other network lacks start with zero offsets.
           type: object
           additionalProperties: false
@@ -589,8 +597,9 @@ properties:
           minimum: 0
         offset_rate:
           description: >-
-            Learning-rate multiplier for the layers that predict the offsets of deformable convolutions. It also applies
-            inside a frozen feature extractor. The default is 1. This key requires `teacher`.
+            Learning-rate multiplier for the layers that predict the offsets of deformable convolutions. These layers
+            are trained even inside a feature extractor that `feature_rate: 0` freezes. The default is 1. This key
+            requires `teacher`.
           type: number
           minimum: 0
       dependentRequired: {teacher: [crop_size], feature_rate: [teacher], offset_rate: [teacher]}
@@ -646,8 +655,8 @@ properties:
               default: [0]
         stripes:
           description: >-
-            Fine-tune on pairs that are perturbed with random plain stripes. This requires no SUP. Use `{}` for the
-            default settings.
+            Fine-tune on pairs that are perturbed with random plain stripes or with a single gradient step (see
+            `stripes.fgsm`). This requires no SUP. Use `{}` for the default settings.
           type: object
           additionalProperties: false
           properties:
@@ -673,8 +682,9 @@ properties:
         universal:
           description: >-
             Fine-tune against SUPs that are optimized together with the network, as `supcore defend` does. No ground
-            truth is needed: where it is missing, the labels are the original network's clean predictions. This method
-            requires `crop_size`, draws its pairs at random even with `epochs`, and ignores
+            truth is needed: where it is missing, the labels are the original network's clean predictions that pass a
+            left-right consistency check. At most 400 of the training pairs are used. Each batch is drawn at random,
+            even with `epochs`, and is used for three steps. This method requires `crop_size` and ignores
             `augmentation.input_diversity`. Use `{}` for the default settings.
           type: object
           additionalProperties: false
@@ -713,8 +723,8 @@ properties:
           $ref: "#/$defs/probability"
         selection:
           description: >-
-            Which weights to keep. `last` keeps the weights of the final step. `best` keeps the weights with the lowest
-            D1 on the perturbed validation pairs. The default is `best` in mode `as_published` and `last` in mode
+            Which weights to keep. `last` keeps the weights of the final step. `best` keeps the checkpoint with the
+            lowest D1 on the perturbed validation pairs. The default is `best` in mode `as_published` and `last` in mode
             `corrected`. With `universal`, the weights of the final step are always kept.
           registry: selections
       oneOf:
@@ -865,8 +875,8 @@ $defs:
             $ref: "#/$defs/probability"
           skip_last_offset:
             description: >-
-              If `true`, crops never include the last row or column of an image, as in the paper's fine-tuning code. A
-              crop as large as the image is an exception.
+              If `true`, crops never include the last row or column of an image, as in the paper's fine-tuning code.
+              This does not hold for a crop as large as the image, or for recipes with `teacher` or `universal`.
             type: boolean
       deformable:
         description: >-
@@ -902,7 +912,7 @@ $defs:
       zero_is_truth:
         description: >-
           If `true`, a disparity of 0 is treated as valid ground truth, as the paper's code does for Scene Flow.
-          Otherwise, 0 marks missing ground truth.
+          Otherwise, 0 marks missing ground truth. Recipes with `teacher` or `universal` always treat 0 as missing.
         type: boolean
         default: false
       gradient_clip:
@@ -959,7 +969,8 @@ $defs:
           distinct, quoted frame names such as `["000150_10"]`. A list entry that ends in a slash selects all pairs in
           that folder. For KITTI 2012 and 2015, slices refer to frame numbers, so `"160:"` selects frame 000160 and all
           later frames even if some frames are missing or excluded. For other datasets, slices refer to positions in the
-          sorted list of pairs, in which `frame_2` comes before `frame_10`.
+          sorted list of pairs, in which `frame_2` comes before `frame_10`. Pairs that are listed in a table keep the
+          table's order.
         type: object
         minProperties: 1
         propertyNames: {$ref: "#/$defs/name"}
@@ -1005,7 +1016,9 @@ $defs:
         description: Type of scene to render. It is required for the `synthetic` layout.
         registry: scenes
       max_disparity:
-        description: Largest disparity of synthetic pairs, in pixels. The default is 0.18 times the image width.
+        description: >-
+          Largest disparity of synthetic pairs, in pixels. The default is 0.18 times the width at which the pairs are
+          rendered.
         $ref: "#/$defs/positive"
       image_size:
         description: >-
@@ -1071,13 +1084,14 @@ $defs:
         $ref: "#/$defs/architecture"
       options:
         description: >-
-          Options of the architecture, such as `base_channels`. The defaults are those of the published network.
+          Options of the architecture, such as `base_channels`. For a built-in architecture, the defaults are those of
+          the published network.
         type: object
       files:
         description: >-
           Files and folders that your network reads through compiled code or an external program. If their contents
-          change, the network's results are recomputed. Files that are opened from Python are tracked automatically and
-          need not be listed.
+          change, the network's results are recomputed. Files that are opened from Python are tracked automatically,
+          unless they are in a system folder, an installed package or a cache such as `~/.cache`.
         type: array
         items: {type: string, minLength: 1}
       target_only:

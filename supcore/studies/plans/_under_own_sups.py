@@ -8,7 +8,7 @@ from supcore.workflow.planning.plan import Plan
 
 SOURCES = COMMON_KEYS["sources"] | {
     "description": "Sources whose strongest SUP is applied to every network. Each network is also evaluated under the "
-    "strongest SUP of the source that has the network's name"
+    "strongest SUP of the source that has the network's name, if there is such a source"
 }
 
 

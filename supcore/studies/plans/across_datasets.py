@@ -13,7 +13,14 @@ class AcrossDatasetsPlan(StudyPlan):
     The study is made from the transfer table.
     """
 
-    keys = {"sources": COMMON_KEYS["sources"] | {"description": "Sources to compare. The default is all sources"}}
+    keys = {
+        "sources": COMMON_KEYS["sources"]
+        | {
+            "description": "Sources to compare. The default is all sources. Only untargeted, gradient-based sources "
+            "that attack a single network are used. If several of them share a network and a training dataset, the "
+            "first one is used"
+        }
+    }
     evaluates = False
     reads = ("transfer",)
     caption = (

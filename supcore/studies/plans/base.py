@@ -19,9 +19,13 @@ COMMON_KEYS: dict[str, dict[str, Any]] = {
     "networks": {
         **_NAMES,
         "minItems": 1,
-        "description": "Networks that the study evaluates. The default is all networks",
+        "description": "Networks that the study evaluates. The default is all networks evaluated on the dataset",
     },
-    "sources": {**_NAMES, "description": "Sources whose strongest SUP is applied. Use `[]` to apply no SUP"},
+    "sources": {
+        **_NAMES,
+        "description": "Sources whose strongest SUP is applied. With `[]`, no SUP is applied, and a study that "
+        "requires this key is skipped",
+    },
 }
 """JSON schema of the keys that most studies have."""
 

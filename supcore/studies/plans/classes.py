@@ -36,7 +36,7 @@ class ClassesPlan(StudyPlan):
             "description": "If `true`, follow the paper's code. The table then also lists classes that occur in fewer "
             "than `min_images` images. For each network and attack, the figure omits the five classes with the "
             "lowest D1. In this ranking, a class with too few images is assigned a D1 of 0. EPE against the clean "
-            "prediction is computed over all pixels of a class",
+            "prediction is computed over all pixels of a class, including those where that prediction is 0",
         },
     }
     required = ("datasets",)

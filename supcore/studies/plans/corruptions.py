@@ -56,7 +56,7 @@ class CorruptionsPlan(StudyPlan):
         },
         "baseline": {
             "description": "Baseline network by whose errors the mean corruption error (mCE) is normalized. The "
-            "default is the first network",
+            "default is the first network in the study's table",
             "type": "string",
         },
     }

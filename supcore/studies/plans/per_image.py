@@ -35,8 +35,8 @@ class PerImagePlan(StudyPlan):
             "description": "Names of the networks on which the per-image perturbations are optimized",
         },
         "attacks": {
-            "description": "Names of the attacks to run. The paper does not name its per-image attack, so its published"
-            " errors are compared with those of `fgsm`",
+            "description": "Names of the attacks to run. The paper does not name its per-image attack. The published "
+            "per-image errors are compared with the results of `fgsm`",
             "type": "array",
             "minItems": 1,
             "uniqueItems": True,

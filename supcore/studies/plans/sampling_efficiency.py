@@ -18,7 +18,7 @@ class SamplingEfficiencyPlan(StudyPlan):
         "networks": {
             **COMMON_KEYS["networks"],
             "description": "Networks to evaluate under the SUPs of all listed sources. By default, each network is "
-            "evaluated only under its white-box SUPs",
+            "evaluated only under the listed sources that attack that network alone",
         },
         "all_seeds": {
             "type": "boolean",
