@@ -1,7 +1,8 @@
 # Adds to config/paper.yaml: SUPs are made without the frames that they are evaluated on.
 #   snakemake --configfile config/paper.yaml config/overlays/paper/leakage_free.yaml
 # Drives of KITTI raw that contain KITTI 2012 or 2015 frames are left out, and the best step is chosen on training
-# frames. One leak remains: some released weights were trained on all 200 KITTI 2015 pairs.
+# frames. Two leaks remain: the drives of some frames are unknown, and some pretrained weights were trained on all 200
+# KITTI 2015 pairs.
 
 pathvars:
   results: results/leakage_free
