@@ -22,7 +22,7 @@ DISK_GB = 7  # of the environment on Linux, where PyTorch comes with CUDA
 OLDEST_GLIBC = (2, 28)  # of PyTorch's wheels
 ANNOUNCEMENT = """\
 Installing into {folder} downloads 3 GB from PyPI on Linux, mostly for PyTorch, and uses 7 GB of disk.
-This takes about 2 minutes, plus 8 minutes for the download at 50 Mbit/s.
+This takes about 3 minutes, plus 8 minutes for the download at 50 Mbit/s.
 If you already have PyTorch, skip that download: press Ctrl-C, activate your environment, and run
   pip install '.[workflow,onnx]'
   supcore run --configfile config/config.yaml config/overlays/demo/{{first_part,three_networks}}.yaml"""

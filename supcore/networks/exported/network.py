@@ -92,7 +92,7 @@ class OnnxNetwork(StereoNetwork):
             try:
                 self._graph(self._known_pair.left, self._known_pair.right)
             except NoGradientError as error:
-                gradients = f"none, so it is attacked by stripes and transfer: {error}"
+                gradients = f"none, so only stripes and transferred SUPs can attack it: {error}"
             self._target_only = not self._graphs
             logger.warning("%s: gradients: %s", self.options.path, gradients)
         return self._target_only

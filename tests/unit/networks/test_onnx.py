@@ -389,7 +389,7 @@ def test_a_file_without_gradients_says_why_and_is_attacked_by_stripes(tmp_path, 
     supcore("attack", "--network", file, *PAIR, "--stripes", 2, "-o", tmp_path / "sup.safetensors")
     assert "gradients" not in caplog.text.replace(str(tmp_path), ""), "nothing has needed them"
     assert build_network(file).target_only
-    assert "gradients: none, so it is attacked by stripes and transfer: " in caplog.text
+    assert "gradients: none, so only stripes and transferred SUPs can attack it: " in caplog.text
 
 
 def test_commands_take_the_file_and_results_have_its_hash_and_conventions(matcher, tmp_path):
