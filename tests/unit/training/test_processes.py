@@ -96,7 +96,7 @@ def test_a_killed_process_ends_the_others_with_one_line():
     processes = started()
     (numbers,) = next(processes)
     os.kill(numbers[1], signal.SIGKILL)
-    with pytest.raises(SupError, match=r"^one of the 2 processes .* was killed \(SIGKILL\)[^\n]*; lower batch"):
+    with pytest.raises(SupError, match=r"^one of the 2 training processes was killed \(SIGKILL\)[^\n]*; lower batch"):
         next(processes)
     assert not any(map(alive, numbers))
 
