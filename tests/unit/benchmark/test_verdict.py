@@ -146,8 +146,7 @@ def test_stored_rows_have_one_seed_their_effort_todays_warnings_and_their_proofs
     assert rows == benchmark_tables.rows_of(name), "run `make result-tables`"
     shipped = {entry.file_name for entry in pool.shipped_entries()}
     for row in rows:
-        is_defended = row["weights"] == "defended" and row["target"] in ("anynet", "nvresnet2d")
-        effort = 3 if row["weights"] == "balanced" or is_defended else 1
+        effort = 3 if row["weights"] in ("balanced", "defended") else 1
         assert (row["conditions"]["benchmark"], row["seed"], row["effort"]) == (VERSION, 0, effort)
         assert (benchmark_tables.initializations_cell(row["checks"]) == "yes") == row.get("shipped", False)
         assert findings(row["warnings"]) == findings(checks.warnings_of(row["checks"]))
