@@ -18,7 +18,8 @@ pytestmark = [pytest.mark.workflow, pytest.mark.slow]
 SUP = "sups/psmnet/demo/tile32_eps0.02/seed0/sup.safetensors"
 JOB = "train_sup/psmnet/demo/tile32_eps0.02_seed0"
 EVERY, COUNT = 4, 40
-SMALL = 24  # KB: more than logs and files of rules have, less than a SUP
+# A file size limit in KB. It is larger than logs and rule files, which Snakemake copies, and smaller than a 64 px SUP.
+SMALL = 64
 
 
 @pytest.fixture
@@ -113,7 +114,9 @@ def test_a_job_left_behind_publishes_nothing_over_its_successor(workspace):
 def test_a_full_disk_is_one_line_and_nothing_is_half_written(smoke, tmp_path):
     """Here a quota on the size of files, for two jobs of a finished run that are made again."""
     workspace = smoke.copy(tmp_path)
-    files = [f"results/{SUP}", "results/evaluations/synthetic_things/aanet/demo/clean.csv"]
+    files = [f"results/{SUP.replace('tile32', 'tile64')}", "results/evaluations/synthetic_things/aanet/demo/clean.csv"]
+    workspace.make(*files)
+    finished = [workspace.read(file) for file in files]
     command = workspace.command(*files, "--force", "--keep-going", "--rerun-triggers", "mtime")
     limited = ["bash", "-c", f'ulimit -f {SMALL}; exec "$@" 2>&1', "bash", *command]
     refused = subprocess.run(limited, cwd=tmp_path, stdout=subprocess.PIPE, text=True, check=False)
@@ -122,7 +125,7 @@ def test_a_full_disk_is_one_line_and_nothing_is_half_written(smoke, tmp_path):
     assert "Traceback" not in refused.stdout
     hidden = {path.name for path in tmp_path.glob("results/**/.*") if path.is_file() and not is_record(path)}
     assert hidden <= {".snakemake_timestamp"}
-    assert all(workspace.read(file) == smoke.read(file) for file in files)
+    assert [workspace.read(file) for file in files] == finished
 
 
 def alive(group):
