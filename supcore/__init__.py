@@ -25,7 +25,7 @@ os.environ.setdefault("OMP_WAIT_POLICY", "PASSIVE")
 if hasattr(getattr(sys.modules.get("__main__"), "snakemake", None), "rule"):
     gc.set_threshold(200_000)
 
-__version__ = "0.10.0"  # as in pyproject.toml; with `--sdm conda`, no installed package has metadata
+__version__ = "0.11.0.dev0"  # as in pyproject.toml; with `--sdm conda`, no installed package has metadata
 
 __getattr__ = lazy_names(__name__)
 
