@@ -21,7 +21,7 @@ dependencies:
       - jsonschema>=4.20
       - pydantic>=2.10
       - typing-extensions>=4.12
-      - gdown>=6.5
+      - gdown>=7.0.1
       - requests>=2.32
       - pypi-simple>=1.6
       - huggingface-hub>=1.0

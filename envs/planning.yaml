@@ -14,7 +14,7 @@ dependencies:
       - seaborn>=0.13.2
       - onnx>=1.17  # for the hash of an ONNX file
       # Released files are fetched before the first job.
-      - gdown>=6.5
+      - gdown>=7.0.1
       - pypi-simple>=1.6
       - huggingface-hub>=1.0
       - py7zr>=1.1.3
