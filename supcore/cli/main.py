@@ -4,6 +4,7 @@ from typing import Any
 
 import click
 
+from supcore._process.terminal import prepare_process
 from supcore.cli.attack import attack
 from supcore.cli.benchmark import benchmark
 from supcore.cli.common.options import examples, warn_of_repeated_options
@@ -26,6 +27,7 @@ class Commands(click.Group):
 
     def main(self, *arguments: Any, **options: Any) -> Any:
         """Read the command line, and run the command."""
+        prepare_process()
         print_any_letter()
         return super().main(*arguments, **options)
 

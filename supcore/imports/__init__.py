@@ -15,6 +15,7 @@ from importlib.util import find_spec, resolve_name
 from pathlib import Path
 from typing import Any, TypeVar
 
+from supcore._process.torch_settings import restoring_torch_settings
 from supcore.errors import SupError, known_names
 from supcore.files.package_files import SHIPPED
 
@@ -96,7 +97,8 @@ def import_from(path: str) -> object:
     """Import the object at ``package.module:Name``."""
     module, _, name = path.partition(":")
     try:
-        return getattr(import_module(module), name)
+        with restoring_torch_settings():
+            return getattr(import_module(module), name)
     except (ImportError, AttributeError, SyntaxError, ValueError) as error:
         raise SupError(f"{path} cannot be imported ({error}); correct the path or the module") from error
 

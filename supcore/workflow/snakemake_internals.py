@@ -26,6 +26,7 @@ from multiprocessing.pool import ThreadPool
 from pathlib import Path
 from typing import Any
 
+from supcore._process.terminal import prepare_process
 from supcore.earlier.adapters import earlier_members
 from supcore.workflow._site.cpus import cpus_with_memory
 from supcore.workflow._site.partitions import Partitions, lists_gpus
@@ -86,6 +87,7 @@ class Options:
     reports: bool = False
     _site: Site = field(default_factory=Site, compare=False, repr=False)
     _starts_slurm_step: bool = field(default=False, compare=False, repr=False)
+    _executor: str | None = field(default=None, compare=False, repr=False)
 
 
 def argument_parser() -> ArgumentParser:
@@ -128,6 +130,7 @@ def read_options(arguments: Sequence[str]) -> Options:
         site_resources=dict((getattr(of_site, "default_resources", None) or {}).items()),
         _site=site,
         _starts_slurm_step=parsed.executor == "slurm-jobstep",
+        _executor=parsed.executor,
     )
 
 
@@ -210,6 +213,7 @@ class Invocation:
     """
 
     def __init__(self, workflow: Any) -> None:
+        prepare_process()  # for plain `snakemake` and for cluster nodes, where no command of ours has done so
         self._workflow = workflow
         self._modifier = workflow.modifier  # of a module only while its Snakefile is read
         self._rules_of_others = set(self.rule_names())  # of a workflow that uses this one as a module
@@ -283,6 +287,13 @@ class Invocation:
     def keeps_going(self) -> bool:
         """Whether independent jobs go on after one has failed. Known once Snakemake plans."""
         return bool(self._workflow.execution_settings.keep_going)
+
+    @property
+    def _jobs_share_environment(self) -> bool:
+        """Whether jobs run on this machine with this process's packages, or would do so if this were no dry run."""
+        methods = {method.name for method in self._workflow.deployment_settings.deployment_method}
+        is_local = self._workflow.local_exec and self.options._executor in (None, "local")
+        return bool(is_local and methods.isdisjoint(["CONDA", "APPTAINER"]))
 
     def local_limit(self, resource: str) -> int | None:
         """How much of a resource the jobs on this machine share; None without a limit, and on a cluster."""

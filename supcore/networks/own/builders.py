@@ -11,6 +11,7 @@ from typing import Any, TypeVar
 import numpy as np
 from torch import Tensor, nn
 
+from supcore._process.torch_settings import restoring_torch_settings
 from supcore.checking.options import check_options
 from supcore.errors import SupError
 from supcore.imports.opened_files import noting_opened_files, opened_files
@@ -26,8 +27,11 @@ from supcore.networks.own.surroundings import _AWAITS_WEIGHTS, Surroundings, bui
 from supcore.networks.registry import checked_classes, find_network, make_options, network_of_classes
 
 _OR = "and no other module class or function; specify one"
-# These operators are implemented with torch.compile, and have no gradient if that is switched off.
-_CONTROL_FLOW = re.compile(rb"torch\.(cond|while_loop)\(|_higher_order_ops|from torch import [^\n]*\bcond\b")
+# These operators are implemented with torch.compile. If that is switched off, their gradients are missing or wrong.
+_TRACED_OPERATORS = re.compile(
+    rb"flex_attention|_higher_order_ops|torch\.(cond|while_loop)\b"
+    rb"|from torch import (\([^)]*|[^\n]*)\b(cond|while_loop)\b"
+)
 Result = TypeVar("Result")
 
 
@@ -50,7 +54,7 @@ def build_own(name: str, options: Mapping[str, Any]) -> StereoNetwork:
         files = own_sources(name) | files_of_layers(network)
         moves = rb"cuda|get_device|\.cpu\(\)" + (rb"|\.to\(|type_as|device=" if _has_constants(network) else b"")
         names_cuda = any(re.search(moves, file.read_bytes()) for file in files) or "cuda" in str(options)
-        needs_tracing = any(_CONTROL_FLOW.search(file.read_bytes()) for file in files)
+        needs_tracing = any(_TRACED_OPERATORS.search(file.read_bytes()) for file in files)
         network._foreign.surroundings = Surroundings(name, repository, names_cuda, needs_tracing)
         return network
 
@@ -94,7 +98,8 @@ def _with_builder(name: str, use: Callable[[Any], Result]) -> Result:
         return use(builder)
 
     repository = Repository.of(name)
-    with Surroundings(name, repository)(building_device()):
+    # Many files change settings when they are imported. That affects no prediction, so it is undone without a warning.
+    with Surroundings(name, repository)(building_device()), restoring_torch_settings():
         try:
             return repository.load(use_module)
         except (ImportError, SyntaxError) as error:

@@ -13,6 +13,7 @@ from pathlib import Path
 
 import torch
 
+from supcore._process.torch_settings import restoring_torch_settings
 from supcore.errors import SupError, lack_of_memory, sanitized
 from supcore.imports.opened_files import noting_opened_files
 from supcore.networks.own._copies import note_on_gpu
@@ -69,15 +70,23 @@ class Surroundings:
 
     @contextmanager
     def __call__(self, device: torch.device) -> Iterator[None]:
-        """Within the block, an error for want of a package or a GPU becomes one line with the remedy."""
+        """Run the user's code in the block, and restore PyTorch's global settings afterward.
+
+        An error that is caused by a missing package or GPU becomes one line with the remedy.
+        """
         try:
             on_device = redirected(device, names_cuda=self.names_cuda)
             # This may import PyTorch's compiler, which must not see the user's modules or count as their files.
             eagerly = nullcontext() if self._needs_tracing else running_eagerly()
             with eagerly, self.repository.entered(), warnings.catch_warnings(record=True) as caught, on_device:
                 warnings.filterwarnings("ignore", "None of the inputs have requires_grad")  # in every prediction
-                with noting_opened_files(self.name):
+                with noting_opened_files(self.name), restoring_torch_settings() as restored:
                     yield
+            if restored:
+                _warn_once(
+                    f"network {self.name}: changes global PyTorch settings while it runs ({', '.join(restored)}), "
+                    "which can make its results less precise or less reproducible; remove these changes from its code"
+                )
             # Code for an older PyTorch would repeat them in every pass.
             for warning in caught:
                 _warn_once(f"network {self.name}: {sanitized(warning.message, 300)}")
