@@ -76,7 +76,7 @@ def findings(
         cache: folder of downloads, see :func:`~supcore.networks.load_pretrained`.
     """
     yield from _versions()
-    problem = driver_problem()
+    problem = driver_problem(torch.device(device).index or 0)
     gpus = [] if problem else [torch.cuda.get_device_name(number) for number in range(torch.cuda.device_count())]
     yield Finding("GPU (optional)", problem or ", ".join(gpus) or "none found by PyTorch")
 

@@ -1,7 +1,12 @@
-"""The processor or GPU: whether it can be used, reproducible sums, and the precision of computations."""
+"""The processor or GPU: whether it can be used, reproducible sums, and the precision of computations.
 
+The workflow runs this file as a script to check the GPUs before its first job, so it must not import supcore.
+"""
+
+import json
 import os
 import random
+import re
 import warnings
 from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext
@@ -40,17 +45,46 @@ def use_full_float32() -> None:
     torch.backends.cuda.matmul.allow_tf32 = False
 
 
-def driver_problem() -> str | None:
-    """Why CUDA cannot start although this machine has a GPU, with the remedy; None if it can, or there is no GPU."""
+def driver_problem(index: int = 0) -> str | None:
+    """Explain why PyTorch cannot use a GPU that it lists: the driver is too old, or the GPU is not supported.
+
+    Args:
+        index: the number of the GPU.
+
+    Returns:
+        The cause and the remedy, or None if the GPU is usable or does not exist.
+    """
     with warnings.catch_warnings():
-        warnings.simplefilter("ignore")  # PyTorch's own warning, which has several lines
+        warnings.simplefilter("ignore")  # PyTorch's own warnings, which have several lines
         # PyTorch counts GPUs without starting CUDA, so the number may be 1 where none can be used.
-        if torch.cuda.device_count() == 0 or torch.cuda.is_available():
+        if index >= torch.cuda.device_count():
             return None
+        if torch.cuda.is_available():
+            return _kernel_problem(index)
     return (
         f"the NVIDIA driver cannot start CUDA {torch.version.cuda}, which PyTorch {torch.__version__} is built for; "
         "update the driver, or install a PyTorch for the CUDA version that nvidia-smi shows (pytorch.org/get-started)"
     )
+
+
+def _kernel_problem(index: int) -> str | None:
+    """Explain that the installed PyTorch has no kernels for a GPU; None if it has them."""
+    builds = re.findall(r"sm_(\d+)(\d)", " ".join(torch.cuda.get_arch_list()))  # none for AMD's GPUs
+    if not builds:
+        return None
+    major, minor = torch.cuda.get_device_capability(index)
+    if any(int(built_major) == major and int(built_minor) <= minor for built_major, built_minor in builds):
+        return None
+    # The driver may be able to compile the kernels for a newer GPU, so only a failed call is proof.
+    try:
+        torch.ones(1, device=f"cuda:{index}").add(1).item()
+    except RuntimeError:
+        return (
+            f"PyTorch {torch.__version__} has no kernels for the {torch.cuda.get_device_name(index)} (compute "
+            f"capability {major}.{minor}); install a PyTorch build that supports it (pytorch.org/get-started), or "
+            "select another GPU with CUDA_VISIBLE_DEVICES"
+        )
+    return None
 
 
 @contextmanager
@@ -110,3 +144,7 @@ def full_precision(tensor: Tensor) -> Any:
 def at_least_float32(tensor: Tensor) -> Tensor:
     """The tensor, with half-precision values widened to float32."""
     return tensor.to(torch.promote_types(tensor.dtype, torch.float32))
+
+
+if __name__ == "__main__":
+    print(json.dumps([torch.cuda.device_count(), driver_problem()]))

@@ -595,11 +595,11 @@ def check_device(device: str) -> None:
         raise SupError(f"--device {device}: unknown; use cpu, cuda or cuda:1")
     if device == "cpu":
         return
-    problem = driver_problem()
+    _, _, number = device.partition(":")
+    problem = driver_problem(int(number or 0))
     if problem:
         raise SupError(f"--device {device}: {problem}")
     count = torch.cuda.device_count()
-    _, _, number = device.partition(":")
     if count == 0:
         raise SupError(f"--device {device}: PyTorch finds no GPU; use cpu")
     if int(number or 0) >= count:
