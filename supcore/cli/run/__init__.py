@@ -1,11 +1,12 @@
 """``supcore run`` runs the workflow in any folder, and ``supcore plan`` prints what it would make.
 
-``_planned_jobs`` counts the jobs of a dry run, ``_job_lines`` prints those of a real one, and ``_warnings`` drops
-repeated warnings.
+``_planned_jobs`` counts the jobs of a dry run, ``_job_lines`` prints those of a real one, ``_warnings`` drops
+repeated warnings, and ``_usage_errors`` shortens the errors of Snakemake's argument parser.
 """
 
 import logging
 import re
+from argparse import Namespace
 from collections.abc import Sequence
 from contextlib import AbstractContextManager, nullcontext, suppress
 from functools import reduce
@@ -18,6 +19,7 @@ import click
 
 from supcore.cli.common.options import continuable, examples
 from supcore.cli.common.terminal import RUN_LOGGER, keep_lines_whole, let_jobs_print_any_letter
+from supcore.cli.run._usage_errors import MissingPluginError, short_usage_errors, without_cluster
 from supcore.errors import SupError
 from supcore.imports import require_workflow
 
@@ -30,6 +32,7 @@ _QUIET = dict.fromkeys(("--quiet", "-q"), re.compile("all|host|progress|reason|r
 _CHOOSES_CORES = re.compile(r"--(cores|jobs|executor|profile|workflow-profile)(=.*)?|-[cje].*")
 # Options with which no job runs, beside those that only look at results.
 _RUNS_NOTHING = ("dryrun", "touch", "unlock")
+_DRY_RUN = frozenset(["-n", "-np", "-pn", "--dry-run", "--dryrun"])
 
 
 @click.command(
@@ -71,14 +74,18 @@ def run(arguments: tuple[str, ...]) -> None:
     from supcore.workflow.config.experiments import Experiment
     from supcore.workflow.config.schema import check_config_files
     from supcore.workflow.launch.command_line import only_looks
-    from supcore.workflow.snakemake_internals import LOGGER, argument_parser
+    from supcore.workflow.snakemake_internals import LOGGER
 
     # The options and targets of the command line.
     options, targets = _sorted_arguments(arguments)
-    parser = argument_parser()
-    parser.prog = "supcore run"
-    parser.usage = "supcore run [TARGET]... [SNAKEMAKE'S OPTIONS]"  # Snakemake's own has a hundred lines
-    snakemake_options = parser.parse_args(options)
+    try:
+        snakemake_options = _parsed_options(options)
+    except MissingPluginError as error:
+        if _DRY_RUN.isdisjoint(options):
+            raise
+        click.echo(f"Warning: a real run would stop: {error}. This dry run ignores the profiles", err=True)
+        options = without_cluster(options)
+        snakemake_options = _parsed_options(options)
     # Snakemake knows which options take no value. A word behind them is a target.
     targets += [word for word in options if word in snakemake_options.targets]
     options = [word for word in options if word not in snakemake_options.targets]
@@ -135,6 +142,24 @@ def run(arguments: tuple[str, ...]) -> None:
     if missing:
         raise SupError(missing)
     raise SystemExit(status)
+
+
+def _parsed_options(options: list[str]) -> Namespace:
+    """Parse Snakemake's options, and check the profiles that they select. The result excludes the profiles' values."""
+    from snakemake.cli import parse_args
+
+    from supcore.files.package_files import shipped_file
+    from supcore.workflow.snakemake_internals import argument_parser
+
+    parser = argument_parser()
+    parser.prog = "supcore run"
+    parser.usage = "supcore run [TARGET]... [SNAKEMAKE'S OPTIONS]"  # Snakemake's own has a hundred lines
+    with short_usage_errors():
+        parsed = parser.parse_args(options)
+        if parsed.profile or parsed.workflow_profile:
+            with suppress(Exception):  # Snakemake reports errors other than those of usage briefly when it starts
+                parse_args(["--snakefile", str(shipped_file("Snakefile")), *options])
+    return parsed
 
 
 def _run_without_missing_files(options: list[str], files: list[str], targets: list[str]) -> tuple[Any, str]:

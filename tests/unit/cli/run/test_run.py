@@ -4,6 +4,8 @@ import importlib.util
 import logging
 import os
 import re
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -14,12 +16,34 @@ from supcore.cli.run import _create_missing_logs, _sorted_arguments, default_con
 from supcore.cli.run._warnings import each_warning_once
 from supcore.files.package_files import shipped_file
 from supcore.workflow.snakemake_internals import LOGGER
-from tests.unit.cli.command import refused, supcore
+from tests.configurations import REPOSITORY
+from tests.unit.cli.command import refused, run, supcore
+
+MISSING_PLUGIN = "running on SLURM needs snakemake-executor-plugin-slurm: pip install 'supcore[workflow,cluster]'"
 
 
 @pytest.fixture(autouse=True)
 def _folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
+
+
+@pytest.fixture
+def without_slurm(tmp_path):
+    """Run ``supcore`` with links to all installed packages except the SLURM plugins, next to a site's profile."""
+    packages = tmp_path / "packages"
+    packages.mkdir()
+    for path in Path(pytest.__file__).parents[1].iterdir():
+        if "slurm" not in path.name:
+            (packages / path.name).symlink_to(path)
+    Path("site").mkdir()
+    Path("site/config.yaml").write_text("executor: slurm")
+    environment = os.environ | {"PYTHONPATH": os.pathsep.join([str(REPOSITORY), str(packages)])}
+
+    def run_command(*arguments):
+        command = [sys.executable, "-S", "-m", "supcore", *arguments]
+        return subprocess.run(command, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+
+    return run_command
 
 
 @pytest.mark.parametrize("template", TEMPLATES)
@@ -116,3 +140,32 @@ def test_without_the_packages_of_the_workflow_one_line_says_what_to_install(monk
 def test_an_empty_configuration_changes_nothing(content, tmp_path):
     (tmp_path / "mine.yaml").write_text(content)
     assert supcore("plan", "config.yaml", tmp_path / "mine.yaml") == supcore("plan", tmp_path / "mine.yaml")
+
+
+@pytest.mark.promise
+@pytest.mark.parametrize(
+    "options", ["--workflow-profile slurm", "--executor slurm", "--profile site", "--slurm-requeue"]
+)
+def test_slurm_without_its_plugin_is_one_line(options, without_slurm):
+    done = without_slurm("run", *options.split())
+    assert done.returncode == 1
+    assert done.stdout == f"Error: {MISSING_PLUGIN}\n"
+
+
+@pytest.mark.promise
+def test_a_dry_run_without_the_slurm_plugin_warns_and_plans(without_slurm):
+    options = ("--workflow-profile", "slurm", "--profile=site", "--config", "device=cuda")
+    done = without_slurm("run", "-n", "results/sups/psmnet/demo/tile64_eps0.02/seed0/sup.safetensors", *options)
+    assert done.returncode == 0, done.stdout
+    assert f"a real run would stop: {MISSING_PLUGIN}" in done.stdout
+    assert "1 of them on a GPU" in done.stdout
+    assert "finds no GPU" not in done.stdout
+
+
+def test_an_unknown_key_in_a_profile_is_named_without_the_usage_text():
+    Path("site").mkdir()
+    Path("site/config.yaml").write_text("kores: 2")
+    done = run("run", "--profile", "site")
+    assert done.exit_code == 2
+    assert "unrecognized arguments: --kores=2" in done.stderr
+    assert len(done.stderr.splitlines()) < 6
