@@ -1,10 +1,12 @@
 """Download released files, check them, and provide the checkpoints in them."""
 
+import errno
 import logging
 import os
 import re
 import shutil
 import socket
+import ssl
 import subprocess
 import sys
 import tempfile
@@ -13,6 +15,8 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import partial
+from http import HTTPStatus
+from http.client import IncompleteRead, responses
 from pathlib import Path
 from urllib.parse import urlsplit
 
@@ -61,13 +65,16 @@ class DownloadError(SupError):
         origin = f", from {address}" if address else ""
         super().__init__(f"{target.name}: {reason}; try again later, or save the file as {target} yourself{origin}")
         self.reason = reason
-        self.summary = f"{target.name} ({reason}){origin}"
+        self._file_name = target.name
+        self._cause = f"{target.name} ({reason})"
+        self.summary = f"{self._cause}{origin}"
 
 
 UNKNOWN = Expected()
 DEFAULT_RETRY = Retry()
 _ONE_SHORT_ATTEMPT = Retry(attempts=1, timeout=5.0)
 _CONNECT_SECONDS = 10.0  # a firewall often drops a connection without an answer
+_NO_CONNECTION = (errno.ECONNREFUSED, errno.ENETUNREACH, errno.EHOSTUNREACH)
 
 
 def find_problem(path: Path, expected: Expected) -> str | None:
@@ -139,16 +146,46 @@ def _download(source: Source | str, target: Path, retry: Retry) -> str | None:
 
 
 def _reason(error: BaseException) -> str:
-    """Why a download has failed, in one line."""
-    # The libraries wrap what the system says of a connection in several layers of their own text.
+    """Return the cause of a failed download in a few words, without the client library's addresses and advice."""
+    # The libraries wrap the cause in several layers of their own text.
     cause: BaseException | None = error
     while cause is not None:
-        if isinstance(cause, socket.gaierror | ConnectionRefusedError):
-            return f"no connection to the server or the proxy: {cause.strerror}"
+        reason = _known_reason(cause)
+        if reason:
+            return reason
         cause = cause.__cause__ or cause.__context__
     # The hub's error for a missing file has general advice. Its cause says what happened.
     cause = error.__cause__ if isinstance(error, FileNotFoundError) else None
     return " ".join(str(cause or error).split()) or type(error).__name__
+
+
+def _known_reason(error: BaseException) -> str | None:
+    """Describe an HTTP status or a connection failure; None for any other error."""
+    response = getattr(error, "response", None)
+    if response is not None and getattr(response, "status_code", 0) >= HTTPStatus.BAD_REQUEST:
+        status = f"{response.status_code} {responses.get(response.status_code, 'from the server')}"
+        explanation = response.headers.get("X-Error-Message")  # of the Hugging Face Hub
+        return f"{status}: {explanation.rstrip('.')}" if explanation else status
+    if isinstance(error, ssl.SSLCertVerificationError):
+        return "the server's certificate is not trusted; behind a proxy, set REQUESTS_CA_BUNDLE and SSL_CERT_FILE"
+    if isinstance(error, TimeoutError):
+        return "the server did not respond in time"
+    if isinstance(error, IncompleteRead | ConnectionResetError):
+        return "the connection was lost"
+    if not isinstance(error, OSError):
+        return None
+    if isinstance(error, socket.gaierror) or error.errno in _NO_CONNECTION:
+        return f"no connection to the server or the proxy: {error.strerror}"
+    refused_tunnel = re.match("Tunnel connection failed: (.*)", str(error))
+    return f"the proxy refused the connection: {refused_tunnel[1]}" if refused_tunnel else None
+
+
+def _drive_reason(error: Exception) -> str:
+    """Return the first sentence of Google Drive's error page, which gdown quotes between its own advice."""
+    quoted = re.match(r"Failed to retrieve file url: (.*?)\.(?: |$)", " ".join(str(error).split()))
+    if quoted is None or quoted[1].startswith("Cannot retrieve"):  # gdown's text for a page without an explanation
+        return "Google Drive refused the download; the file may be private, deleted or over its quota"
+    return f"Google Drive refused the download: {quoted[1]}"
 
 
 # These functions import the libraries that they need. Planning a workflow imports this file, and would otherwise take
@@ -159,7 +196,8 @@ def _from_web(url: str, target: Path, retry: Retry) -> None:
     import requests
     from gdown.exceptions import FileURLRetrievalError
 
-    # gdown poses as an old browser. Google Drive needs that, and some other servers refuse it.
+    # By default, gdown identifies itself as a recent Chrome, which its authors keep acceptable to Google Drive. Other
+    # servers get our own name, because some of them refuse a browser version once it is outdated.
     is_drive = (urlsplit(url).hostname or "").endswith(".google.com")
     # gdown tries again after a lost connection, but not after an error of the server, such as 503.
     for attempt in range(retry.attempts):
@@ -178,9 +216,9 @@ def _from_web(url: str, target: Path, retry: Retry) -> None:
         except requests.HTTPError as error:
             if is_last or error.response is None or error.response.status_code < 429:
                 raise
-        except FileURLRetrievalError:  # for Google Drive, gdown reports every error page like this, without its status
+        except FileURLRetrievalError as error:  # gdown's error for every error page of Google Drive, without its status
             if is_last:
-                raise
+                raise SupError(_drive_reason(error)) from error
         time.sleep(retry.backoff * 2**attempt)
 
 
@@ -391,7 +429,7 @@ def try_sources(
         except SupError as error:
             problems.append(error)
             if attempt is not attempts[-1]:
-                logger.warning("%s: trying the next source, after %s", entry.label, getattr(error, "summary", error))
+                logger.warning("%s: trying the next source, after %s", entry.label, getattr(error, "_cause", error))
         else:
             return []
     return problems

@@ -154,13 +154,20 @@ class Checkpoint:
         return sorted(self.origins, key=lambda origin: origin.file._reported_dead)
 
     def _failure_text(self, problems: Sequence[SupError], downloads: Path) -> str:
-        """Why each source failed and, if a download is among them, how to get the file by hand."""
-        summaries = [getattr(problem, "summary", None) for problem in problems]  # only failed downloads have one
-        text = ", and ".join(summary or str(problem) for summary, problem in zip(summaries, problems, strict=True))
-        if not any(summaries):
+        """Explain why each source failed and, if a download is among them, how to get the file by hand."""
+        file = self._download_order()[0].file if self.origins else None
+        dead = {origin.file.name for origin in self.origins if origin.file._reported_dead}
+        causes = []
+        for problem in problems:
+            name = getattr(problem, "_file_name", None)  # only a failed download has one
+            if file is not None and name == file.name:
+                causes.append(getattr(problem, "summary", ""))  # with the address for the remedy
+            elif name not in dead:  # whose failure is expected
+                causes.append(getattr(problem, "_cause", str(problem)))
+        text = ", and ".join(causes)
+        if file is None or not any(hasattr(problem, "summary") for problem in problems):
             return text
 
-        file = self._download_order()[0].file
         origin = f"from its authors' page, {file._page}," if file._page else "yourself,"
         place = (downloads / file.name).absolute()
         return f"{text}; try again later, or download {file.published_as or 'the file'} {origin} and save it as {place}"

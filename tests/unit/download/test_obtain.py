@@ -14,7 +14,6 @@ import pytest
 import requests
 import torch
 import yaml
-from gdown.exceptions import FileURLRetrievalError
 from huggingface_hub import constants
 
 from supcore.download import Origin, RemoteFile, Retry, extract_member, fetch, load_registry, unpack
@@ -60,7 +59,7 @@ def test_a_busy_server_and_a_broken_connection_are_tried_again(server, tmp_path)
         (b"", {}, "it has 0 bytes"),
         (b"abc", {"size": 5}, "it has 3 bytes instead of 5"),
         (b"abc", {"sha256": "0" * 64}, f"its sha256 is {digest(b'abc')} instead of {'0' * 64}"),
-        (None, {}, "404 Client Error"),
+        (None, {}, "404 Not Found"),
     ],
 )
 def test_the_error_says_what_is_wrong_with_a_download_and_the_next_attempt_succeeds(
@@ -91,23 +90,53 @@ def test_a_password_in_an_address_is_not_shown(server, tmp_path):
     assert "secret" not in str(caught.value)
 
 
-def test_gdown_gets_the_address_of_a_file_on_google_drive(downloads, monkeypatch):
-    monkeypatch.setattr("gdown.download", lambda url, output, **_: Path(output).write_text(url))
-    path = obtained(RemoteFile("a.zip", DriveSource("abc"), "MIT"), downloads)
-    assert path.read_text() == "https://drive.google.com/uc?id=abc"
+@pytest.fixture
+def drive(server, monkeypatch):
+    """The test's server in the place of Google Drive. Returns the path at which it answers for the file ``abc``."""
+    send = requests.adapters.HTTPAdapter.send
+
+    def redirected(adapter, request, **options):
+        assert request.url.startswith("https://drive.google.com/")
+        request.url = request.url.replace("https://drive.google.com", server.address)
+        return send(adapter, request, **options | {"proxies": {}})
+
+    monkeypatch.setattr(requests.adapters.HTTPAdapter, "send", redirected)
+    return "/uc?id=abc"
 
 
-def test_an_error_page_of_google_drive_is_tried_again(tmp_path, monkeypatch):
-    errors = [FileURLRetrievalError("Cannot retrieve the public link of the file")]
-
-    def download(url, output, **_):
-        if errors:
-            raise errors.pop()
-        Path(output).write_bytes(CHECKPOINT)
-
-    monkeypatch.setattr("gdown.download", download)
+def test_google_drive_is_asked_as_a_recent_browser_and_again_after_an_error_page(server, drive, tmp_path):
+    page = 200, {"Content-Type": "text/html"}, PAGE
+    server.serve(drive, CHECKPOINT, before=[page], Content_Disposition='attachment; filename="a.tar"')
     fetch(DriveSource("abc"), tmp_path / "file", retry=Retry(2, 0))
     assert (tmp_path / "file").read_bytes() == CHECKPOINT
+    assert int(re.search(r"Chrome/(\d+)", server.requests[0][1]["user-agent"])[1]) > 100
+
+
+@pytest.mark.parametrize(
+    ("page", "reason"),
+    [
+        (PAGE, "; the file may be private, deleted or over its quota"),
+        (
+            b'<p class="uc-error-subcaption">Too many users have viewed it. Try later.</p>',
+            ": Too many users have viewed it",
+        ),
+    ],
+)
+def test_a_refusal_of_google_drive_is_reduced_to_the_cause_and_the_remedy(server, drive, tmp_path, page, reason):
+    server.serve(drive, page, Content_Type="text/html")
+    with pytest.raises(SupError) as caught:
+        fetch(DriveSource("abc"), tmp_path / "file", retry=Retry(1))
+    remedy = f"try again later, or save the file as {tmp_path}/file yourself, from https://drive.google.com{drive}"
+    assert str(caught.value) == f"file: Google Drive refused the download{reason}; {remedy}"
+
+
+def test_a_silent_server_and_a_lost_connection_are_explained_in_a_few_words(server, tmp_path):
+    with socket.create_server(("127.0.0.1", 0)) as silent, pytest.raises(SupError) as caught:
+        fetch(f"http://127.0.0.1:{silent.getsockname()[1]}/file", tmp_path / "file", retry=Retry(1, 0, 0.05))
+    assert caught.value.reason == "the server did not respond in time"
+    with pytest.raises(SupError) as caught:
+        fetch(server.serve("/file", b"abc", Content_Length="5"), tmp_path / "file", retry=Retry(1))
+    assert caught.value.reason == "the connection was lost"
 
 
 def test_a_source_distribution_is_found_on_pip_s_index(server, downloads, monkeypatch):
@@ -166,7 +195,7 @@ def test_a_damaged_file_from_the_hub_is_refused_until_it_is_deleted(hub, downloa
 def test_an_error_of_the_hub_is_one_line_without_the_token(hub, server, tmp_path):
     refused = {"X_Error_Code": "GatedRepo", "X_Error_Message": "Access to model me/stereo is restricted."}
     hub(b"", status=403, **refused)
-    line = "file: 403 Client Error. … restricted … save the file as"
+    line = "file: 403 Forbidden: Access to model me/stereo is restricted; try again later, or save the file as"
     check_refusal(lambda: fetch(HubSource("me/stereo", "w.bin"), tmp_path / "file"), tmp_path, line)
 
 
@@ -254,6 +283,8 @@ def test_the_original_authors_are_tried_first_and_repeatedly_and_the_dead_drive_
     assert (asked[:3], asked[-1], asked.count(drive)) == ([authors] * 3, drive, 1)
     advice = f"{authors_name} from its authors' page, https://github.com/{repository}, and save it as "
     assert str(caught.value).endswith(f"{advice}{downloads / authors}")
+    assert drive not in str(caught.value)
+    assert str(caught.value).count(server.address) == 1
 
     # The check before the first job of a run does the same.
     server.answers.clear()
