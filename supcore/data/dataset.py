@@ -1,6 +1,7 @@
 """Read stereo pairs and their ground truth at the working size: data sets, batches, and a user's own files."""
 
 import logging
+import mmap
 import os
 from collections import Counter, deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -87,7 +88,7 @@ class StereoDataset(Dataset[StereoPair]):
     ) -> None:
         self.samples = list(samples)
         self.image_size = image_size
-        self._memory: dict[int, StereoPair] | None = {} if keep_in_memory else None
+        self._memory: dict[int, _KeptPair] | None = {} if keep_in_memory else None
         self._known = known
         self._has_warned = False  # of too few gray levels, which every epoch would repeat
 
@@ -98,8 +99,8 @@ class StereoDataset(Dataset[StereoPair]):
         if self._memory is None:
             return self._load(index)
         if index not in self._memory:
-            self._memory[index] = self._load(index)
-        return self._memory[index]
+            self._memory[index] = _KeptPair(self._load(index))
+        return self._memory[index].pair()
 
     def _load(self, index: int) -> StereoPair:
         sample = self.samples[index]
@@ -129,6 +130,34 @@ class StereoDataset(Dataset[StereoPair]):
             "pairs": len(self),
             "contents": pairs_digest(self.samples, self._known),
         }
+
+
+class _KeptPair:
+    """A copy of a pair in its own memory mapping, outside the C heap.
+
+    Any long-lived allocation on the heap, even a tensor's header, splits the large blocks that decoding and prediction
+    free. A pair that is kept as tensors therefore occupies two to three times its size.
+    """
+
+    def __init__(self, pair: StereoPair) -> None:
+        _, self._height, self._width = pair.left.shape
+        tensors = (pair.disparity, pair.left, pair.right, pair.classes)  # float32 first, so that it is aligned
+        self._bytes = mmap.mmap(-1, sum(tensor.nbytes for tensor in tensors), access=mmap.ACCESS_COPY)
+        for tensor in tensors:
+            self._bytes.write(tensor.numpy().data)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        """Pickle the tensors, since a mapping cannot be pickled."""
+        return _KeptPair, (self.pair(),)
+
+    def pair(self) -> StereoPair:
+        """Return the pair as tensors that share the mapping's memory."""
+        pixels = self._height * self._width
+        disparity = np.frombuffer(self._bytes, np.float32, pixels)
+        planes = np.frombuffer(self._bytes, np.uint8, offset=disparity.nbytes)
+        left, right, classes = np.split(planes, [3 * pixels, 6 * pixels])
+        arrays = (array.reshape(-1, self._height, self._width) for array in (left, right, disparity, classes))
+        return StereoPair(*map(torch.from_numpy, arrays))
 
 
 def pairs_digest(samples: Sequence[StereoSample], known: Known | None = None) -> str:

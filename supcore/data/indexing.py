@@ -17,6 +17,13 @@ from supcore.files.package_files import resolve_path
 from supcore.files.tables import read_lines
 
 EXAMPLES = 3  # unmatched lines of an exclusion list that a warning shows
+# For each ground-truth folder of KITTI 2012 and 2015, the folder that can replace it, and how that folder differs.
+_OTHER_GROUND_TRUTH = {
+    "disp_occ": ("disp_noc", "omits occluded pixels"),
+    "disp_noc": ("disp_occ", "includes occluded pixels"),
+    "disp_occ_0": ("disp_noc_0", "omits occluded pixels"),
+    "disp_noc_0": ("disp_occ_0", "includes occluded pixels"),
+}
 
 
 @dataclass(frozen=True)
@@ -270,4 +277,7 @@ def _missing_file(pair: Paths, role: str, layout: DatasetLayout) -> SupError:
     if absent == path:
         return SupError(f"{path}: the {role} file of {pair['left'].name} is missing; complete the dataset")
     other_remedy = f" or set layout_options.{role}" if role in layout.options else ""
+    other_truth, pixels = _OTHER_GROUND_TRUTH.get(absent.name, ("", ""))
+    if role == "disparity" and other_remedy and other_truth and absent.with_name(other_truth).is_dir():
+        other_remedy += f" to {other_truth} (--layout-option {role}={other_truth}), which {pixels}"
     return SupError(f"{absent}: the folder of the {role} files is missing; complete the dataset{other_remedy}")

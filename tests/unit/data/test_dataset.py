@@ -1,5 +1,8 @@
 """Stereo pairs at the working size: equal to the release's loader, with ground truth in pixels, also from workers."""
 
+import subprocess
+import sys
+from copy import deepcopy
 from dataclasses import replace
 
 import numpy as np
@@ -146,3 +149,35 @@ def test_batches_are_loaded_in_the_order_that_was_asked_for(make_samples, worker
     for batch, indices in zip(load_batches(pairs, BATCHES, workers=workers), BATCHES, strict=True):
         for name in ("left", "right", "disparity", "classes"):
             assert torch.equal(getattr(batch, name), torch.stack([getattr(pairs[i], name) for i in indices]))
+
+
+def test_pairs_in_memory_need_their_files_only_once_and_can_be_pickled(make_samples):
+    samples = make_samples(1)
+    expected = load_pair(samples[0], (15, 33))
+    pairs = StereoDataset(samples, (15, 33), keep_in_memory=True)
+    assert pairs[0].left.shape == (3, 15, 33)
+    pairs.samples = [StereoSample("missing.png", "missing.png")]
+    for kept in (pairs, deepcopy(pairs)):
+        torch.testing.assert_close(vars(kept[0]), vars(expected), rtol=0, atol=0)
+
+
+@pytest.mark.promise
+def test_a_pair_in_memory_occupies_about_its_size(tmp_path):
+    """With the allocator settings of an evaluation, and images of KITTI's size."""
+    write_image(tmp_path / "view.png", np.random.default_rng(0).integers(0, 256, (375, 1242, 3), np.uint8))
+    write_disparity(tmp_path / "truth.png", np.ones((375, 1242), np.float32))
+    script = """
+import psutil
+from supcore.data.dataset import StereoDataset, load_batches
+from supcore.data.manifest import StereoSample
+from supcore.workflow.jobs.memory import keep_freed_memory
+
+keep_freed_memory(of_any_size=True)
+pairs = StereoDataset([StereoSample("view.png", "view.png", "truth.png")] * 60, (256, 640), keep_in_memory=True)
+for batch in load_batches(pairs, [[index] for index in range(60)]):
+    batch.views()
+    print(psutil.Process().memory_info().rss)
+"""
+    done = subprocess.run([sys.executable, "-c", script], cwd=tmp_path, capture_output=True, text=True, check=True)
+    sizes = list(map(int, done.stdout.split()))
+    assert (sizes[59] - sizes[9]) / 50 < 1.25 * 11 * 256 * 640

@@ -102,5 +102,6 @@ def test_open_pairs_returns_the_same_pairs_with_and_without_a_cache(cache, sampl
     assert isinstance(cached, CachedStereoDataset)
     assert_same_pairs(cached, open_pairs(tmp_path / "m.csv", SIZE))
     remembering = open_pairs(tmp_path / "m.csv", SIZE, keep_in_memory=True)
-    assert remembering[0] is remembering[0] is not remembering[1]
+    first, again, second = (remembering[index].left for index in (0, 0, 1))
+    assert first.data_ptr() == again.data_ptr() != second.data_ptr()
     assert_same_pairs(remembering, StereoDataset(samples, SIZE))

@@ -329,3 +329,21 @@ def test_the_empty_borders_of_oak_d_images_are_cut_off_alike_in_both_views(oak_d
 def test_an_unknown_frame_of_oak_d_is_named(oak_d_package):
     with pytest.raises(SupError, match="frame 'attic' matches 0 pairs"):
         write_oak_d(oak_d_package, oak_d_package / "out", ["attic"])
+
+
+@pytest.mark.parametrize(
+    ("layout", "missing", "present"),
+    [
+        ("kitti2015", "disp_occ_0", "disp_noc_0"),
+        ("kitti2015", "disp_noc_0", "disp_occ_0"),
+        ("kitti2012", "disp_occ", "disp_noc"),
+    ],
+)
+def test_the_other_ground_truth_of_kitti_is_offered_if_it_exists(root, touch, layout, missing, present):
+    for folder in ("image_2", "image_3"):
+        touch(f"training/{folder}/000000_10.png")
+    with pytest.raises(SupError, match=r"or set layout_options\.disparity$"):
+        index_pairs(layout, root, disparity=missing)
+    touch(f"training/{present}/000000_10.png")
+    with pytest.raises(SupError, match=rf"{missing}: .* or set layout_options\.disparity to {present} "):
+        index_pairs(layout, root, disparity=missing)
