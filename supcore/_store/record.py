@@ -62,10 +62,11 @@ def read_record(file: Path) -> Record | None:
 
 
 def hashes_by_path(files: Files, hashes: Hashes) -> dict[str, str | None]:
-    """The hash of each of a job's inputs or outputs."""
+    """Return the hash of each of a job's inputs or outputs. A list whose length has changed is omitted."""
     by_path: dict[str, str | None] = {}
     for name, paths in files.items():
-        by_path.update(zip(paths, hashes.get(name, []), strict=False))
+        if len(hashes.get(name, [])) == len(paths):  # otherwise, the positions belong to other files
+            by_path.update(zip(paths, hashes.get(name, []), strict=True))
     return by_path
 
 

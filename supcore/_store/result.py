@@ -8,7 +8,7 @@ import os
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import replace
-from itertools import chain, zip_longest
+from itertools import chain
 from pathlib import Path
 from typing import Any
 
@@ -160,14 +160,25 @@ class Result:
 
         # A listing has the hash of its files, so it changes with them without being damaged.
         if not (self.kind.is_listing and changes):
-            changes += [Change(f"{path} was altered", is_damage=True) for path in self.other_outputs(recorded, present)]
+            altered = self.other_outputs(recorded, present, may_have_moved=bool(changes))
+            changes += [Change(f"{path} was altered", is_damage=True) for path in altered]
         return list({change.words: change for change in changes}.values())
 
-    def other_outputs(self, first: Record, second: Record) -> list[str]:
-        """The outputs for which two records have different hashes."""
+    def other_outputs(self, first: Record, second: Record, *, may_have_moved: bool = False) -> list[str]:
+        """Return the outputs whose contents in the ``second`` record differ from those in the ``first``.
+
+        A record lists hashes by position, without paths. If a list of outputs has another length, or ``may_have_moved``
+        because the result is stale, the hashes are matched regardless of their positions.
+        """
         others = []
-        for name, hashes in second.outputs.items():
-            for path, old, new in zip_longest(self.outputs.get(name, []), first.outputs.get(name, []), hashes):
-                if None not in (old, new) and old != new:
-                    others.append(path)
+        for name, new_hashes in second.outputs.items():
+            paths = self.outputs.get(name, [])
+            old_hashes = first.outputs.get(name, [])
+            if len(old_hashes) == len(new_hashes) and not may_have_moved:
+                for path, old, new in zip(paths, old_hashes, new_hashes, strict=False):
+                    if None not in (old, new) and old != new:
+                        others.append(path)
+            elif any(old and old not in new_hashes for old in old_hashes):
+                # If no recorded content is lost, an unknown file is an additional output and not an altered one.
+                others += [path for path, new in zip(paths, new_hashes, strict=False) if new and new not in old_hashes]
         return others
