@@ -116,13 +116,25 @@ def _children(place: tuple[str, ...], value: Any) -> Iterator[tuple[tuple[str, .
         return
 
     items: Iterable[tuple[Any, Any]] = ()
-    if isinstance(value, dict) and "param_groups" not in value:  # an optimizer's moments have the shapes of weights
+    if isinstance(value, dict) and "param_groups" in value:
+        items = [(name, child) for name, child in value.items() if not _is_optimizer_part(name, child)]
+    elif isinstance(value, dict):
         items = value.items()
     elif isinstance(value, list | tuple):
         items = enumerate(value)
     for name, child in items:
         if isinstance(child, dict | list | tuple) or is_placeholder(child):
             yield (*place, key_as_text(name)), child, None
+
+
+def _is_optimizer_part(name: Any, value: Any) -> bool:
+    """Whether an entry next to ``param_groups`` belongs to an optimizer, whose moments have the shapes of weights."""
+    if name == "param_groups":
+        return True
+    if not isinstance(value, dict) or any(map(is_tensor, value.values())):
+        return False
+    # The moments are grouped by parameter. Variants of PyTorch's optimizers have further groups, such as `slow_state`.
+    return name == "state" or not any(isinstance(key, str) for key in value)
 
 
 def key_as_text(key: Any) -> str:

@@ -206,6 +206,8 @@ def test_other_readers_never_receive_a_placeholder(read, unknown, tmp_path):
 
 
 # ---- where the weights are -------------------------------------------------------------------------------------------
+GROUPS = [{"lr": torch.tensor(0.1), "params": [0]}]
+MOMENTS = {"exp_avg": torch.ones(2, 3)}
 PLACES = {
     "a subclass of dict": Dictionary(WEIGHTS),
     "a subclass of OrderedDict": Dictionary(model=Ordered(WEIGHTS)),
@@ -218,6 +220,11 @@ PLACES = {
     "a named tuple": Pair(WEIGHTS, 3),
     "a number as key": {0: WEIGHTS, Object(): 1},
     "deep": {"run": {"last": {"ema": OTHER_WEIGHTS, "state_dict": WEIGHTS}}},
+    "next to param_groups": {"state_dict": WEIGHTS, "param_groups": GROUPS},
+    "called state, next to param_groups": {"state": WEIGHTS, "param_groups": GROUPS},
+    "nested next to param_groups": {"model": {"net": WEIGHTS}, "param_groups": GROUPS},
+    "in an optimizer's state dict": {"run": {"net": WEIGHTS}, "state": {"a": MOMENTS}, "param_groups": GROUPS},
+    "next to further moments": {"run": {"net": WEIGHTS}, "slow_state": {0: MOMENTS}, "param_groups": GROUPS},
     "between other values": WEIGHTS | {"epoch": 3, "args": Object()},
     "subclasses of tensors": {name: value.as_subclass(Subclass) for name, value in WEIGHTS.items()},
     "with extra state": {"model": WEIGHTS | {"_extra_state": Object()}, "ema": OTHER_WEIGHTS},
