@@ -4,6 +4,6 @@
 ``pretrained`` provides ``load_pretrained``, which combines these steps by way of ``supcore.networks._spec``.
 
 Private helpers search the content of a file (``_checkpoint_search``), check its entries (``_entries``), convert their
-types (``_conversions``), run the hooks of ``load_state_dict`` (``_load_hooks``) and store the entries that are not
-tensors (``_plain_entries``).
+types (``_conversions``), pass them to the hooks of ``load_state_dict`` (``_load_hooks``), verify the result of every
+load (``_verification``) and store the entries that are not tensors (``_plain_entries``).
 """

@@ -16,10 +16,15 @@ from supcore.networks.loading._entries import has_shape
 BATCH_COUNTER = "num_batches_tracked"
 
 
-def converted(
+def cast(value: Tensor, dtype: torch.dtype) -> Tensor:
+    """Convert a tensor as ``load_state_dict`` does, but without PyTorch's warning about an imaginary part."""
+    return (value.real if value.is_complex() and not dtype.is_complex else value).to(dtype)
+
+
+def check_types(
     path: str | Path, weights: Mapping[str, Tensor], expected: Mapping[str, Tensor], parameters: Collection[str]
-) -> dict[str, Tensor]:
-    """The weights in the types of the network, with a warning if that changes more than their precision.
+) -> None:
+    """Warn if the conversion to the types of the network changes more than the precision of the weights.
 
     Args:
         path: the file, for messages.
@@ -30,18 +35,16 @@ def converted(
     Raises:
         SupError: values for an entry of integers are not finite.
     """
-    result = {}
     not_finite = []
     changed = []
     integers = []
     for name, value in weights.items():
         dtype = expected[name].dtype
-        drops_imaginary_part = value.is_complex() and not dtype.is_complex
-        real = value.real if drops_imaginary_part else value
-        result[name] = real.to(dtype)
         if value.dtype == dtype or name.endswith(BATCH_COUNTER):
             continue
-        is_rounded = _is_integer(dtype) and not result[name].double().equal(real.double())
+        drops_imaginary_part = value.is_complex() and not dtype.is_complex
+        real = value.real if drops_imaginary_part else value
+        is_rounded = _is_integer(dtype) and not real.to(dtype).double().equal(real.double())
         if is_rounded and not _is_finite(real).all():
             not_finite.append(name)
         elif is_rounded or (drops_imaginary_part and value.imag.any()):
@@ -62,7 +65,6 @@ def converted(
     if integers:
         text = f"{path}: {len(integers)} parameters are stored as integers, {example(integers)}"
         report(Doubt(f"{text}; if they are quantized, their scales are missing, so save them dequantized"))
-    return result
 
 
 def check_finite(path: str | Path, weights: Mapping[str, Any], buffers: Mapping[str, Tensor]) -> None:

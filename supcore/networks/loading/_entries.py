@@ -54,6 +54,13 @@ def has_shape(value: Any) -> TypeGuard[Tensor]:
     return isinstance(value, Tensor) and not isinstance(value, _LAZY_TYPES)
 
 
+def memory_of(value: Any) -> tuple[Any, ...] | None:
+    """A key that two entries of a state dict have in common if they are the same tensor; None without memory."""
+    if has_shape(value) and value.layout == torch.strided and value.data_ptr():
+        return value.device, value.data_ptr(), value.dtype, value.shape, value.stride()
+    return None
+
+
 def is_extra_state(name: str) -> bool:
     """Whether an entry is the result of a module's ``get_extra_state``, which can be any object."""
     return name == "_extra_state" or name.endswith("._extra_state")

@@ -2,27 +2,30 @@
 
 import json
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import nullcontext, suppress
-from dataclasses import asdict
+from copy import deepcopy
+from dataclasses import asdict, replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
-import torch
 from torch import Tensor, nn
 
 from supcore.checking.doubts import Doubt, report
 from supcore.errors import SupError, sanitized
 from supcore.files.tensors import is_safetensors, read_tensors, write_tensors
+from supcore.networks._spec.architecture import Architecture
 from supcore.networks._spec.origin import WeightsOrigin, origin_of, record_origin
 from supcore.networks.base import StereoNetwork, folded_error
 from supcore.networks.foreign import Foreign
 from supcore.networks.layers.deformed import deform_as_stored
-from supcore.networks.loading._conversions import BATCH_COUNTER, check_finite, converted
-from supcore.networks.loading._entries import Unreadable, has_shape, is_extra_state
+from supcore.networks.loading._conversions import BATCH_COUNTER, cast, check_finite, check_types
+from supcore.networks.loading._entries import Unreadable, has_shape, is_extra_state, memory_of
 from supcore.networks.loading._learned_ranges import note_learned_range
-from supcore.networks.loading._load_hooks import has_load_hooks, load_with_hooks, with_metadata
+from supcore.networks.loading._load_hooks import has_load_hooks, hook_attempts, with_metadata
 from supcore.networks.loading._plain_entries import header_for
+from supcore.networks.loading._verification import Attempt, Outcome, Snapshot, holds, load_best
 from supcore.networks.loading.differences import BASE
 from supcore.networks.loading.state_dicts import _read_saved_state, _SavedState, _without_data_parallel
 from supcore.networks.loading.state_dicts import read_state_dict as read_state_dict  # also imported from here
@@ -93,6 +96,9 @@ def load_weights(network: nn.Module, path: str | Path, *, key: str | None = None
     For a user's own network, the file may have further entries, or cover only a part; a warning names the difference.
     Such a network gets its weights in the mode that it was built in, and its ``eval()`` is called afterwards.
 
+    The result is verified. An entry that the network's hooks or its own ``load_state_dict`` skip is reported like an
+    entry that the file lacks. If loading fails, the network keeps its previous weights.
+
     Args:
         network: the network to load into.
         path: the path of the file.
@@ -134,17 +140,21 @@ def _load(network: nn.Module, path: str | Path, key: str | None, prefix: str) ->
     if isinstance(network, StereoNetwork) and weights.keys() & set(network._folded_entries):
         raise folded_error(network, "load these weights")
 
-    # If they do not match exactly, the network's own hooks may know what to do with them.
+    # Load them, and check the result.
     expected = network.state_dict()
     optional = tuple(getattr(network, "optional_weights", ()))
     ignored = [name for name in weights if name not in expected and name.startswith(optional)]
-    hooked = None
-    if _mismatch(weights, expected, ignored) and has_load_hooks(network):
-        hooked = load_with_hooks(path, network, saved, prefix)
-    if hooked is None:
-        _load_by_name(path, network, saved, stored, weights, ignored)
-    else:
-        _doubt_differences(path, network, hooked.unchanged, hooked.unused)
+    by_name = _attempt_by_name(path, network, saved, stored, weights, ignored)
+    before = Snapshot(network)
+    try:
+        outcome = load_best(path, before, _attempts(network, by_name, saved, prefix))
+        _check_values(path, before, outcome)
+        _report_gaps(path, before, outcome)
+    except SupError:
+        before.restore()
+        raise
+    if Architecture.of(network).is_same_as(header.get("architecture")):
+        _doubt_repeated_conversion(path, network, outcome)
 
     if isinstance(network, ModuleNetwork):
         network._follow_names([_PYTORCH_WRAPPERS.sub("", name) for name in stored | other_names])
@@ -153,15 +163,26 @@ def _load(network: nn.Module, path: str | Path, key: str | None, prefix: str) ->
     return ignored
 
 
-def _load_by_name(
+def _attempts(network: nn.Module, by_name: Attempt, saved: _SavedState, prefix: str) -> Iterator[Attempt]:
+    """The ways to load a file, in order of preference. A later one is used only if it leaves fewer gaps."""
+    yield by_name
+    if not has_load_hooks(network):
+        return
+    yield from hook_attempts(network, saved, prefix)
+    # An override may expect the names in the authors' files, which differ from those that `save_weights` writes.
+    if saved.is_current:
+        yield replace(by_name, load=partial(by_name.load, skips_override=True), is_last_resort=True)
+
+
+def _attempt_by_name(
     path: str | Path,
     network: nn.Module,
     saved: _SavedState,
     stored: Mapping[str, Any],
     weights: Mapping[str, Any],
     ignored: Sequence[str],
-) -> None:
-    """Check the weights, and load them.
+) -> Attempt:
+    """The attempt that passes each weight under the network's name for it. It fails if names or shapes do not fit.
 
     Args:
         path: the file, for messages.
@@ -172,9 +193,6 @@ def _load_by_name(
         ignored: the names of optional weights that the network does not have.
     """
     expected = network.state_dict()
-    for name, value in weights.items():
-        if isinstance(value, Unreadable) and name in expected and not is_extra_state(name):
-            raise value.error(path, name)
 
     # A user's network may have fewer or more entries than the file.
     further = []
@@ -190,29 +208,28 @@ def _load_by_name(
     needed = {name: value for name, value in expected.items() if name not in left_as_built}
     needed = {name: value for name, value in needed.items() if name in weights or not is_extra_state(name)}
     mismatch = _mismatch(weights, needed, [*ignored, *further])
-    if mismatch:
-        raise SupError(
-            f"{path}: weights of another network or other options: {mismatch}; check the network's name and options"
-        )
-    _doubt_differences(path, network, left_as_built, further)
 
-    # Entries that the file lacks keep their values.
     loaded = {name: value for name, value in weights.items() if name in expected and not isinstance(value, Unreadable)}
-    _doubt_extra_states(path, [name for name in expected if is_extra_state(name) and name not in loaded])
     metadata = _metadata_for(expected, saved, loaded)
-    tensors = {}
-    for name, value in loaded.items():
-        if isinstance(value, Tensor) and isinstance(expected[name], Tensor) and _has_shape_of(value, expected[name]):
-            tensors[name] = value
-    loaded |= converted(path, tensors, expected, dict(network.named_parameters(remove_duplicate=False)))
-    check_finite(path, loaded, dict(network.named_buffers(remove_duplicate=False)))
-    try:
-        network.load_state_dict(with_metadata(expected | loaded, metadata))
-    except SupError:
-        raise
-    except Exception as error:  # from the user's hooks or `set_extra_state`, which may raise anything
-        reason = sanitized(" ".join(str(error).split()) or type(error).__name__, 300)
-        raise SupError(f"{path}: the network's load_state_dict failed ({reason}); check its options") from error
+
+    def load(entries: Mapping[str, Any], *, skips_override: bool = False) -> None:
+        for name, value in weights.items():
+            if isinstance(value, Unreadable) and name in expected and not is_extra_state(name):
+                raise value.error(path, name)
+        if mismatch:
+            raise _mismatch_error(path, mismatch)
+
+        # Entries that the file lacks keep their values.
+        state = network.state_dict()
+        if has_load_hooks(network):  # which may change their tensors in place
+            entries = deepcopy(entries)
+        for name, value in entries.items():
+            is_tensor = isinstance(value, Tensor) and isinstance(state[name], Tensor)
+            state[name] = cast(value, state[name].dtype) if is_tensor and _has_shape_of(value, state[name]) else value
+        load_state_dict = partial(nn.Module.load_state_dict, network) if skips_override else network.load_state_dict
+        load_state_dict(with_metadata(state, metadata))
+
+    return Attempt(load, loaded, absent=left_as_built, unused=further)
 
 
 def _metadata_for(expected: Mapping[str, Any], saved: _SavedState, loaded: Mapping[str, Any]) -> dict[str, Any] | None:
@@ -368,10 +385,7 @@ def _names_of_tensors(state: Mapping[str, Any]) -> list[list[str]]:
     """For each tensor of a state dict, its names. A layer that a network holds in two places gives two."""
     names: dict[object, list[str]] = {}
     for name, value in state.items():
-        place: object = name
-        if has_shape(value) and value.layout == torch.strided and value.data_ptr():
-            place = (value.device, value.data_ptr(), value.dtype, value.shape, value.stride())
-        names.setdefault(place, []).append(name)
+        names.setdefault(memory_of(value) or name, []).append(name)
     return list(names.values())
 
 
@@ -403,6 +417,12 @@ def _mismatch(weights: Mapping[str, Any], expected: Mapping[str, Any], ignored: 
     return ""
 
 
+def _mismatch_error(path: str | Path, mismatch: str) -> SupError:
+    return SupError(
+        f"{path}: weights of another network or other options: {mismatch}; check the network's name and options"
+    )
+
+
 def _has_shape_of(value: Any, expected: Any) -> bool:
     """Whether ``load_state_dict`` accepts the shape of a value. A lazy module takes any."""
     if not has_shape(value) or not has_shape(expected):
@@ -411,41 +431,98 @@ def _has_shape_of(value: Any, expected: Any) -> bool:
     return is_old_scalar or value.shape == expected.shape
 
 
-def _doubt_differences(path: str | Path, network: Any, left_as_built: Sequence[str], further: Sequence[str]) -> None:
-    """Report the entries of a network that a file lacks, and those of the file that the network lacks."""
-    if left_as_built:
-        _doubt_rest(path, network, left_as_built)
-    if further:
-        text = f"{path}: the network does not use {len(further)} of its entries, {_in_short(further)}"
+def _check_values(path: str | Path, before: Snapshot, outcome: Outcome) -> None:
+    """Check the types and the values of the entries that a network has just received."""
+    network = before.network
+    entries = outcome.attempt.entries
+    unloaded = set(outcome.unloaded)
+    loaded = {}
+    for name, value in network.state_dict().items():
+        if has_shape(value) and name not in unloaded and (name in entries or not _is_dispensable(name)):
+            loaded[name] = value
+    parameters = dict(network.named_parameters(remove_duplicate=False))
+    buffers = {name: value for name, value in before.values.items() if name not in parameters}
+    check_finite(path, loaded, buffers)
+    stored = {name: entries[name] for name in loaded if has_shape(entries.get(name))}
+    check_types(path, stored, loaded, parameters)
+
+    # A tensor with several names receives the last of its values.
+    overwritten = []
+    for names in _names_of_tensors(loaded):
+        differing = [name for name in names if name in stored and not holds(loaded[name], stored[name])]
+        if differing and not all(holds(stored[differing[0]], stored[name]) for name in names if name in stored):
+            overwritten += differing
+    if overwritten:
+        text = f"{path}: has different values for entries that share one tensor in the network"
+        report(Doubt(f"{text}, {_in_short(overwritten)}; if they matter, check its options"))
+
+
+def _doubt_repeated_conversion(path: str | Path, network: nn.Module, outcome: Outcome) -> None:
+    """Warn if hooks have changed the values in a file that :func:`save_weights` has written for this network."""
+    state = network.state_dict() if outcome.converted else {}
+    changed = []
+    for name in outcome.converted:
+        stored = outcome.attempt.entries.get(name)
+        is_comparable = has_shape(stored) and stored.shape == state[name].shape and stored.is_floating_point()
+        if is_comparable and not stored.float().allclose(state[name].float().cpu(), atol=1e-6):
+            changed.append(name)
+    if changed:
+        text = f"{path}: was saved from this network, but its load hooks change {len(changed)} entries again"
+        report(Doubt(f"{text}, {_in_short(changed)}; let the hooks convert only the weights of earlier versions"))
+
+
+def _report_gaps(path: str | Path, before: Snapshot, outcome: Outcome) -> None:
+    """Report the network's entries that were not loaded, and the file's entries that were not used."""
+    network = before.network
+    entries = outcome.attempt.entries
+    state = network.state_dict()
+    random = _random_parameters(before, outcome)
+    if random:
+        # Only a user's network may receive a part of its weights, and only from a file that otherwise fits.
+        unloaded = {name: state[name] for name in outcome.unloaded}
+        reshaped = {name: entries[name] for name in unloaded if not _has_shape_of(entries.get(name), state[name])}
+        is_lazy = not all(map(has_shape, unloaded.values()))
+        if getattr(network, "_foreign", Foreign()).order is None or outcome.unused or reshaped or is_lazy:
+            raise _mismatch_error(path, _mismatch(reshaped, unloaded, ()))
+        text = (
+            f"{path}: weights of another network or other options: {len(random)} missing entries stay random, "
+            f"{_in_short(random)}; check the network's options, or load them where the network is built"
+        )
+        report(Doubt(text, is_strong=True))
+    elif outcome.unloaded:
+        text = f"{path}: lacks {len(outcome.unloaded)} entries, which keep their initial values"
+        if any(name in entries for name in outcome.unloaded):
+            text = f"{path}: the network does not load {len(outcome.unloaded)} entries, which keep their initial values"
+        report(Doubt(f"{text}: {_in_short(outcome.unloaded)}"))
+
+    if outcome.unused:
+        text = f"{path}: the network does not use {len(outcome.unused)} of its entries, {_in_short(outcome.unused)}"
         report(Doubt(f"{text}; if they matter, check its options"))
 
-
-def _doubt_extra_states(path: str | Path, names: Sequence[str]) -> None:
-    """Report the extra states that a file lacks, or that contain objects which are not read."""
-    if names:
+    extra_states = [name for name in state if is_extra_state(name) and name not in entries]
+    is_renamed = any(is_extra_state(name) and name not in state for name in entries)
+    if extra_states and not is_renamed:
         text = (
-            f"{path}: {len(names)} extra states are missing or unreadable and keep their initial values, "
-            f"{_in_short(names)}"
+            f"{path}: {len(extra_states)} extra states are missing or unreadable and keep their initial values, "
+            f"{_in_short(extra_states)}"
         )
         report(Doubt(f"{text}; if they matter, save a state dict in which they are tensors or plain values"))
 
 
-def _doubt_rest(path: str | Path, network: Any, names: Sequence[str]) -> None:
-    """Say which entries of a user's network a file lacks, and stop if its builder has left them random."""
+def _random_parameters(before: Snapshot, outcome: Outcome) -> list[str]:
+    """The unloaded parameters that may be random. Those of a user's network are compared with a second build."""
+    network: Any = before.network
     parameters = dict(network.named_parameters(remove_duplicate=False))
-    can_be_rebuilt = getattr(network, "_foreign", Foreign()).order is not None
-    lacking = [name for name in names if name in parameters and has_shape(parameters[name]) and can_be_rebuilt]
-    if lacking:
-        with forked_random_state(network.device), building_on(network.device, awaits_weights=True):
-            others = build_own(network.architecture, network._foreign.order.options).state_dict()
-        lacking = [
-            name for name in lacking if name not in others or not parameters[name].allclose(others[name], atol=1e-6)
-        ]
-    if lacking:
-        text = (
-            f"{path}: weights of another network or other options: {len(lacking)} missing entries stay random, "
-            f"{_in_short(lacking)}; check the network's options, or load them where the network is built"
-        )
-        report(Doubt(text, is_strong=True))
-    else:
-        report(Doubt(f"{path}: lacks {len(names)} entries, which keep their initial values: {_in_short(names)}"))
+    names = [name for name in outcome.unloaded if name in parameters]
+    order = getattr(network, "_foreign", Foreign()).order
+    if order is None or not names:
+        return [name for name in names if name not in outcome.defaults]
+
+    with forked_random_state(network.device), building_on(network.device, awaits_weights=True):
+        rebuilt = Snapshot(build_own(network.architecture, order.options)).values
+    random = []
+    for name in names:
+        is_comparable = name in before.values and name in rebuilt and before.values[name].shape == rebuilt[name].shape
+        if not (is_comparable and before.values[name].allclose(rebuilt[name], atol=1e-6)):
+            random.append(name)
+    return random

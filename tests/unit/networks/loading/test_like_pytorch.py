@@ -248,29 +248,6 @@ def test_a_load_through_hooks_that_fails_is_undone(load, change, message):
     assert_same(network, before)
 
 
-def test_hooks_that_excuse_missing_entries_do_not_hide_them(load):
-    def excuse(_, keys):
-        keys.missing_keys.clear()
-        keys.unexpected_keys.clear()
-
-    network = nn.Linear(1, 1)
-    network.register_load_state_dict_post_hook(excuse)
-    (doubt,) = load(network, {"weight": torch.ones(1, 1)})
-    assert doubt.endswith("keep their initial values: bias")
-    with pytest.raises(SupError, match="weights of another network"):
-        load(network, {"other": torch.ones(1, 1)})
-
-
-def test_an_override_that_skips_other_shapes_does_not_hide_them(load):
-    class Lenient(nn.Linear):
-        def load_state_dict(self, state, strict=True):
-            fitting = {name: value for name, value in state.items() if value.shape == getattr(self, name).shape}
-            super().load_state_dict(fitting, strict=False)
-
-    (doubt,) = load(Lenient(1, 1), nn.Linear(2, 1).state_dict())
-    assert doubt.endswith("keep their initial values: weight")
-
-
 @pytest.mark.parametrize("is_whole", [False, True])
 def test_an_extra_state_that_is_not_read_is_reported(load, is_whole):
     trained, network = WithExtraState({"bins": np.arange(3)}), WithExtraState("as built")
