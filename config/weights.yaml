@@ -92,6 +92,7 @@ files:
     page: *psmnet_page
     license: *psmnet
   psmnet_upstream_sceneflow.tar:
+    published_as: pretrained_sceneflow.tar
     drive: 1xoqkQ2NXik1TML_FMUTNZJFAHrhLdKZG
     page: *psmnet_page
     license: *psmnet

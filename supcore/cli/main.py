@@ -18,6 +18,7 @@ from supcore.cli.show import show
 from supcore.cli.table import print_tables
 from supcore.errors import SupError, lack_of_memory
 from supcore.imports import EXTRA
+from supcore.networks._spec.entry_points import entered_by
 
 _OF_REPORTS = ("matplotlib", "seaborn", "jinja2", "tabulate")  # numbers and files need none of these
 
@@ -41,7 +42,8 @@ class Commands(click.Group):
     def invoke(self, ctx: click.Context) -> Any:
         """Run the command."""
         try:
-            return super().invoke(ctx)
+            with entered_by("command"):
+                return super().invoke(ctx)
         except click.UsageError as error:
             if "unexpected extra argument" not in error.message:
                 raise

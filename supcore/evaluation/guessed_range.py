@@ -17,6 +17,7 @@ from supcore.checking.doubts import Doubt, report
 from supcore.data.dataset import StereoDataset, StereoPair
 from supcore.metrics import d1_error, valid_pixels
 from supcore.networks import StereoNetwork
+from supcore.networks._spec.entry_points import overriding_advice
 from supcore.networks.output_checks import network_name
 from supcore.networks.probe.probing import RIVAL, KnownPair
 from supcore.networks.repetition import repeatable_prediction
@@ -36,8 +37,8 @@ def choose_range(network: StereoNetwork, pairs: Pairs) -> None:
     """Give a network another range of values, if its own is a guess that the ground truth of these pairs rules out."""
     plausible = _plausible_ranges(network, pairs)
     if plausible and network.options.values not in plausible and _with_truth(_spread(pairs, JUDGED_PAIRS)):
-        text = "%s: using values=%s, since %s is clearly worse on these pairs; to override, use --option"
-        logger.warning(text, network_name(network), plausible[0], network.options.values)
+        text = "%s: using values=%s, since %s is clearly worse on these pairs; %s"
+        logger.warning(text, network_name(network), plausible[0], network.options.values, overriding_advice())
         cast(Any, network)._use_range(plausible[0])
 
 

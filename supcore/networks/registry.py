@@ -129,7 +129,7 @@ _OTHER_FORMATS = {
         ".pt2",
         ".pth",
         ".torchscript",
-    ): "export the network with torch.onnx.export, or pass weights with --weights",
+    ): "export the network with torch.onnx.export, or specify its code as the network and this file as its weights",
     (".ort",): "use the ONNX file that it was converted from",
     (
         ".engine",

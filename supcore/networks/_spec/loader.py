@@ -1,11 +1,10 @@
 """Load the network of a description: obtain its weights, build it, and check that the two fit."""
 
 import atexit
-import json
 import logging
 import os
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, nullcontext
 from dataclasses import replace
 from functools import cache
 from pathlib import Path
@@ -15,19 +14,21 @@ import torch
 
 from supcore.checking.doubts import report
 from supcore.download.obtain import checkpoint_place, find_copy, obtain_checkpoint, obtained_file
-from supcore.download.registry import WeightsEntry, hub_weights
+from supcore.download.registry import hub_weights
 from supcore.errors import SupError
-from supcore.files.tensors import existing, is_safetensors
+from supcore.files.tensors import existing
 from supcore.imports import make_own_code_importable
+from supcore.networks._spec.entry_points import advice, entered_by
 from supcore.networks._spec.known_files import unpacked_name
-from supcore.networks._spec.origin import origin_of, record_origin
-from supcore.networks._spec.resolution import NetworkSpec, examined
+from supcore.networks._spec.lacking_options import has_tensors, lacking_options, warn_of_lacking_options
+from supcore.networks._spec.origin import origin_of, record_chosen_options, record_origin, with_arguments
+from supcore.networks._spec.resolution import SAVED_WITH, NetworkSpec, examined
 from supcore.networks._spec.weights import Source
 from supcore.networks.base import StereoNetwork
 from supcore.networks.loading.building import build_network
 from supcore.networks.loading.checkpoints import load_weights
 from supcore.networks.loading.differences import add_difference
-from supcore.networks.loading.students import checked_tensors, obtain_weights
+from supcore.networks.loading.students import obtain_weights
 from supcore.networks.own.builders import check_conventions
 from supcore.networks.own.surroundings import building_device, building_on
 
@@ -57,7 +58,7 @@ def load(spec: NetworkSpec, device: Device = None, downloads: Path = Path()) -> 
 
     if weights.path is not None:
         _check_file(weights.path)
-    spec = examined(spec, _has_tensors)
+    spec = examined(spec, has_tensors)
     report(*spec.doubts)
 
     # Building comes first, so that a wrong option is reported before a download.
@@ -69,7 +70,8 @@ def load(spec: NetworkSpec, device: Device = None, downloads: Path = Path()) -> 
     elif weights.source is Source.INCLUDED:
         _check_included(network, spec, device)
     if spec.corrections and not spec.is_planned:  # a configuration states its mode
-        _warn_once(f"{spec.corrections}; for that, as_published=True or --as-published")
+        argument = advice(python="as_published=True", command="--as-published", configuration="as_published=True")
+        _warn_once(f"{spec.corrections}; for that, pass {argument}")
     return network
 
 
@@ -83,10 +85,15 @@ def build(spec: NetworkSpec, device: Device, *, awaits_weights: bool = False) ->
     """
     if spec.is_planned:  # a job is a process of its own, which does not search the working directory
         make_own_code_importable()
-    with building_on(device or building_device(), awaits_weights=awaits_weights):
+    # A user's code may call the library itself, with arguments that no command or configuration can change.
+    entry_point = entered_by("python") if spec.architecture.runs_user_code else nullcontext()
+    with building_on(device or building_device(), awaits_weights=awaits_weights), entry_point:
         network: StereoNetwork = build_network(spec.architecture.name, **spec.options)
         if device is not None:
             network.to(device)
+    # The options that come with these weights are no choice for weights that are loaded later.
+    published = spec.needed if spec.as_published else {}
+    record_chosen_options(network, {**published, **spec.common, **spec.given})
     if spec.precision is not None:
         network.precision = spec.precision
     return network
@@ -100,25 +107,7 @@ def overlooked_options(network: StereoNetwork, spec: NetworkSpec) -> dict[str, A
     origin = origin_of(network)
     if origin.options is None or not spec.architecture.is_same_as(origin.architecture):
         return {}
-    chosen = _with_arguments(spec.options)
-    if "factor" in chosen:  # the stored width belongs to the stored factor
-        chosen["reference_width"] = None
-    arguments = _with_arguments({"arguments": origin.options.get("arguments")})
-    overlooked = {}
-    for name, value in _with_arguments(dict(origin.options)).items():
-        stored = json.dumps(value, sort_keys=True)  # a list then equals a tuple
-        in_use = json.dumps(getattr(network.options, name, value), sort_keys=True, default=str)
-        if name not in chosen and (name in arguments or stored != in_use):
-            overlooked[name] = value
-    return overlooked
-
-
-def _with_arguments(options: dict[str, Any]) -> dict[str, Any]:
-    """Flatten the ``arguments`` of a user's module into its options, since each may also be given by itself."""
-    if not isinstance(options.get("arguments"), dict | None):
-        return dict(options)
-    others = {name: value for name, value in options.items() if name != "arguments"}
-    return others | (options.get("arguments") or {})
+    return lacking_options(network, origin.options, with_arguments(spec.options))
 
 
 def _check_file(path: Path) -> None:
@@ -126,14 +115,6 @@ def _check_file(path: Path) -> None:
     if os.path.isdir(path):  # noqa: PTH112, which unlike Path.is_dir accepts a path that cannot be accessed
         raise SupError(f"{path}: is a folder; specify a file inside it")
     existing(path)
-
-
-def _has_tensors(entry: WeightsEntry, path: Path) -> bool:
-    """Whether a file is a safetensors copy of the weights that an entry identifies by their tensors."""
-    try:
-        return is_safetensors(path) and bool(checked_tensors(entry, path))
-    except SupError:
-        return False
 
 
 @contextmanager
@@ -153,7 +134,9 @@ def _load_file(network: StereoNetwork, spec: NetworkSpec, path: Path) -> None:
     weights = spec.weights
     if spec.architecture.runs_user_code:
         vars(network)["_taken_from_file"] = sorted(spec.saved.keys() - spec.given.keys())
-    load_weights(network, path, key=weights.key, prefix=weights.prefix)
+    load_weights(network, path, key=weights.key, prefix=weights.prefix, _checks_options=False)
+    if weights.source is not Source.RESULT:
+        warn_of_lacking_options(network, path, exempt=spec.architecture)
     is_release = weights.source is Source.RELEASE
     difference = spec.releases.entry(spec.architecture, weights).difference if is_release else None
     if difference:
@@ -171,7 +154,7 @@ def _load_file(network: StereoNetwork, spec: NetworkSpec, path: Path) -> None:
         check_conventions(network)
     overlooked = overlooked_options(network, spec)
     if overlooked:
-        report(spec.doubt_options(path, "was saved with the options", overlooked, is_strong=is_conversion))
+        report(spec.doubt_options(path, SAVED_WITH, overlooked, is_strong=is_conversion))
 
 
 def _check_included(network: StereoNetwork, spec: NetworkSpec, device: Device) -> None:
@@ -186,7 +169,9 @@ def _check_included(network: StereoNetwork, spec: NetworkSpec, device: Device) -
         other_state = build(spec, device).state_dict()
         if all(value.equal(other_state[name]) for name, value in state.items() if isinstance(value, torch.Tensor)):
             return
-    key = f"networks.{spec.label}.weights" if spec.is_planned else "--weights"
+    key = advice(python="the argument weights", command="--weights", configuration="the argument weights")
+    if spec.is_planned:
+        key = f"networks.{spec.label}.weights"
     raise SupError(
         f"network {spec.architecture.name}: needs weights; specify a name from `supcore networks`, or a file ({key})"
     )

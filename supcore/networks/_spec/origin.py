@@ -1,4 +1,4 @@
-"""The record that a loaded network keeps of the file that its weights came from."""
+"""What a network records about its origin: the file that its weights came from, and the options that were chosen."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, fields, replace
@@ -10,6 +10,7 @@ if TYPE_CHECKING:
     from torch import nn
 
 _ATTRIBUTE = "_weights_origin"
+_CHOSEN = "_chosen_options"
 
 
 @dataclass(frozen=True)
@@ -67,3 +68,21 @@ def record_origin(network: "nn.Module", origin: WeightsOrigin, **changes: Any) -
     """Store an origin on a module, with ``changes`` to its attributes."""
     # Plain values keep a module that is saved whole readable without this class.
     vars(network)[_ATTRIBUTE] = dict(vars(replace(origin, **changes)))
+
+
+def chosen_options(network: "nn.Module") -> list[str]:
+    """The names of the options that the user has set for a network; empty if it was not built by name."""
+    return list(vars(network).get(_CHOSEN, ()))
+
+
+def record_chosen_options(network: "nn.Module", options: Mapping[str, Any]) -> None:
+    """Store on a network which options the user has set. They take precedence over those of any weights."""
+    vars(network)[_CHOSEN] = sorted(with_arguments(options))
+
+
+def with_arguments(options: Mapping[str, Any]) -> dict[str, Any]:
+    """Flatten the ``arguments`` of a user's module into its options, since each may also be given by itself."""
+    if not isinstance(options.get("arguments"), dict | None):
+        return dict(options)
+    others = {name: value for name, value in options.items() if name != "arguments"}
+    return others | (options.get("arguments") or {})

@@ -14,6 +14,7 @@ from supcore.earlier.adapters import adapted_by
 from supcore.errors import SupError, sanitized
 from supcore.files.package_files import resolve_path
 from supcore.networks._spec.architecture import Architecture
+from supcore.networks._spec.entry_points import advice
 from supcore.networks._spec.header import read_header
 from supcore.networks._spec.known_files import HasTensors, KnownFile, recognize, recognize_onnx
 from supcore.networks._spec.weights import Releases, Source, Weights, configured_weights
@@ -21,6 +22,8 @@ from supcore.networks.registry import find_network, make_options, own_options
 from supcore.running.provenance import network_options
 
 Options = Mapping[str, Any]
+
+SAVED_WITH = "was saved with the options"  # in warnings, between the path of a file and these options
 
 
 @dataclass(frozen=True)
@@ -66,11 +69,20 @@ class NetworkSpec:
     def doubt_options(self, path: Path, finding: str, options: Options, *, is_strong: bool = False) -> Doubt:
         """The warning that a file needs options that the network lacks, in the notation of the user's interface."""
         texts = {name: json.dumps(value, sort_keys=True) for name, value in options.items()}
-        if not self.is_planned:
-            listed = ", ".join(f"{name}={text}" for name, text in texts.items())
-            return Doubt(f"{path}: {finding} {listed}; add --option", is_strong)
-        listed = ", ".join(f"{name}: {text}" for name, text in texts.items())
-        return Doubt(f"{path}: {finding} {{{listed}}}; add them to networks.{self.label}.options", is_strong)
+        as_yaml = ", ".join(f"{name}: {text}" for name, text in texts.items())
+        as_words = ", ".join(f"{name}={text}" for name, text in texts.items())
+        configuration = f"{{{as_yaml}}}; add them to networks.{self.label or 'NAME'}.options"
+        remedy = advice(
+            python=f"{as_keywords(options)}; pass them to load_pretrained",
+            command=f"{as_words}; add --option",
+            configuration=configuration,
+        )
+        return Doubt(f"{path}: {finding} {configuration if self.is_planned else remedy}", is_strong)
+
+
+def as_keywords(options: Options) -> str:
+    """Options as the keyword arguments of a call in Python."""
+    return ", ".join(f"{sanitized(name)}={value!r}" for name, value in options.items())
 
 
 def resolve(architecture: Architecture, weights: Weights, given: Options, **details: Any) -> NetworkSpec:
@@ -160,7 +172,7 @@ def plannable_options(architecture: Architecture, header: Options) -> dict[str, 
 
 
 @adapted_by("networks.read_earlier_network")
-def _stated_network(name: str, path: Path) -> tuple[str, Any]:
+def stated_network(name: str, path: Path) -> tuple[str, Any]:
     """The name and the options of the network that a file is for; ``name`` if the file does not state one."""
     header = read_header(path)
     # Early files have their options only in the metadata file next to them.
@@ -171,7 +183,7 @@ def _stated_network(name: str, path: Path) -> tuple[str, Any]:
 def _with_saved_options(spec: NetworkSpec, path: Path) -> tuple[NetworkSpec, Options]:
     """Apply the options that a file states, or warn of them. Returns these options, too."""
     architecture = spec.architecture
-    name, saved = _stated_network(architecture.name, path)
+    name, saved = stated_network(architecture.name, path)
     if not architecture.is_same_as(name):
         other = Architecture(name)
         if architecture.is_imported and (other.is_built_in or other.runs_user_code):
@@ -188,7 +200,7 @@ def _with_saved_options(spec: NetworkSpec, path: Path) -> tuple[NetworkSpec, Opt
     if not spec.is_planned:
         return replace(spec, saved=saved), saved
     if "options" not in read_header(path):  # the loader compares those of a header with the built network
-        spec = _doubting(spec, path, "was saved with the options", saved)
+        spec = _doubting(spec, path, SAVED_WITH, saved)
     return spec, saved
 
 
@@ -198,8 +210,7 @@ def _with_known_file(spec: NetworkSpec, path: Path, known: KnownFile | None) -> 
         return spec
     if known.is_unpacked and not spec.is_planned:
         return _as_release(spec, known)
-    name = known.entry.label.rpartition("/")[2]
-    return _doubting(spec, path, f"contains the pretrained weights {name}, which need", _as_release(spec, known).needed)
+    return _doubting(spec, path, known.finding, _as_release(spec, known).needed)
 
 
 def _as_release(spec: NetworkSpec, known: KnownFile) -> NetworkSpec:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 from supcore.errors import SupError
 from supcore.files.package_files import resolve_path, shipped_file
 from supcore.networks._spec.architecture import Architecture
+from supcore.networks._spec.entry_points import advice
 
 if TYPE_CHECKING:
     from supcore.download.registry import Registry, WeightsEntry
@@ -86,10 +87,12 @@ def named_weights(architecture: Architecture, word: str | Path | None, releases:
     name = str(word)
     if architecture.is_onnx:
         if not releases.names(architecture) or Path(architecture.name).exists():
-            raise SupError(
-                f"{architecture.name}: an ONNX file contains its own weights; leave out --weights, or pass '' for this "
-                "network"
+            remedy = advice(
+                python="leave out the argument weights",
+                command="leave out --weights, or pass '' for this network",
+                configuration="remove the key weights",
             )
+            raise SupError(f"{architecture.name}: an ONNX file contains its own weights; {remedy}")
         return Weights(Source.RELEASE, name)
     if name.startswith("hf://"):
         return Weights(Source.HUB, name)
@@ -101,9 +104,8 @@ def named_weights(architecture: Architecture, word: str | Path | None, releases:
     if path.suffix or len(path.parts) > 1 or (path.is_file() and name not in releases.names(architecture)):
         return Weights(Source.FILE, path=path)
     if architecture.is_imported and not releases.names(architecture):
-        raise SupError(
-            f"network {architecture.name}: has no weights called {name!r}; give the path of a file (--weights)"
-        )
+        flag = advice(python="", command=" (--weights)", configuration="")
+        raise SupError(f"network {architecture.name}: has no weights called {name!r}; give the path of a file{flag}")
     return Weights(Source.RELEASE, name)
 
 

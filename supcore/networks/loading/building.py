@@ -8,6 +8,7 @@ from typing import Any
 from supcore.checking.options import check_options
 from supcore.earlier.adapters import adapted_by
 from supcore.errors import SupError
+from supcore.networks._spec.origin import record_chosen_options
 from supcore.networks.registry import (
     NetworkEntry,
     check_onnx_packages,
@@ -46,8 +47,11 @@ def build_network(name: str, **options: Any) -> Any:
     if is_own(name):
         from supcore.networks.own.builders import build_own
 
-        return build_own(name, options)
-    return network_of_classes(name, *_classes(name, find_network(name)), options)
+        network = build_own(name, options)
+    else:
+        network = network_of_classes(name, *_classes(name, find_network(name)), options)
+    record_chosen_options(network, options)
+    return network
 
 
 def network_class(name: str) -> Any:

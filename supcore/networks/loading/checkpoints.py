@@ -16,6 +16,7 @@ from supcore.checking.doubts import Doubt, report
 from supcore.errors import SupError, sanitized
 from supcore.files.tensors import is_safetensors, read_tensors, write_tensors
 from supcore.networks._spec.architecture import Architecture
+from supcore.networks._spec.lacking_options import warn_of_lacking_options
 from supcore.networks._spec.origin import WeightsOrigin, origin_of, record_origin
 from supcore.networks.base import StereoNetwork, folded_error
 from supcore.networks.foreign import Foreign
@@ -86,7 +87,9 @@ def _storable(options: Any) -> dict[str, Any]:
     return storable
 
 
-def load_weights(network: nn.Module, path: str | Path, *, key: str | None = None, prefix: str = "") -> list[str]:
+def load_weights(
+    network: nn.Module, path: str | Path, *, key: str | None = None, prefix: str = "", _checks_options: bool = True
+) -> list[str]:
     """Load weights into a network, from safetensors or a file as its authors released it: ``.tar``, ``.pth``, ``.bin``.
 
     The file may be a state dict, a training checkpoint or a pickled module. Other objects in it are ignored, and none
@@ -98,6 +101,11 @@ def load_weights(network: nn.Module, path: str | Path, *, key: str | None = None
 
     The result is verified. An entry that the network's hooks or its own ``load_state_dict`` skip is reported like an
     entry that the file lacks. If loading fails, the network keeps its previous weights.
+
+    This function does not change the network's options. If the file was saved with other options, or contains
+    pretrained weights that need others, a warning lists those that you did not pass to ``build_network``.
+    :func:`~supcore.networks.load_pretrained` applies the options of saved files, and of pretrained weights that you
+    select by name.
 
     Args:
         network: the network to load into.
@@ -120,7 +128,10 @@ def load_weights(network: nn.Module, path: str | Path, *, key: str | None = None
     """
     order = getattr(network, "_foreign", Foreign()).order
     with nullcontext() if order is None else order.as_built(network):
-        return _load(network, path, key, prefix)
+        ignored = _load(network, path, key, prefix)
+    if _checks_options:  # `load_pretrained` applies the options, or reports them in its own words
+        warn_of_lacking_options(network, Path(path))
+    return ignored
 
 
 def _load(network: nn.Module, path: str | Path, key: str | None, prefix: str) -> list[str]:

@@ -13,6 +13,7 @@ from supcore.checking.doubts import Doubt, report
 from supcore.errors import SupError, sanitized
 from supcore.files.tensorrt_weights import is_tensorrt_weights, read_tensorrt_weights
 from supcore.files.tensors import is_safetensors, read_tensors, read_torch
+from supcore.networks._spec.entry_points import advice
 from supcore.networks.loading._checkpoint_search import USUAL_KEYS, Candidate, find_candidates, key_as_text
 from supcore.networks.loading._entries import (
     Unreadable,
@@ -246,7 +247,8 @@ def _warn_of_other_weights(path: str | Path, taken: Candidate, candidates: Seque
     if others:
         text = f"{path}: contains several sets of weights; using {sanitized(taken.name)}"
         names = _listed(each.name for each in others)
-        report(Doubt(f"{text}; to choose another, pass --key (key in a configuration): {names}"))
+        remedy = advice(python="pass the argument key", command="pass --key", configuration="set key next to the file")
+        report(Doubt(f"{text}; to choose another, {remedy}: {names}"))
 
 
 def _top_level_keys(content: Any) -> Iterable[Any]:

@@ -2,6 +2,7 @@
 
 from collections.abc import Collection, Mapping, Sequence
 
+from supcore.networks._spec.entry_points import overriding_advice
 from supcore.networks.probe.conventions import Feeding
 from supcore.networks.probe.probing import Conventions
 
@@ -19,7 +20,7 @@ def findings(
 
     lines = [f"  {kind}: {' '.join(words)}" for kind, words in options.items() if words]
     if options["guessed"]:
-        lines[-1] += f"{_rivals(found.feeding, found.rivals)}; to override, use --option"
+        lines[-1] += f"{_rivals(found.feeding, found.rivals)}; {overriding_advice()}"
     return [*lines, f"  error on pairs of known disparity: {found.error:.2f} px"]
 
 

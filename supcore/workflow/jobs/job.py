@@ -15,6 +15,7 @@ from supcore._store.result import counted_params
 from supcore.checking.doubts import noting_doubts
 from supcore.evaluation.labels import print_miniatures, print_names
 from supcore.files import checked_writes, read_json, remove_leftovers
+from supcore.networks._spec.entry_points import entered_by
 from supcore.running.provenance import USED_BACKENDS, write_provenance
 from supcore.workflow.fingerprints.making import Making
 from supcore.workflow.jobs.job_errors import explain_error, lasting_error, note_lasting_error
@@ -117,7 +118,7 @@ def job(snakemake: Any) -> Iterator[Job]:
         minutes = MINUTES_WITH_GPU if resources.get("gpu") else None
         lock = lock_job(checkpoint, minutes=minutes)
     try:
-        with lock:
+        with lock, entered_by("configuration"):
             making = running._making = Making(snakemake) if snakemake.output else None
             # Snakemake deletes the outputs of a job before it starts, so another process has made those that exist.
             if checkpoint and making and making.is_in_place():
