@@ -7,9 +7,11 @@ from supcore.attack.sup.seen_pairs import tuning_header
 from supcore.errors import SupError
 from supcore.files.package_files import resolve_path
 from supcore.networks import save_weights
+from supcore.networks._spec.header import earlier_open_ranges
 from supcore.networks._spec.loader import load
 from supcore.networks._spec.origin import WeightsOrigin, origin_of, record_origin
 from supcore.networks._spec.resolution import configured_spec
+from supcore.networks._spec.weights import VERIFIED
 from supcore.networks.loading.pretrained import verify_hash
 from supcore.running.device import seed_everything
 from supcore.workflow.jobs.device import probing_device
@@ -32,6 +34,7 @@ with job(snakemake) as running:
     spec = configured_spec(params.network, snakemake.config, wildcards.network, wildcards.weights)
     network = load(replace(spec, weights=replace(spec.weights, path=checkpoint)), device)
     architecture = spec.architecture.name
+    running.settings[VERIFIED] = True
 
     # If the file is deleted later, the plan takes its options from this record.
     origin = origin_of(network)
@@ -49,7 +52,8 @@ with job(snakemake) as running:
     # Later jobs do not probe again, but must know if the range of values is a guess.
     header: dict[str, object] = {}
     if network._foreign.open_ranges:
-        header["open_ranges"] = network._foreign.open_ranges
+        earlier = [folder / Path(snakemake.output.weights).name for folder, _ in running._making.replaced()]
+        header["open_ranges"] = earlier_open_ranges(earlier, network._foreign.open_ranges)
     if params.get("difference"):
         header |= tuning_header(network, [])
         header["shipped"] = origin.shipped

@@ -1,7 +1,9 @@
 """Read what a weights file states about its network, without PyTorch and without the package safetensors."""
 
 import json
+import math
 import os
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any, BinaryIO
 
@@ -36,3 +38,17 @@ def read_header(path: Path) -> dict[str, Any]:
     except OSError:
         return {}
     return entries[0] if entries else {}
+
+
+def earlier_open_ranges(copies: Iterable[Path], open_ranges: Mapping[str, float]) -> Mapping[str, float]:
+    """The ``open_ranges`` in the header of an earlier conversion if they differ only by rounding, else the given ones.
+
+    The last digits of these errors depend on the processor, and must not change the hash of equal weights.
+    """
+    for copy in copies:
+        earlier = read_header(copy).get("open_ranges", {})
+        if earlier.keys() != open_ranges.keys():
+            continue
+        if all(math.isclose(earlier[name], error, rel_tol=1e-3) for name, error in open_ranges.items()):
+            return dict(earlier)
+    return open_ranges

@@ -18,6 +18,8 @@ if TYPE_CHECKING:
 REGISTRY = "config/weights.yaml"
 DEMO = "demo"
 DEMO_FOLDER = "resources/demo_weights"
+# The setting in the metadata file of converted weights that marks a verified load. It is not a part of the fingerprint.
+VERIFIED = "verified"
 
 
 class Source(Enum):

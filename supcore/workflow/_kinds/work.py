@@ -9,10 +9,14 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from supcore._store.changes import Change
+from supcore._store.contents import Contents
+from supcore._store.record import Record
 from supcore._store.result import Result
 from supcore._store.shelf import MOST_REPLACED
 from supcore.files import read_json
+from supcore.networks._spec.weights import VERIFIED
 from supcore.workflow._kinds.networks import StereoKind, networks_of
+from supcore.workflow._kinds.unverified import has_load_hooks, needs_conversion
 
 
 class _Work(StereoKind):
@@ -59,7 +63,17 @@ class Weights(_Work):
         folder = first.parents[2] / "replaced_weights"
         return folder, folder / first.parent.name / first.stem
 
+    def read(self, result: Result, contents: Contents, file: Path | None = None) -> Record | None:
+        record = super().read(result, contents, file)
+        if record is not None and needs_conversion(result, record, file or result.record_file):
+            record.settings[VERIFIED] = False
+        return record
+
     def reworded(self, result: Result, change: Change) -> Change:
+        if change.setting == VERIFIED:
+            # After damage, a job is expected to give the same bytes again, so downstream jobs are not scheduled.
+            words = "the weights from version 0.10.0 were not verified"
+            return replace(change, words=words, is_damage=not has_load_hooks(result))
         if self.source and change.setting == self.source:
             return replace(change, words=str(result.places["places"]["file"]))
         return super().reworded(result, change)

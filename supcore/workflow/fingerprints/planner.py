@@ -15,6 +15,7 @@ from supcore._store.run import Run
 from supcore._store.steps import Step
 from supcore.earlier.adapters import earlier_members
 from supcore.errors import SupError
+from supcore.workflow._kinds.unverified import unverified_warning
 from supcore.workflow.fingerprints.kinds import _result_of
 from supcore.workflow.snakemake_internals import LOGGER, Invocation, PlannedJob, refusal
 
@@ -81,6 +82,10 @@ class Planner:
         except SupError as error:
             raise refusal(error) from None
         self._tell_of_taken(new_steps)
+        for step in new_steps:
+            warning = None if step.changes else unverified_warning(step.result, is_last=self._call.makes_results)
+            if warning:
+                LOGGER.warning(f"Warning: {warning}")
 
         decisions = {}
         for job in jobs:

@@ -1,0 +1,86 @@
+"""Find the weights that version 0.10.0 stored without verifying that a user's network had loaded them.
+
+Such weights are converted again if their original files still exist. Only their recorded fingerprint is changed, not
+the current one, so downstream results remain valid if the new conversion gives the same weights.
+"""
+
+import re
+from pathlib import Path
+
+from supcore._store.contents import note, recall
+from supcore._store.record import Record, read_record
+from supcore._store.result import Result
+from supcore.files import read_json
+from supcore.imports.own_sources import own_sources
+from supcore.networks._spec.architecture import Architecture
+from supcore.networks._spec.weights import VERIFIED
+from supcore.workflow._kinds.networks import networks_of
+
+_AFFECTED_VERSIONS = ("0.10.", "0.11.0.dev")
+_CONVERSIONS = ("user's weights", "converted weights")
+_LOAD_HOOKS = re.compile(rb"def load_state_dict|load_state_dict *=|_load_from_state_dict|load_state_dict_\w+_hook")
+_CALLS_OF_LOADER = re.compile(rb"load_weights|load_pretrained")
+
+
+def needs_conversion(result: Result, record: Record, record_file: Path) -> bool:
+    """Whether weights, or a copy of them with this record, are unverified and can be converted again."""
+    return _is_unverified(result, record, record_file) and not _missing_originals(result, record)
+
+
+def has_load_hooks(result: Result) -> bool:
+    """Whether the source of the network has hooks. Without any, a new conversion is expected to change nothing."""
+    return _source_matches(result, _LOAD_HOOKS)
+
+
+def unverified_warning(result: Result, *, is_last: bool) -> str | None:
+    """The warning about unverified weights whose original file is gone; None if there is none, or it was given before.
+
+    Args:
+        result: any result.
+        is_last: whether later runs omit the warning.
+    """
+    record = read_record(result.record_file) if result.kind.name in _CONVERSIONS else None
+    if record is None or not _is_unverified(result, record, result.record_file):
+        return None
+    missing = _missing_originals(result, record)
+    subject = f"warning of unverified {result.name}"
+    if not missing or recall(subject) == record.outputs:
+        return None
+    if is_last:
+        note(subject, record.outputs)
+    return (
+        f"{result.name}: is kept, but version 0.10.0 may have left some of these weights random if the network has "
+        f"its own load_state_dict or load hooks; to check them, restore {missing[0]}"
+    )
+
+
+def _is_unverified(result: Result, record: Record, record_file: Path) -> bool:
+    if result.kind.name not in _CONVERSIONS or record.touched:
+        return False
+    if not any(Architecture(network["architecture"]).runs_user_code for network in networks_of(result)):
+        return False
+    try:
+        provenance = read_json(record_file)
+        if provenance["settings"].get(VERIFIED) or not provenance["versions"]["supcore"].startswith(_AFFECTED_VERSIONS):
+            return False
+    except (OSError, ValueError, LookupError, TypeError, AttributeError):
+        return False
+    has_checkpoint = bool(result.kind.source) or "checkpoint" in result.inputs
+    return has_checkpoint or _source_matches(result, _CALLS_OF_LOADER)
+
+
+def _missing_originals(result: Result, record: Record) -> list[str]:
+    """The files that the conversion has read, and that no longer exist."""
+    paths = [*result.inputs.get("checkpoint", []), *(result.kind.opened_path(result, name) for name in record.opened)]
+    missing = [path for path in paths if not Path(path).exists()]
+    if result.kind.source and result.params.get(result.kind.source) is None:
+        missing.insert(0, str(result.places["places"]["file"]))
+    return missing
+
+
+def _source_matches(result: Result, pattern: re.Pattern[bytes]) -> bool:
+    """Whether any source file of the result's network contains a pattern."""
+    for network in networks_of(result):
+        if any(pattern.search(file.read_bytes()) for file in own_sources(network["architecture"])):
+            return True
+    return False
