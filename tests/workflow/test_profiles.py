@@ -223,3 +223,19 @@ def test_a_run_and_a_command_name_a_gpu_that_they_leave_idle(workspace, tmp_path
         monkeypatch.setenv("CUDA_VISIBLE_DEVICES", visible)
         assert run("evaluate", *TOY, *PAIR, "--corruption", "jpeg").stderr.count("add --device cuda") == count
     assert "add device=cuda to --config" in workspace.make(SUP, "--dry-run", "--config", "seed=1")
+
+
+@pytest.mark.promise
+def test_a_local_run_without_a_usable_gpu_stops_before_its_first_job(workspace, monkeypatch):
+    monkeypatch.setenv("CUDA_VISIBLE_DEVICES", "")
+    config = workspace.changed_config(device="cuda")
+    problem = "config key device: is 'cuda', but PyTorch finds no GPU"
+    refused = workspace.snakemake(SUP, config=config)
+    assert refused.returncode == 1
+    assert problem in refused.stdout
+    assert not (workspace.folder / "logs").exists()
+
+    plan = workspace.plan(SUP, config=config)
+    assert problem in plan.text
+    assert plan.rules["train_sup"] == 1
+    assert problem not in workspace.make(SUP, "--dry-run", "--workflow-profile", "slurm", config=config)

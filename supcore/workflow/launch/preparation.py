@@ -13,6 +13,7 @@ from supcore.earlier.replaced_sups import keep_replaced_benchmark, keep_replaced
 from supcore.earlier.results import unfinished_work
 from supcore.errors import SupError
 from supcore.networks._spec.resolution import configured_spec, examined
+from supcore.workflow._checks.gpu import gpu_problem
 from supcore.workflow._checks.selection import selection_conflicts
 from supcore.workflow._kinds.cells import FORGOTTEN
 from supcore.workflow.fingerprints.planner import Planner
@@ -80,6 +81,7 @@ class Preparation:
         for warning in self._planner._unused_stored(jobs):
             LOGGER.warning(warning)
         self._check_selection(jobs)
+        self._check_gpu(jobs)
         try:
             self._keep_earlier_results()
             self._planner.protect(jobs)
@@ -127,6 +129,20 @@ class Preparation:
         for source, problem in selection_conflicts(self._plan).items():
             if source in optimized:
                 raise refusal(problem.as_error())
+
+    def _check_gpu(self, jobs: Sequence[PlannedJob]) -> None:
+        """Stop if local jobs need a GPU that is not usable. A dry run, or a run that keeps going, only warns."""
+        if not self._uses_gpus or self._call.only_touches or not self._call._jobs_share_environment:
+            return
+        problem = gpu_problem(jobs)
+        if problem is None:
+            return
+        if not self._call.makes_results:
+            LOGGER.warning(f"Warning: a real run on this machine would stop: {problem}")
+        elif self._call.keeps_going:
+            LOGGER.warning(f"Warning: jobs will fail: {problem}")
+        else:
+            raise refusal(problem)
 
     # ---- files that are no outputs ----
 

@@ -1,0 +1,53 @@
+"""Check that this machine can run the planned GPU jobs, without importing PyTorch into the planning process."""
+
+import json
+import re
+import subprocess
+import sys
+from collections.abc import Sequence
+from importlib.util import find_spec
+from pathlib import Path
+
+from supcore import running
+from supcore.workflow.snakemake_internals import PlannedJob
+
+# The rules that build a user's network on a GPU. In a module of another workflow, their names have a prefix.
+_CONVERTS_ON_GPU = re.compile(r"gpu_\w+_weights$")
+_TIMEOUT = 120  # seconds; importing PyTorch from a network file system can be slow
+
+
+def gpu_problem(jobs: Sequence[PlannedJob]) -> str | None:
+    """Return the error that the jobs of a run with ``device: cuda`` would raise on this machine.
+
+    Returns:
+        One line with the remedy. None if no job needs a GPU, if the GPUs are usable, or if the check cannot be run.
+    """
+    needed = max(map(_needed_gpus, jobs), default=0)
+    if needed == 0 or find_spec("torch") is None:
+        return None
+
+    # A separate process releases PyTorch's memory, and keeps CUDA out of a process that forks.
+    script = Path(running.__file__).with_name("device.py")
+    try:
+        done = subprocess.run([sys.executable, script], capture_output=True, text=True, check=True, timeout=_TIMEOUT)
+        count, problem = json.loads(done.stdout.splitlines()[-1])
+    except (OSError, subprocess.SubprocessError, ValueError, IndexError):
+        return None
+
+    if problem:
+        return f"config key device: is 'cuda', but {problem}"
+    if count == 0:
+        return "config key device: is 'cuda', but PyTorch finds no GPU; use 'cpu'"
+    if count < needed:
+        return (
+            f"config key processes: is {needed}, but PyTorch finds {count} GPU(s); lower it, or make more GPUs visible"
+        )
+    return None
+
+
+def _needed_gpus(job: PlannedJob) -> int:
+    """Return the number of GPUs that a job of one of our rules uses with ``device: cuda``."""
+    params, _, _ = job.named_lists()
+    if "device" in params.get("settings", ()):
+        return int(params.get("training", {}).get("processes", 1))
+    return 1 if _CONVERTS_ON_GPU.search(job.rule_name) else 0

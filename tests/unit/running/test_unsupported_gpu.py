@@ -1,0 +1,50 @@
+"""PyTorch lists a GPU for which it has no kernels, such as a V100."""
+
+import pytest
+import torch
+
+from supcore.errors import SupError
+from supcore.running.device import driver_problem
+from supcore.workflow.jobs.device import claim_device
+from supcore.workflow.jobs.gpu_slots import VISIBLE
+from tests.unit.cli.command import DEMO, PAIR, refused
+
+PROBLEM = "has no kernels for the Tesla V100 (compute capability 7.0); install a PyTorch build"
+
+
+@pytest.fixture
+def gpus(monkeypatch):
+    """The compute capabilities of the simulated GPUs. Every kernel fails to launch."""
+    capabilities = [(7, 0)]
+
+    def launch(*_, **__):
+        raise RuntimeError("CUDA error: no kernel image is available for execution on the device")
+
+    monkeypatch.setattr(torch.cuda, "device_count", lambda: len(capabilities))
+    monkeypatch.setattr(torch.cuda, "is_available", lambda: True)
+    monkeypatch.setattr(torch.cuda, "get_arch_list", lambda: ["sm_75", "sm_80", "sm_90a", "sm_120", "compute_120"])
+    monkeypatch.setattr(torch.cuda, "get_device_capability", capabilities.__getitem__)
+    monkeypatch.setattr(torch.cuda, "get_device_name", lambda _: "Tesla V100")
+    monkeypatch.setattr(torch, "ones", launch)
+    monkeypatch.setenv(VISIBLE, "0")
+    return capabilities
+
+
+def test_commands_and_jobs_name_the_gpu(gpus, tmp_path):
+    assert PROBLEM in refused("attack", *DEMO, *PAIR, "--device", "cuda", "-o", tmp_path / "sup.safetensors")
+    with pytest.raises(SupError) as caught:
+        claim_device("cuda")
+    assert PROBLEM in str(caught.value)
+
+
+@pytest.mark.parametrize("capability", [(7, 5), (8, 9), (9, 0), (12, 1)])
+def test_a_supported_gpu_next_to_it_is_usable(gpus, capability):
+    gpus.append(capability)
+    assert driver_problem(1) is None
+
+
+def test_a_newer_gpu_is_refused_only_if_a_kernel_fails(gpus, monkeypatch):
+    gpus[0] = (13, 0)
+    assert "compute capability 13.0" in driver_problem()
+    monkeypatch.setattr(torch, "ones", lambda *_, **__: torch.tensor(1.0))
+    assert driver_problem() is None
