@@ -1,9 +1,12 @@
 """Killed runs, full disks, and two runs at a time: nothing is half-written, lost or made twice."""
 
 import os
+import pty
 import re
 import signal
 import subprocess
+import sys
+from contextlib import suppress
 
 import pytest
 
@@ -132,3 +135,37 @@ def alive(group):
     """Whether a process of the group lives; what has ended and not been waited for does not."""
     listed = subprocess.run(["ps", "-eo", "pgid,stat"], capture_output=True, text=True, check=True).stdout
     return any(row.split()[0] == str(group) and not row.split()[1].startswith("Z") for row in listed.splitlines()[1:])
+
+
+@pytest.mark.parametrize("program", ["snakemake", "supcore"])
+def test_a_closed_terminal_ends_the_run_and_its_jobs_and_leaves_no_lock(workspace, program):
+    config = workspace.changed_config(sups__steps=50_000, sups__checkpoint_every=20)
+    command = workspace.command(f"results/{SUP}", config=config, cores=1)
+    if program == "supcore":
+        command = [sys.executable, "-m", "supcore", "run", *command[3:]]
+    log = workspace.folder / f"logs/{JOB}.log"
+    terminal, its_device = pty.openpty()
+    os.set_blocking(terminal, False)
+
+    def attach():
+        signal.signal(signal.SIGHUP, signal.SIG_DFL)
+        signal.signal(signal.SIGINT, signal.SIG_DFL)
+        os.login_tty(its_device)
+
+    def is_optimizing():
+        with suppress(BlockingIOError):
+            os.read(terminal, 2**16)  # a full terminal would block the run
+        return log.exists() and re.search(r"step \d+ of ", log.read_text())
+
+    with subprocess.Popen(command, cwd=workspace.folder, preexec_fn=attach) as run:
+        try:
+            wait_until(is_optimizing)
+            assert list(workspace.folder.glob(".snakemake/locks/*"))
+            os.close(terminal)
+            wait_until(lambda: not alive(run.pid))
+        finally:
+            os.close(its_device)
+            if alive(run.pid):
+                os.killpg(run.pid, signal.SIGKILL)
+    assert run.returncode == 1
+    assert not list(workspace.folder.glob(".snakemake/locks/*"))

@@ -63,3 +63,15 @@ def test_control_flow_that_pytorch_must_trace_keeps_its_gradient():
     sup = StereoPerturbation((8, 8), (32, 64), 0.02)
     UniversalAttack(build_network("tests.unit.networks.own.branching:build"), sup).step(*torch.rand(2, 1, 3, 32, 64))
     assert sup.right.any()
+
+
+@pytest.mark.slow
+def test_flex_attention_keeps_its_gradient():
+    pytest.importorskip("torch.nn.attention.flex_attention")
+    network = build_network("tests.unit.networks.own.attending:build")
+    left, right = torch.rand(2, 1, 3, 32, 64, generator=torch.Generator().manual_seed(0))
+    right.requires_grad_()
+    (expected,) = torch.autograd.grad(network.net(left, right).sum(), right)
+    (gradient,) = gradients_of(network(left, right).disparity.sum(), [right], network)
+    assert expected.any()
+    torch.testing.assert_close(gradient, expected)
