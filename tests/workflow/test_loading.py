@@ -11,7 +11,7 @@ import yaml
 from supcore.checking.doubts import noting_doubts
 from supcore.cli.common.options import chosen_network
 from supcore.files import read_json, sha256, write_json
-from supcore.files.tensors import write_tensors
+from supcore.files.tensors import read_tensors, write_tensors
 from supcore.networks import build_network, load_pretrained, save_weights
 from supcore.networks.acceleration import accelerate
 from supcore.workflow.jobs.networks import load_network
@@ -158,7 +158,7 @@ def test_all_routes_give_the_same_network(workspace, name, monkeypatch):
     workflow, workflow_warnings, converted = through_workflow(workspace, name, case)
 
     assert sha256(converted).startswith(case.converted)
-    assert command_warnings == library_warnings
+    assert command_warnings == library_warnings  # outside of a command, both address a Python caller
     assert [case.warning in text for text in library_warnings] == [True] * bool(case.warning)
     expected = [case.warning, *case.unapplied]
     assert len(workflow_warnings) == any(expected)
@@ -171,3 +171,54 @@ def test_all_routes_give_the_same_network(workspace, name, monkeypatch):
     assert torch.equal(workflow.predict(left, left.roll(-5, 3)), prediction) != bool(case.unapplied)
     assert vars(command.options) == vars(library.options)
     assert vars(workflow.options) | case.unapplied == vars(library.options)
+
+
+# ---- weights that version 0.10.0 did not verify ----------------------------------------------------------------------
+LENIENT = """
+class Lenient(Matcher):
+    def load_state_dict(self, state):
+        super().load_state_dict(state, strict=False)
+"""
+CONVERTED = "results/weights/mine/demo.safetensors"
+CLEAN = "results/evaluations/synthetic_driving/mine/demo/clean.csv"
+
+
+def run_as_0_10_0(folder, source, sharpness=500.0):
+    """Evaluate a module, and rewrite the metadata as if version 0.10.0 had converted a file with this sharpness."""
+    workspace = Workspace(folder)
+    (folder / "mine.py").write_text(source)
+    torch.save({"sharpness": torch.tensor(500.0)}, folder / "module.pth")
+    network = {"architecture": "mine.py:build", "weights": {"demo": {"bundled": "module.pth"}}}
+    config = workspace.changed_config(networks={"mine": network})
+    workspace.make(CLEAN, config=config, cores=1)
+
+    if sharpness != 500:
+        torch.save({"sharpness": torch.tensor(sharpness)}, folder / "module.pth")
+    file = (folder / CONVERTED).with_suffix(".json")
+    metadata = read_json(file)
+    del metadata["settings"]["verified"]
+    metadata["versions"]["supcore"] = "0.10.0"
+    metadata["fingerprint"]["settings"]["content"] = sha256(folder / "module.pth")
+    write_json(file, metadata)
+    return workspace, config
+
+
+def test_unverified_weights_are_kept_without_their_file_and_checked_with_it(tmp_path):
+    workspace, config = run_as_0_10_0(tmp_path, MODULE)
+    (tmp_path / "module.pth").rename(tmp_path / "away.pth")
+    runs = [workspace.make(CLEAN, *flags, config=config, cores=1) for flags in (["--dry-run"], [], [])]
+    assert [said.count("to check them, restore module.pth") for said in runs] == [1, 1, 0]
+
+    (tmp_path / "away.pth").rename(tmp_path / "module.pth")
+    assert workspace.plan(CLEAN, CONVERTED, config=config).rules == {"bundled_weights": 1}
+    workspace.make(CLEAN, config=config, cores=1)
+    assert not workspace.plan(CLEAN, config=config).rules
+
+
+@pytest.mark.parametrize("sharpness", [500.0, 50.0])
+def test_results_of_unverified_weights_are_recomputed_only_if_these_change(tmp_path, sharpness):
+    workspace, config = run_as_0_10_0(tmp_path, MODULE + LENIENT, sharpness)
+    before = read_json((tmp_path / CLEAN).with_suffix(".json"))
+    workspace.make(CLEAN, config=config, cores=1)
+    assert read_tensors(tmp_path / CONVERTED)[0]["sharpness"] == sharpness
+    assert (read_json((tmp_path / CLEAN).with_suffix(".json")) == before) == (sharpness == 500)

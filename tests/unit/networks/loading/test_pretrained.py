@@ -71,7 +71,7 @@ def test_missing_weights_are_named(name, weights, message, make_small_network, t
 def test_only_a_network_with_weights_needs_some():
     network = load_pretrained("supcore.networks.external:ExternalNetwork", command=["match"])
     assert network.options.command == ("match",)
-    with pytest.raises(SupError, match=r"^network psmnet: needs weights; specify a name .*, or a file \(--weights\)$"):
+    with pytest.raises(SupError, match=r"^network psmnet: needs weights; .*, or a file \(the argument weights\)$"):
         load_pretrained("psmnet")
 
 
