@@ -70,7 +70,7 @@ class StudyPlan:
         >>> from supcore.studies.plans import PLANS
         >>> study = PLANS["per_image"]("per_image", {"sources": ["psmnet"], "attacks": ["fgsm"]})
         >>> study.required, study.reads
-        (('sources', 'attacks'), ('transfer',))
+        (('attacks',), ('transfer',))
     """
 
     keys: ClassVar[Mapping[str, Any]] = COMMON_KEYS

@@ -32,7 +32,8 @@ class PerImagePlan(StudyPlan):
         **COMMON_KEYS,
         "sources": {
             **COMMON_KEYS["sources"],
-            "description": "Names of the networks on which the per-image perturbations are optimized",
+            "description": "Names of the networks on which the per-image perturbations are optimized. The default is "
+            "all networks that are not `target_only`",
         },
         "attacks": {
             "description": "Names of the attacks to run. The paper does not name its per-image attack. The published "
@@ -81,7 +82,7 @@ class PerImagePlan(StudyPlan):
             "default": "ground_truth",
         },
     }
-    required = ("sources", "attacks")
+    required = ("attacks",)
     reads = ("transfer",)
     caption = (
         "D1 (%) on clean images, under SUPs and under per-image attacks, with one panel per attacked network and "
@@ -98,9 +99,10 @@ class PerImagePlan(StudyPlan):
         where nothing is added.
         """
         section = super().settings_in(name, plan)
-        if section is None:
+        if section is None or section.get("sources") == []:
             return None
         settings = dict(section)
+        settings.setdefault("sources", [network for network in plan.networks if not plan.target_only(network)])
         without_gradients = []
         for network in settings["sources"]:
             if network in plan.networks and plan.target_only(network):
@@ -148,6 +150,11 @@ class PerImagePlan(StudyPlan):
         """Check that the attacked networks exist and have weights for every data set, and refuse settings of no use."""
         key = f"studies.{self.name}"
         sources = self.settings["sources"]
+        if not sources:
+            raise SupError(
+                f"config key {key}.sources: all networks are target_only; list the networks to attack, and set "
+                f"{key}.attacks to stripes, which need no gradients"
+            )
         check_names(f"{key}.datasets", "name", self.settings.get("datasets", []), plan.evaluated)
         check_names(f"{key}.networks", "name", self.settings.get("networks", []), plan.networks)
         check_names(f"{key}.sources", "network", sources, plan.networks)

@@ -117,6 +117,12 @@ def test_a_network_without_gradients_is_attacked_by_stripes_alone():
     assert study.attacks_on("wide") == ["stripes"]
 
 
+def test_by_default_every_network_with_gradients_is_attacked():
+    plan, study = planned_study({"attacks": ["apgd"]}, target_only=["wide"])
+    assert study.jobs(plan, "street") == ["psmnet"]
+    assert study.evaluated_by(plan, "street", "psmnet") == ["psmnet", "wide"]
+
+
 def test_results_of_earlier_versions_stay_unless_their_steps_were_too_short():
     """Snakemake attacks all pairs again if the settings differ."""
     settings = {"sources": ["psmnet"], "attacks": ["pgd"]}
