@@ -1,5 +1,7 @@
 """Select the example scenes to draw, and the scene and figures for the overview page."""
 
+from supcore.files.package_files import portable_path
+from supcore.networks._spec.weights import DEMO_FOLDER
 from supcore.workflow.planning.plan import Plan, Row
 from supcore.workflow.planning.planned_studies import PlannedStudies
 
@@ -7,30 +9,59 @@ from supcore.workflow.planning.planned_studies import PlannedStudies
 def scenes(plan: Plan) -> list[Row]:
     """The scenes to draw: each data set with each source, and the first network that the source attacks.
 
-    The sources of a stored run have none, since a scene needs their weights and pairs.
+    A user's network that has no such scene gets one under the first source that is evaluated on it. The sources of a
+    stored run have no scenes, since a scene needs their weights and pairs.
     """
     rows = []
     for dataset in plan.transfer_datasets:
-        for source in plan.attacking(dataset):
-            if plan.source(source).pattern or plan.is_stored(f"sups/{source}"):
+        sources = [name for name in plan.attacking(dataset) if plan.source(name).networks]
+        sources = [name for name in sources if not plan.is_stored(f"sups/{name}")]
+        of_dataset = []
+        for source in sources:
+            of_dataset += _scene(plan, dataset, plan.source(source).networks[0], source)
+
+        for network in plan.targets(dataset):
+            if not _is_users(plan, dataset, network):
                 continue
-            network = plan.source(source).networks[0]
-            if network not in plan.targets(dataset):
-                continue
-            if plan.strongest(source) in plan._applied_sups(source, dataset, network):
-                (row,) = plan.evaluations(dataset, [network])
-                rows.append(row | {"source": source})
+            for source in sorted(sources, key=lambda name: network not in plan.source(name).networks):
+                if all(scene["network"] != network for scene in of_dataset):
+                    of_dataset += _scene(plan, dataset, network, source)
+        rows += of_dataset
     return rows
+
+
+def _scene(plan: Plan, dataset: str, network: str, source: str) -> list[Row]:
+    """Return the scene of a network under the strongest SUP of a source, or [] if the run does not evaluate that."""
+    if network not in plan.targets(dataset) or source not in plan.attacking(dataset, network):
+        return []
+    if plan.strongest(source) not in plan._applied_sups(source, dataset, network):
+        return []
+    return [row | {"source": source} for row in plan.evaluations(dataset, [network])]
+
+
+def _is_users(plan: Plan, dataset: str, network: str) -> bool:
+    """Whether the code or the weights of a network come from the user, and not from the library or its registry."""
+    weights = plan.config["networks"][network]["weights"][plan.evaluation_weights(dataset, network)]
+    if "registry" in weights:
+        return False
+    if "bundled" in weights and not str(portable_path(weights["bundled"])).startswith(DEMO_FOLDER):
+        return True
+    return "hub" in weights or not plan._architecture(network).is_built_in
 
 
 def featured_scene(plan: Plan) -> list[Row]:
     """The scene on the overview page, if there is any.
 
-    Photographs come before rendered scenes. Of several sources, the first one is taken.
+    The user's networks come before the others, real images before rendered scenes, and SUPs before searched stripes.
+    Of the remaining scenes, the first one is taken.
     """
     rendered = plan.datasets("synthetic")
-    photographs_first = sorted(scenes(plan), key=lambda scene: scene["dataset"] in rendered)
-    return photographs_first[:1]
+
+    def preference(scene: Row) -> tuple[bool, bool, bool]:
+        is_users = _is_users(plan, scene["dataset"], scene["network"])
+        return not is_users, scene["dataset"] in rendered, plan.source(scene["source"]).made_by == "stripes"
+
+    return sorted(scenes(plan), key=preference)[:1]
 
 
 def resisting_figures(studies: PlannedStudies) -> dict[str, tuple[str, str]]:
