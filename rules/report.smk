@@ -90,8 +90,8 @@ rule leaderboard:
         "../workflow_scripts/leaderboard.py"
 
 
-# Generate the overview page, which shows the transfer table and a few figures. These include a SUP and the scene in
-# FEATURED under that SUP. Both are omitted if no source attacks an evaluated network, because FEATURED is then empty.
+# Generate the overview page, which shows the ranking, the transfer table and a few figures. These include a SUP and the
+# scene in FEATURED under that SUP. Both are omitted if FEATURED is empty, because no source attacks an evaluated network.
 rule landing_page:
     input:
         # The per-image metrics, which determine the pairs to show.

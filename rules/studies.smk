@@ -84,6 +84,7 @@ use rule find_overlap as find_transfer_overlap with:
 
 
 # Compute the table of one study. The main one is transfer.csv, which lists every network under every SUP.
+# ranking.csv condenses it to one row per network.
 rule study_table:
     input:
         records=study_records,
@@ -127,7 +128,11 @@ rule study_table:
         other_weights=lambda wc: other_weights(PLAN),
         miniatures=MINIATURES,
         sequences=sequence_datasets(PLAN),
-        places=lambda wc, output: {"stored": stored_table(wc.study)},
+        # `shared` lists the folders in which the job looks for the headers of the SUPs, which are no inputs.
+        places=lambda wc, output: {
+            "stored": stored_table(wc.study),
+            "shared": [SHARED, *map(str, PLAN._stored_runs)],
+        },
         seed=config["seed"],
         study=lambda wc: dict(STUDIES.by_name[wc.study].settings),
         study_reads=lambda wc: settings_of(*STUDIES.by_name[wc.study].reads),

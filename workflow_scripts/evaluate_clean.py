@@ -1,7 +1,7 @@
 """Predict every pair of a data set once, without perturbation, and measure the errors."""
 
 from pathlib import Path
-from typing import cast
+from typing import Any, cast
 
 from supcore.checking.doubts import noting_doubts
 from supcore.data.dataset import StereoDataset
@@ -12,6 +12,9 @@ from supcore.evaluation.guessed_range import doubt_guess
 from supcore.evaluation.predictions import predict_clean
 from supcore.evaluation.records import evaluate, write_records
 from supcore.files import write_text
+from supcore.networks._spec.architecture import Architecture
+from supcore.networks.base import stated
+from supcore.networks.probe.conventions import is_gray
 from supcore.reproduction.published import validation_block
 from supcore.workflow.jobs.device import prepare_device
 from supcore.workflow.jobs.evaluation import load_target
@@ -33,6 +36,14 @@ with job(snakemake) as running:
         Path(snakemake.output.predictions).with_suffix(".json").unlink(missing_ok=True)  # about earlier ones
         predict_clean(target)
         doubt_guess(target.network, target.pairs)  # all jobs of a network keep one range
+
+    # How the network sees the images, for the protocol below the tables.
+    fixed_size = stated(target.network, "fixed_image_size")
+    is_onnx = Architecture(snakemake.params.network["architecture"]).is_onnx
+    running.settings["network_input"] = {
+        "size": None if fixed_size is None else [int(side) for side in fixed_size],
+        "is_gray": is_onnx and is_gray(cast(Any, target.network).file.inputs),
+    }
 
     # The errors of every image, as a table and in the text format of the paper's code.
     records = evaluate(target, [Condition(CLEAN)])

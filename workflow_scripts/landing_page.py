@@ -1,4 +1,4 @@
-"""Write the overview page, which shows the transfer table and the main figures of a run."""
+"""Write the overview page, which shows the ranking, the transfer table and the main figures of a run."""
 
 from os.path import relpath
 from pathlib import Path
@@ -13,6 +13,8 @@ from supcore.reporting.tabular.stored_tables import read_csv, read_records
 from supcore.reproduction.claims import CLAIM_COLUMNS, DETAIL_COLUMNS, FURTHER_COLUMNS
 from supcore.reproduction.comparison import COLUMNS
 from supcore.running.provenance import code_version
+from supcore.studies._reports.recorded import settings_of_table
+from supcore.studies.ranking import Ranking
 from supcore.studies.transfer import Transfer
 from supcore.workflow.jobs.job import job
 from supcore.workflow.jobs.tables import published_numbers
@@ -50,9 +52,11 @@ with job(snakemake):
 
     left_out = {"Left out, since files could not be downloaded": ", ".join(params.left_out)} if params.left_out else {}
     transfer = read_table(files.transfer)
-    study = Transfer(*params.transfer)
+    name, settings = params.transfer
+    settings = {**settings, "recorded": settings_of_table(files.transfer).get("recorded", {})}
+    study = Transfer(name, settings)
     page = landing_page(
-        leaderboard(transfer, dict(params.attacked)),
+        leaderboard(transfer, dict(params.attacked), stripes=settings["searches"]),
         read_csv(files.comparison, COLUMNS),
         read_csv(files.claims, [*CLAIM_COLUMNS, *FURTHER_COLUMNS, *DETAIL_COLUMNS]),
         featured=featured,
@@ -60,6 +64,8 @@ with job(snakemake):
         pictures=pictures,
         resists=resists,
         failed_attacks=study.failed_attacks(transfer),
+        _rankings=Ranking("ranking", settings)._overview(transfer),
+        _protocol=study._protocol(transfer),
         _matrices=list(study._overview(study.shown(transfer, {}, published_numbers(snakemake)))),
         _caveat=params.caveat,
         _is_optimized=bool(files.histories),

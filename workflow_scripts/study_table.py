@@ -8,6 +8,8 @@ from supcore.reporting.statistics.summary import write_csv
 from supcore.reporting.tabular.latex_tables import to_latex
 from supcore.reporting.tabular.printed_tables import document, to_markdown
 from supcore.studies._reports import make_report
+from supcore.studies._reports.recorded import recorded_facts, settings_of_table
+from supcore.studies.ranking import Ranking
 from supcore.studies.transfer import Transfer
 from supcore.workflow.jobs.job import job
 from supcore.workflow.jobs.tables import (
@@ -32,7 +34,8 @@ with job(snakemake) as running:
     published = published_numbers(snakemake)
     other_tables = read_tables(snakemake)
     table = study.table(files.records, other_tables, published, params.seed)
-    mark_other_weights(running, table, params.other_weights)
+    if not isinstance(study, Ranking):  # which contains no published numbers
+        mark_other_weights(running, table, params.other_weights)
     remove_intervals(table, params.sequences)
     write_csv(table, outputs.table)
 
@@ -43,6 +46,18 @@ with job(snakemake) as running:
         running.settings["failed_attacks"] = study.failed_attacks(table)
         for warning in running.settings["failed_attacks"]:
             running.warn(warning)
+
+    # What the jobs recorded for the protocol. The ranking takes it from the transfer table, with that table's warnings.
+    if isinstance(study, Transfer):
+        folders = params.places["shared"]
+        running.settings["recorded"] = recorded_facts(table, study.settings["methods"], files.records, folders)
+    elif isinstance(study, Ranking):
+        of_transfer = settings_of_table(files.reads[0])
+        running.settings |= {key: of_transfer[key] for key in ("recorded", "warnings") if key in of_transfer}
+    if "recorded" in running.settings:
+        study.settings = {**study.settings, "recorded": running.settings["recorded"]}
+
+    # The warnings, in Markdown and in LaTeX.
     warnings = ""
     comments = ""
     for warning in running.settings.get("warnings", []):
@@ -52,19 +67,24 @@ with job(snakemake) as running:
 
     # The printed tables, one for each attack or data set.
     matrices = []
+    protocol = ""
     if len(table):
-        matrices = list(study.all_matrices(study.shown(table, other_tables, published)))
-    if not isinstance(study, Transfer):
+        shown = study.shown(table, other_tables, published)
+        matrices = list(study.all_matrices(shown))
+        protocol = study._protocol(shown)
+    if not isinstance(study, Transfer | Ranking):
         matrices = list(map(Transfer("transfer", params.evaluation)._with_evaluation, matrices))
 
-    # What all captions end with. `supcore table` reads it from the provenance.
+    # What all notes end with. `supcore table` reads it from the provenance.
     stored_note = note_stored_errors(running, outputs.table, params.places["stored"])
     note = f"{params.caveat} {stored_note}".strip()
+    if isinstance(study, Ranking):
+        note = of_transfer.get("caption_note", note)
     if note:
         running.settings["caption_note"] = note
     matrices = [matrix.with_note(note) for matrix in matrices]
-    write_text(outputs.markdown, document(matrices, to_markdown) + warnings)
-    write_text(outputs.latex, comments + document(matrices, to_latex))
+    write_text(outputs.markdown, document(matrices, to_markdown, _protocol=protocol) + warnings)
+    write_text(outputs.latex, comments + document(matrices, to_latex, _protocol=protocol))
 
     note_backends(running, files.records)
     note_overlap(running, files.overlap)

@@ -1,7 +1,7 @@
 """Draw the stored transfer tables of pretrained and distilled networks, for ``make result-tables``."""
 
 from docs.extensions import stripe_tables
-from docs.extensions.stored_runs import REPOSITORY, RUNS, STORED, plan_of
+from docs.extensions.stored_runs import REPOSITORY, RUNS, STORED, plan_of, study_of
 from supcore.evaluation.labels import print_names, print_run
 from supcore.reporting.plots.bars import transfer_heatmap
 from supcore.reporting.plots.curves import error_against_epsilon
@@ -29,7 +29,8 @@ def draw(folder: str, dataset: str, picture: str, left_out: tuple[str, ...] = ()
 def draw_compare() -> None:
     """Draw the error against epsilon of the experiment ``compare``, as its rule does."""
     print_run(plan_of(*RUNS["compare"]).names)
-    curves = error_against_epsilon(read_table(STORED / "compare/transfer.csv"), "kitti2015")
+    table = read_table(STORED / "compare/transfer.csv")
+    curves = study_of("compare", "transfer").draw(table, {}, kind="epsilon", dataset="kitti2015")
     save_figure(curves, [REPOSITORY / "docs/images/compare_transfer.png"])
 
 

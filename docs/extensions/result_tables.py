@@ -7,6 +7,7 @@ A mark in a page says what the table below it shows:
   seeds ± their standard deviation. If the mark ends with ``intervals``, it is the mean with its interval over images;
   with several seeds, the ends are means over them. Rows may
   have the values of two columns, as ``dataset+source``.
+- ``<!-- ranking: FOLDER -->`` shows the ranking of an experiment at its largest epsilon, with its note.
 - ``<!-- crops: FRAMES -->`` shows the rows of ``released/crops.csv`` for these frames.
 - The other marks are described in the modules that :data:`MAKERS` names.
 """
@@ -28,9 +29,13 @@ from docs.extensions import (
     study_tables,
     weights_table,
 )
-from docs.extensions.stored_runs import EXPERIMENTS
+from docs.extensions.stored_runs import EXPERIMENTS, STORED, print_networks_of, study_of
+from supcore.evaluation.columns import SEARCHED
 from supcore.evaluation.labels import SORT_KEYS, label
 from supcore.reporting.statistics.intervals import FEWEST_IMAGES
+from supcore.reporting.statistics.summary import read_table
+from supcore.reporting.tabular.printed_tables import to_markdown
+from supcore.reporting.tabular.selection import stripe_searches
 
 REPOSITORY = Path(__file__).parents[2]
 PAGES = [REPOSITORY / f"{folder}README.md" for folder in ("", "tests/benchmarks/", "reference_results/")]
@@ -61,6 +66,8 @@ def table(description: str) -> str:
     """
     file, rows, columns, *conditions = description.removesuffix(" intervals").split()
     errors = pd.read_csv(REPOSITORY / "reference_results" / file, dtype="str", keep_default_na=False)
+    if file.endswith("transfer.csv"):
+        errors["source"] = errors["source"].replace(dict.fromkeys(stripe_searches(errors), SEARCHED))
     for condition in conditions:
         column, _, values = condition.partition("=")
         errors = errors[errors[column].isin(values.split("|"))]
@@ -102,8 +109,17 @@ def _with_interval(rows: pd.DataFrame) -> str:
 def _sorted(column: str, values: "pd.Index[str]") -> list[str]:
     """The values of a column in printing order if there is one, else in the order of the file."""
     if column in SORT_KEYS:
-        return sorted(values, key=SORT_KEYS[column])
+        # The searched stripes follow the fixed ones.
+        key = SORT_KEYS[column]
+        return sorted(values, key=lambda name: (key("horizontal_stripes" if name == SEARCHED else name), name))
     return list(values)
+
+
+def ranking(folder: str) -> str:
+    """The table for a mark ``ranking``, as ``tables/ranking.md`` of the experiment has it."""
+    print_networks_of(folder)
+    matrices = study_of(folder, "ranking").matrices(read_table(STORED / folder / "transfer.csv"))
+    return to_markdown(next(matrices)).strip()
 
 
 # ---- crops against steps ---------------------------------------------------------------------------------------------
@@ -130,6 +146,7 @@ def experiments(_: str) -> str:
 MAKERS = {
     "experiments": experiments,
     "results": table,
+    "ranking": ranking,
     "crops": crops,
     "strongest": distilled_tables.strongest,
     "starts": distilled_tables.starts,

@@ -8,10 +8,12 @@ from snakemake.utils import update_config
 
 from supcore.evaluation.labels import print_miniatures
 from supcore.files.yaml_files import read_yaml
+from supcore.studies import Study, make_study
 from supcore.workflow.config.configuration import checked_plan
 from supcore.workflow.config.schema import complete_config
 from supcore.workflow.planning.paper import miniatures
 from supcore.workflow.planning.plan import Plan
+from supcore.workflow.planning.planned_studies import PlannedStudies
 
 REPOSITORY = Path(__file__).parents[2]
 STORED = REPOSITORY / "reference_results"
@@ -27,6 +29,11 @@ def plan_of(*files: str) -> Plan:
         update_config(config, read_yaml(REPOSITORY / "config" / file))
     complete_config(config, REPOSITORY / "config/config.schema.yaml")
     return checked_plan(config)
+
+
+def study_of(folder: str, name: str) -> Study:
+    """A study with the settings that it has in the experiment behind a folder."""
+    return make_study(name, PlannedStudies(plan_of(*RUNS[folder])).by_name[name].settings)
 
 
 def print_networks_of(folder: str) -> None:

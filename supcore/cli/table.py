@@ -1,5 +1,6 @@
 """``supcore table``: tables for a paper, from the results of a run."""
 
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -72,8 +73,8 @@ def print_tables(
 ) -> None:
     """Format results as LaTeX or Markdown tables for a paper.
 
-    FILE is the CSV table of a study, such as results/tables/transfer.csv. Each LaTeX table fits one or both columns of
-    a two-column page, and requires the booktabs and graphicx packages.
+    FILE is the CSV table of a study, such as results/tables/ranking.csv or transfer.csv. Each LaTeX table fits one or
+    both columns of a two-column page, and requires the booktabs and graphicx packages.
     """
     from supcore.evaluation.columns import CLEAN, NOISE
     from supcore.evaluation.labels import print_names
@@ -111,10 +112,12 @@ def print_tables(
             "(see --list)"
         )
 
+    # A paper includes the protocol once, so it does not follow tables that are selected by their label.
+    protocol = study._protocol(rows) if label is None else ""
     if output and output.suffix == ".md":
-        text = document(matrices, to_markdown)
+        text = document(matrices, to_markdown, _protocol=protocol)
     else:
-        text = document(matrices, lambda matrix: to_latex(matrix, intervals=intervals, caption=caption))
+        text = document(matrices, partial(to_latex, intervals=intervals, caption=caption), _protocol=protocol)
     if output is None:
         click.echo(text, nl=False)
     else:
@@ -144,6 +147,8 @@ def _read_study(file: Path) -> "tuple[Study, pd.DataFrame, str]":
         params = recorded["params"]
         note = recorded.get("caption_note", "")
         settings = params["study"]
+        if "recorded" in recorded:  # what the jobs behind the table reported, such as where stripes were kept
+            settings = settings | {"recorded": recorded["recorded"]}
         print_run(params["names"])
         print_miniatures(params.get("miniatures", {}))
     elif file.stem not in STUDIES:

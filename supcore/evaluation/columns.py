@@ -16,6 +16,8 @@ SETTING = ["dataset", "reference", *ATTACK]
 CLEAN = "none"  # images without a perturbation
 NOISE = "noise"  # random signs with the size and epsilon of a SUP
 OWN = "own"  # the SUPs that were made on the attacked network itself
+# The stripes that were searched on the attacked network itself, in printed tables. No configured name has a space.
+SEARCHED = "searched stripes"
 
 # Value of the column `corruption` for images without one.
 NO_CORRUPTION = "none"

@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from textwrap import fill
 from typing import Any
 
-from supcore.evaluation.columns import CLEAN, NOISE, REFERENCES
+from supcore.evaluation.columns import CLEAN, NOISE, REFERENCES, SEARCHED
 from supcore.evaluation.miniatures import Miniature, stored_miniature
 from supcore.networks._spec.architecture import Architecture
 from supcore.networks.registry import NETWORKS
@@ -225,7 +225,7 @@ def miniature_note(name: str, miniature: Miniature) -> str:
 
 def attacked_by(source: str) -> Sequence[str]:
     """The networks that a source attacks; by default the one that it is named after. A fixed pattern attacks none."""
-    return _RUN.get(source, [] if source == "horizontal_stripes" else [source])
+    return _RUN.get(source, [] if source in ("horizontal_stripes", SEARCHED) else [source])
 
 
 def run_labels() -> list[str]:
@@ -272,10 +272,12 @@ SORT_KEYS: dict[str, Callable[[Any], Any]] = {
 def ordered(names: Iterable[str]) -> list[str]:
     """The distinct names in printing order.
 
-    Clean images, noise and fixed patterns come first. The other names of the run follow in the order of its
-    configuration, see :func:`print_run`, and then all remaining names in the order of :func:`name_key`.
+    Clean images, noise, fixed patterns and searched stripes come first. The other names of the run follow in the order
+    of its configuration, see :func:`print_run`, and then all remaining names in the order of :func:`name_key`.
     """
-    patterns = [name for name, networks in _RUN.items() if not networks]
-    leading = list(dict.fromkeys([CLEAN, NOISE, *patterns, *_RUN]))
     remaining = set(names)
+    patterns = [name for name, networks in _RUN.items() if not networks]
+    if "horizontal_stripes" not in _RUN:  # a table without its run
+        patterns.append("horizontal_stripes")
+    leading = list(dict.fromkeys([CLEAN, NOISE, *patterns, SEARCHED, *_RUN]))
     return [name for name in leading if name in remaining] + sorted(remaining.difference(leading), key=name_key)

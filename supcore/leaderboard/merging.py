@@ -10,14 +10,14 @@ import pandas as pd
 
 from supcore.benchmark.version import stored_table
 from supcore.errors import SupError
-from supcore.evaluation.columns import CLEAN, OWN
+from supcore.evaluation.columns import CLEAN, OWN, SEARCHED
 from supcore.files import read_json
 from supcore.files.package_files import SHIPPED
 from supcore.leaderboard.ranking import Conditions, Row, leaderboard, rank, standing
 from supcore.leaderboard.row import checked, is_same_network
 from supcore.leaderboard.trainings import merge_runs
 from supcore.reporting.statistics.summary import read_table
-from supcore.reporting.tabular.selection import groups
+from supcore.reporting.tabular.selection import groups, stripe_searches
 from supcore.sup_names import epsilon_text
 
 
@@ -130,13 +130,18 @@ def _read_rows(path: str) -> list[Row]:
 
 def _rows_of_table(table: pd.DataFrame) -> list[Row]:
     """The rows of a transfer table. The conditions that it tells are its SUPs and its numbers of images."""
+    searches = stripe_searches(table)
     conditions: dict[str, dict[str, Conditions]] = {}
     for (dataset, target), rows in groups(table, ["dataset", "target"]):
         conditions_of_network = {"own SUPs": _count_of_sups(rows[rows["source"] == target])}
-        for row in rows.to_dict("records"):
+        is_search = rows["source"].isin(list(searches))
+        if is_search.any():
+            conditions_of_network[SEARCHED] = _count_of_sups(rows[is_search])
+        for row in rows[~is_search].to_dict("records"):
             conditions_of_network[_condition(row)] = OWN if row["source"] == target else "evaluated"
         conditions.setdefault(dataset, {})[target] = conditions_of_network
-    return leaderboard(table, conditions=conditions)
+    attacked = {source: [network] for source, network in searches.items()}
+    return leaderboard(table, attacked, conditions=conditions, stripes=searches)
 
 
 def _count_of_sups(rows: pd.DataFrame) -> str:

@@ -1,16 +1,18 @@
-"""Print the leaderboard: as text in a terminal, as tables of a page, and as a CSV file."""
+"""Print the leaderboard: as text in a terminal, as tables of a page or a paper, and as a CSV file."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from textwrap import fill
 
 import pandas as pd
 
 from supcore.benchmark.network_names import distinct_name
 from supcore.evaluation.labels import label, miniature_note, miniature_of, network_label
+from supcore.evaluation.metric_table import METRICS, metric_label
 from supcore.evaluation.miniatures import Miniature, stored_miniature
 from supcore.files.tables import spreadsheet_text
 from supcore.leaderboard.ranking import ERRORS, Row, boards, standing
 from supcore.leaderboard.row import (
+    HEADINGS,
     curve_cells,
     curve_of,
     error_cells,
@@ -28,6 +30,7 @@ from supcore.leaderboard.whole_scenes import (
     cost_caveat,
     whole_scene_notes,
 )
+from supcore.reporting.tabular.printed_tables import Matrix, count_range
 
 # The order of columns in print and in CSV files. Scripts take columns by their places, so add new ones at the end.
 _TEXT_COLUMNS = ["rank", "network", "clean", "noise", "worst", "from", "SUPs", "images"]
@@ -48,6 +51,14 @@ _DISPENSABLE += ["whole attacked", "range", "ε = 0.01", "whole clean"]
 _OF_SEEDS = (
     "For a network tested with several seeds, the largest worst error is shown. 'Spread' is the smallest and largest "
     "worst error over the seeds."
+)
+
+# The columns of the ranking for a paper, by their keys in a row.
+_PAPER_COLUMNS = {key: HEADINGS[key] for key in ("clean", "noise", "waves", "transfer", "white_box")}
+_PAPER_COLUMNS["worst"] = "worst"
+_PAPER_LEGEND = (
+    "Transfer: mean over other networks' SUPs. White-box and worst take the strongest seed, whereas the transfer table "
+    "shows means over seeds."
 )
 
 WEAKER_TEST = (
@@ -81,6 +92,92 @@ def printed(rows: Sequence[Row]) -> dict[str, pd.DataFrame]:
         table = _with_trainings(_with_curve(table, board, rows, "ε = {}"), board, rows)
         tables[_title(board[0])] = _with_whole_scenes(table, board, rows)
     return tables
+
+
+def ranking_matrices(
+    rows: Sequence[Row], metric: str = "d1", failed: Collection[tuple[str, float, str]] = ()
+) -> dict[tuple[str, float], Matrix]:
+    """Format a ranking as compact tables for a paper, with one row per network.
+
+    Args:
+        rows: the result of :func:`~supcore.leaderboard.ranking.leaderboard`.
+        metric: the metric of their errors.
+        failed: the dataset, epsilon and network of each white-box attack that another perturbation clearly beats.
+
+    Returns:
+        One table for each dataset and epsilon, in the order of the rows.
+    """
+    rows_by_place: dict[tuple[str, float], list[Row]] = {}
+    for row in rows:
+        rows_by_place.setdefault((row["dataset"], float(row["epsilon"])), []).append(row)
+    matrices = {}
+    for place, board in rows_by_place.items():
+        beaten = [row["target"] for row in board if (*place, row["target"]) in failed and not standing(row)]
+        matrices[place] = _ranking_matrix(board, metric, beaten)
+    return matrices
+
+
+def _ranking_matrix(board: Sequence[Row], metric: str, beaten: Collection[str]) -> Matrix:
+    """Format the rows of one dataset and epsilon. ``beaten`` lists the networks whose white-box attack has failed."""
+    decimals = 2 if METRICS[metric].unit == "px" else 1
+    errors = pd.DataFrame(board, index=[row["target"] for row in board])[list(_PAPER_COLUMNS)].astype(float)
+    cells = errors.map(lambda error: "–" if pd.isna(error) else f"{error:.{decimals}f}")
+    cells.loc[list(beaten), "white_box"] += "†"
+    cells.loc[[standing(row) == "at least" for row in board], "worst"] = "at least " + cells["worst"]
+
+    # An error that may be too low because of a failed attack is never bold. Equal printed errors are all bold.
+    competing = errors.map(lambda error: round(error, decimals))
+    competing.loc[[bool(standing(row)) for row in board]] = float("nan")
+    competing.loc[list(beaten), "white_box"] = float("nan")
+    bold = (competing == competing.min()) & (len(board) > 1)
+
+    first = board[0]
+    reference = ", against the clean prediction," if first["reference"] == "clean" else ""
+    title = (
+        f"{metric_label(metric)} on {label(first['dataset'])}{reference} under universal perturbations with an L∞ "
+        f"bound of ε = {first['epsilon']} on intensities in [0, 1]. Networks are ranked by their worst error."
+    )
+    matrix = Matrix(
+        label=f"ranking-{first['epsilon']}-{first['dataset']}-{first['reference']}-{metric}".replace("_", "-"),
+        caption=title,
+        corner="network",
+        cells=cells.rename(columns=_PAPER_COLUMNS),
+        bold=bold.rename(columns=_PAPER_COLUMNS),
+        _dataset=first["dataset"],
+        _reference=first["reference"],
+        _is_compact=True,
+        _remarks={row["target"]: "transfer only" for row in board if standing(row) == "transfer only"},
+    )
+    return matrix.with_note(_ranking_note(board, beaten))
+
+
+def _ranking_note(board: Sequence[Row], beaten: Collection[str]) -> str:
+    """Explain the columns and marks of a :func:`_ranking_matrix`."""
+    images = count_range(pd.Series([row["n_images"] for row in board]))
+    sentences = [f"Means over {images} image{'' if images == '1' else 's'}."]
+    if any(row["waves"] is not None for row in board):
+        sentences.append("Stripes: searched for each network.")
+    sentences.append(_PAPER_LEGEND)
+    if len(board) > 1:
+        has_marks = beaten or any(map(standing, board))
+        sentences.append(f"Bold: lowest{' unmarked' if has_marks else ''} error.")
+    if beaten:
+        sentences.append("†: failed attack, clearly weaker than another perturbation.")
+
+    networks_by_reason: dict[str, list[str]] = {}
+    for row in board:
+        if standing(row) == "at least":
+            reason = "no gradients were used"
+            if row["warnings"]:
+                reason = in_words(row["warnings"][0]).partition(".")[0].replace("White-box", "white-box")
+            networks_by_reason.setdefault(reason, []).append(label(row["target"]))
+    for reason, networks in networks_by_reason.items():
+        sentences.append(f"At least (≥): the attack may have failed on {', '.join(networks)}, because {reason}.")
+    if any(standing(row) == "transfer only" for row in board):
+        sentences.append("Transfer only: not attacked directly, so the worst error may be far too low.")
+    if any(_miniature(row) for row in board):
+        sentences.append("Networks marked mini, narrow or modified differ from the published ones.")
+    return " ".join(sentences)
 
 
 def to_text(rows: Sequence[Row], first_columns: Sequence[str] = ()) -> str:

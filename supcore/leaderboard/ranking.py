@@ -1,7 +1,8 @@
 """Rank networks by their robustness to SUPs, also those of several runs."""
 
+import math
 from collections.abc import Collection, Mapping, Sequence
-from typing import Any
+from typing import Any, Literal
 
 import pandas as pd
 
@@ -33,10 +34,12 @@ def leaderboard(
     about: Mapping[str, Row] | None = None,
     conditions: Mapping[str, Mapping[str, Conditions]] | None = None,
     stripes: Collection[str] = (),
+    *,
+    metric: Literal["d1", "epe"] = "d1",
 ) -> list[Row]:
     """One row per data set, epsilon and network, ranked by :func:`rank`.
 
-    Errors are D1 (%) against ground truth, or the clean prediction for data sets without it.
+    Errors are measured against ground truth, or against the clean prediction for data sets without it.
 
     Args:
         table: transfer table.
@@ -44,6 +47,7 @@ def leaderboard(
         about: ``family`` (how it finds matches), ``year`` and ``license`` of each network, as far as known.
         conditions: what the errors depend on, by data set and network, see :data:`Conditions`.
         stripes: the sources whose SUPs are plain stripes, which need no gradient.
+        metric: D1 (%) or EPE (px). Each metric has its own worst SUP, but ``warnings`` are always based on D1.
 
     Returns:
         Rows of plain values:
@@ -66,7 +70,7 @@ def leaderboard(
         if about is not None:
             row |= about.get(target, {})
         all_errors = errors[(errors["dataset"] == dataset) & (errors["target"] == target)]
-        row |= _errors(all_errors, attacks, attacked or {}, stripes)
+        row |= _errors(all_errors, attacks, attacked or {}, stripes, metric)
         row["conditions"] = {}
         if conditions is not None:
             row["conditions"] |= conditions.get(dataset, {}).get(target, {})
@@ -74,7 +78,9 @@ def leaderboard(
     return rank(rows)
 
 
-def _errors(all_errors: pd.DataFrame, attacks: pd.DataFrame, attacked: Attacked, stripes: Collection[str]) -> Row:
+def _errors(
+    all_errors: pd.DataFrame, attacks: pd.DataFrame, attacked: Attacked, stripes: Collection[str], metric: str
+) -> Row:
     """The errors in a row of the leaderboard.
 
     Args:
@@ -82,7 +88,9 @@ def _errors(all_errors: pd.DataFrame, attacks: pd.DataFrame, attacked: Attacked,
         attacks: those under the SUPs with the epsilon of the row.
         attacked: as in :func:`leaderboard`.
         stripes: as in :func:`leaderboard`.
+        metric: as in :func:`leaderboard`.
     """
+    mean = f"{metric}_mean"
     target = str(attacks["target"].iloc[0])
     epsilon = float(attacks["epsilon"].iloc[0])
     own_sources = [source for source in set(attacks["source"]) if target in attacked.get(source, [source])]
@@ -90,34 +98,34 @@ def _errors(all_errors: pd.DataFrame, attacks: pd.DataFrame, attacked: Attacked,
     # Controls and transferred SUPs are means over seeds.
     averaged = average_seeds(all_errors)
     has_epsilon = averaged["epsilon"] == epsilon
-    clean = averaged[averaged["source"] == CLEAN]["d1_mean"]
-    noise = averaged[(averaged["source"] == NOISE) & has_epsilon]["d1_mean"]
+    clean = averaged[averaged["source"] == CLEAN]
+    noise = averaged[(averaged["source"] == NOISE) & has_epsilon]
     patterns = [source for source, networks in attacked.items() if not networks]  # which were made on no network
     transferred = averaged[is_attack(averaged) & has_epsilon & ~averaged["source"].isin([*own_sources, *patterns])]
-    worst_of_each_source = transferred.groupby("source")["d1_mean"].max()
+    worst_of_each_source = transferred.groupby("source")[mean].max()
 
     # Of the SUPs that were made on the network, the strongest seed counts.
     made_on_network = attacks[attacks["source"].isin(own_sources)]
     is_stripes = made_on_network["source"].isin(list(stripes))
     white_box = made_on_network[~is_stripes]
     waves = made_on_network[is_stripes]
-    worst = _strongest(attacks)
+    worst = _strongest(attacks, metric)
     return {
         "dataset": str(worst["dataset"]),
         "reference": str(worst["reference"]),
         "target": target,
         "epsilon": epsilon_text(epsilon),
-        "clean": _largest(clean),
-        "noise": _largest(noise),
-        "white_box": _largest(white_box["d1_mean"]),
-        "waves": _largest(waves["d1_mean"]),
+        "clean": _largest(clean[mean]),
+        "noise": _largest(noise[mean]),
+        "white_box": _largest(white_box[mean]),
+        "waves": _largest(waves[mean]),
         "transfer": float(worst_of_each_source.mean()) if len(worst_of_each_source) else None,
-        "worst": float(worst["d1_mean"]),
-        "worst_ci": _interval(worst),
+        "worst": float(worst[mean]),
+        "worst_ci": _interval(worst, metric),
         "worst_source": str(worst["source"]),
         "worst_size": str(worst["size"]),
         "worst_seed": None if pd.isna(worst["seed"]) else int(worst["seed"]),
-        "warnings": _warnings(white_box, waves, noise),
+        "warnings": _warnings(white_box, waves, noise["d1_mean"]),
         "n_images": int(worst["n_images"]),
         "n_sups": len(attacks),
     }
@@ -128,16 +136,17 @@ def _largest(errors: "pd.Series[float]") -> float | None:
     return float(errors.max()) if len(errors) else None
 
 
-def _strongest(sups: pd.DataFrame) -> "pd.Series[Any]":
+def _strongest(sups: pd.DataFrame, metric: str = "d1") -> "pd.Series[Any]":
     """The row of the SUP with the largest error."""
-    return sups.sort_values("d1_mean", kind="stable").iloc[-1]
+    return sups.sort_values(f"{metric}_mean", kind="stable").iloc[-1]
 
 
-def _interval(sup: "pd.Series[Any]") -> list[float] | None:
+def _interval(sup: "pd.Series[Any]", metric: str = "d1") -> list[float] | None:
     """The interval of an error; None if it is over few images."""
-    if pd.isna(sup["d1_ci_low"]) or pd.isna(sup["d1_ci_high"]):
+    ends = sup[[f"{metric}_ci_low", f"{metric}_ci_high"]]
+    if ends.isna().any():
         return None
-    return [float(sup["d1_ci_low"]), float(sup["d1_ci_high"])]
+    return [float(end) for end in ends]
 
 
 def _warnings(white_box: pd.DataFrame, waves: pd.DataFrame, noise: "pd.Series[float]") -> list[str]:
@@ -202,7 +211,7 @@ def rank(rows: Sequence[Row]) -> list[Row]:
 
 def _limits(row: Row) -> Sequence[float]:
     """Where the error under the worst SUP may lie: in its interval, or anywhere if it has none."""
-    return row["worst_ci"] or (0.0, 100.0)
+    return row["worst_ci"] or (0.0, math.inf)
 
 
 def strongest(rows: Sequence[Row]) -> list[Row]:

@@ -15,7 +15,15 @@ from supcore.benchmark.network_names import distinct_name
 from supcore.errors import SupError
 from supcore.evaluation.labels import label
 from supcore.files import read_json
-from supcore.leaderboard.printing import WEAKER_TEST, is_benchmark, merging_notes, miniature_notes, notes, printed
+from supcore.leaderboard.printing import (
+    WEAKER_TEST,
+    is_benchmark,
+    merging_notes,
+    miniature_notes,
+    notes,
+    printed,
+    ranking_matrices,
+)
 from supcore.leaderboard.ranking import Row, strongest
 from supcore.leaderboard.row import NEW_TRAINING, curve_of, has_own_weights
 from supcore.reporting.statistics.intervals import FEWEST_IMAGES
@@ -30,6 +38,7 @@ if TYPE_CHECKING:  # the last lines of a run need no matplotlib, whose import ta
 _UNDER = {
     "clean": "clean images",
     "noise": "random noise",
+    "waves": "the strongest stripes searched for the network",
     "white_box": "the strongest SUP optimized on the network",
     "transfer": "SUPs optimized on other networks (mean)",
 }
@@ -201,7 +210,9 @@ def landing_page(
     resists: Sequence[tuple[str, str, str | Path]],
     failed_attacks: Sequence[str] = (),
     experiment: str | None = None,
+    _rankings: "Sequence[Matrix]" = (),
     _matrices: "Sequence[Matrix]" = (),
+    _protocol: str = "",
     _caveat: str = "",
     _is_optimized: bool = False,
     **facts: Any,
@@ -222,7 +233,9 @@ def landing_page(
         resists: study, caption and PNG file of each figure about robustness.
         failed_attacks: a warning for each network whose own SUP is clearly weaker than another row of its column.
         experiment: the name of the run's experiment, which has no report and may have no scene.
-        _matrices: the transfer table of each data set, with which the page begins.
+        _rankings: the ranking on each dataset, with which the page begins; by default made from ``rows``.
+        _matrices: the transfer table of each dataset.
+        _protocol: a paragraph that describes how the errors were measured.
         _caveat: a warning about the weights, for the top of the page.
         _is_optimized: whether any SUP of the run follows gradients, and so could have a curve.
         **facts: ``tables`` and ``figures``, to which the page links by relative paths; ``folder``, where the page is;
@@ -250,7 +263,8 @@ def landing_page(
         scenes=scenes,
         transfer=_summary(strongest(rows)),
         under=_UNDER,
-        rankings=printed(strongest(rows)),
+        rankings=_rankings or list(ranking_matrices(strongest(rows)).values()),
+        protocol=_protocol,
         n_published=len(comparison),
         verdicts=comparison.loc[comparison["ours"].notna(), "verdict"].value_counts().to_dict(),
         claims=printed_claims(claims).to_dict("records"),

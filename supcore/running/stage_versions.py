@@ -13,8 +13,8 @@ VERSIONS = {
     "evaluation": 1,  # errors of every image
     "studies": 1,  # per-image attacks, corruptions and other conditions
     "overlap": 1,  # the one table that needs the images
-    "tables": 10,
-    "figures": 10,  # pages, too
+    "tables": 11,
+    "figures": 11,  # pages, too
     "benchmark": 1,  # the steps within one version of its protocol
     "rows": 2,  # which steps and checks a result of the benchmark has. Finished steps stay valid
     # How networks from outside the library are run. Only results of such networks depend on these three.

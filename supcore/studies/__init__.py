@@ -23,6 +23,7 @@ __all__ = ["COMMON_KEYS", "STUDIES", "DerivedStudy", "Drawing", "Study", "StudyP
 
 STUDIES = {
     "transfer": "supcore.studies.transfer:Transfer",
+    "ranking": "supcore.studies.ranking:Ranking",
     "corruptions": "supcore.studies.corruptions:Corruptions",
     "corruption_scores": "supcore.studies.corruption_scores:CorruptionScores",
     "classes": "supcore.studies.classes:Classes",

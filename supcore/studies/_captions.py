@@ -1,78 +1,115 @@
-"""The sentences of a caption that state the protocol, from the facts that ``plans/_protocol.py`` has collected."""
+"""The sentences of a table's caption, and of the note below it. ``_protocol.py`` writes the rest of the protocol."""
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 
-from supcore.evaluation.labels import attacked_by, label, ordered
+import pandas as pd
 
-_MODES = {
-    "as_published": "Mode: as published (the original code's behavior).",
-    "corrected": "Mode: corrected (the original code's known errors fixed).",
+from supcore.evaluation.labels import label, ordered
+from supcore.reporting.tabular.printed_tables import Matrix
+from supcore.sup_names import epsilon_text
+
+MODES = {
+    "as_published": "The networks run as in the original code of Berger et al. (CVPR 2022).",
+    "corrected": "The networks run without the known errors of the original code of Berger et al. (CVPR 2022).",
+}
+# The wording for each value of the entry `start` in a SUP's header. The value is "unknown" if the file is missing.
+_STARTS = {
+    "stripes": "Plain stripes, found without gradients, were kept as the SUP of {}.",
+    "refined stripes": "Refined stripes were kept as the SUP of {}.",
+    "unknown": "Plain stripes may have been kept as the SUP of {}.",
 }
 
 
-def evaluation_note(images: Mapping[str, Any], reference: str, mode: str) -> str:
-    """State the test frames, their size, the kind of ground truth if ``reference`` uses all of it, and the mode."""
-    note = f"Test set: {images['frames']}, {images['size']}"
-    if reference == "ground_truth":
-        note += f"; errors over {images['truth']}"
-    return f"{note}. {_MODES[mode]}"
+def listed(words: Iterable[object]) -> str:
+    """Join words as in "a, b and c"."""
+    texts = list(map(str, words))
+    if len(texts) < 2:
+        return "".join(texts)
+    return f"{', '.join(texts[:-1])} and {texts[-1]}"
 
 
-def optimization_note(sources: Mapping[str, Mapping[str, Any]], shown: Collection[str], dataset: str) -> str:
-    """State how the perturbations of the ``shown`` sources were made. Sources with the same method share a sentence."""
-    names_by_method: dict[str, list[str]] = {}
-    patterns = []
-    for name in ordered(shown):
-        if name not in sources:  # clean images and noise
-            continue
-        source = sources[name]
-        method = source["method"]
-        if "dataset" in source:
-            method += f", on {source['frames']} of {label(source['dataset'])}"
-        if dataset in source.get("tested", ()):
-            method += ", which include test frames"
-        if attacked_by(name):
-            names_by_method.setdefault(method, []).append(label(name))
-        else:
-            patterns.append(f"Control “{label(name)}”: {method}.")
+def with_images(matrix: Matrix, images: Mapping[str, Mapping[str, Any]]) -> Matrix:
+    """Add the image size and the kind of ground truth to a caption, if ``images`` describes the table's dataset."""
+    if matrix._dataset not in images:
+        return matrix
+    facts = images[matrix._dataset]
+    sentence = f"Images are {facts['size']}"
+    if matrix._reference == "ground_truth":
+        sentence += f"; errors are measured over {facts['truth']}"
+    title, _ = matrix._split_caption()
+    return matrix._with_title(f"{title} {sentence}.")
 
+
+def seeds_in_words(sups: pd.DataFrame) -> str:
+    """List the seeds in some rows of a transfer table, such as "seeds 0 and 1 at ε = 0.02, and seed 0 at ε = 0.01"."""
+    epsilons_by_seeds: dict[str, list[str]] = {}
+    for epsilon in sorted(set(sups["epsilon"]), reverse=True):
+        seeds = _seeds(sups.loc[sups["epsilon"] == epsilon, "seed"])
+        epsilons_by_seeds.setdefault(seeds, []).append(epsilon_text(epsilon))
+    if len(epsilons_by_seeds) == 1:
+        return next(iter(epsilons_by_seeds))
+    return ", and ".join(f"{seeds} at ε = {listed(epsilons)}" for seeds, epsilons in epsilons_by_seeds.items())
+
+
+def _seeds(values: Iterable[Any]) -> str:
+    """List the distinct seeds, such as "seed 0" or "seeds 0 and 1"."""
+    seeds = sorted({int(value) for value in values})
+    return f"seed{'s' if len(seeds) > 1 else ''} {listed(seeds)}"
+
+
+def kept_stripes_note(starts: Sequence[Mapping[str, Any]], sups: pd.DataFrame) -> str:
+    """State which SUPs in some rows of a transfer table come from the second initialization, which is stripes.
+
+    Args:
+        starts: the ``source``, ``size``, ``epsilon``, ``seed`` and ``start`` of SUPs with two initializations.
+        sups: the rows, with one row for each seed.
+    """
+    if not starts:
+        return ""
+    key = ["source", "size", "epsilon", "seed"]
+    shown = sups[key].drop_duplicates().merge(pd.DataFrame(starts), on=key, how="left")
     sentences = []
-    for method, names in names_by_method.items():
-        subject = "SUPs" if len(names_by_method) == 1 else f"SUPs from {_listed(names)}"
-        sentences.append(f"{subject}: {method}.")
-    return " ".join([*sentences, *patterns])
+    for start, sentence in _STARTS.items():
+        places = []
+        for source in ordered(shown.loc[shown["start"] == start, "source"]):
+            of_source = shown[shown["source"] == source]
+            places.append(label(source) + _which_sups(of_source[of_source["start"] == start], of_source))
+        if places:
+            sentences.append(sentence.format(listed(places)))
+    return " ".join(sentences)
 
 
-def training_note(training: Mapping[str, Sequence[str]], shown: Collection[str]) -> str:
-    """State which of the ``shown`` networks were trained on the test frames."""
-    names = {}
-    for finding, networks in training.items():
-        of_finding = [label(network) for network in networks if network in shown]
-        is_everyone = len(of_finding) == len(shown) > 1
-        names[finding] = "all networks" if is_everyone else _listed(of_finding)
+def _which_sups(chosen: pd.DataFrame, of_source: pd.DataFrame) -> str:
+    """Identify some SUPs of a source in parentheses. Return an empty text if they are all of its SUPs."""
+    if len(chosen) == len(of_source):
+        return ""
+    places = []
+    for (size, epsilon), seeds in chosen.groupby(["size", "epsilon"]):
+        words = []
+        if of_source["size"].nunique() > 1:
+            words.append(label(str(size)))
+        if of_source["epsilon"].nunique() > 1:
+            words.append(f"ε = {epsilon_text(seeds['epsilon'].iloc[0])}")
+        if len(seeds) < ((of_source["size"] == size) & (of_source["epsilon"] == epsilon)).sum():
+            words.append(_seeds(seeds["seed"]))
+        places.append(", ".join(words))
+    return f" ({'; '.join(places)})"
 
-    trained = [names["trained"]] if names["trained"] else []
-    if names["taught"]:
-        trained.append(f"{names['taught']} (indirectly, through a teacher network)")
-    note = "No network is known to have been trained on the test frames."
-    if trained:
-        note = f"Trained on the test frames: {'; '.join(trained)}."
-    if names["unknown"]:
-        note += f" Training data unknown: {names['unknown']}."
-    return note
+
+def own_size_note(inputs: Mapping[str, Mapping[str, Any]], shown: Collection[str], images: Mapping[str, Any]) -> str:
+    """State which of the ``shown`` networks do not run at the image size that the caption gives."""
+    places = []
+    for network in ordered(shown):
+        size = inputs.get(network, {}).get("size")
+        if size and size != images.get("sides"):
+            places.append(f"{label(network)} runs at {size[0]} × {size[1]} pixels.")
+    return " ".join(places)
 
 
 def published_note(images: Mapping[str, Any]) -> str:
     """State where the published numbers come from, and how their evaluation differs from ours."""
     note = "Published: Berger et al. (CVPR 2022)"
     if images["unlike_paper"]:
-        note += f", with different {_listed(images['unlike_paper'])}"
+        note += f", with different {listed(images['unlike_paper'])}"
     return f"{note}."
-
-
-def _listed(words: Sequence[str]) -> str:
-    """Join words as in "a, b and c"."""
-    if len(words) < 2:
-        return "".join(words)
-    return f"{', '.join(words[:-1])} and {words[-1]}"

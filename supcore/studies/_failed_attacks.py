@@ -47,12 +47,12 @@ def find_failures(averaged: pd.DataFrame, other_attacks: Collection[str]) -> lis
     return failures
 
 
-def caption_note(failures: Collection[Failure], two_starts: Collection[str]) -> str:
-    """A sentence for the caption of a table with these failures; empty if there are none.
+def caption_note(failures: Collection[Failure], multistarts: Collection[str]) -> str:
+    """A warning for the note below a table with these failures; empty if there are none.
 
     Args:
         failures: those of the table.
-        two_starts: the networks whose own SUPs have had a second start.
+        multistarts: the networks whose white-box SUPs come from the optimizer ``multistart``.
     """
     targets = ordered(failure.target for failure in failures)
     if not targets:
@@ -61,25 +61,25 @@ def caption_note(failures: Collection[Failure], two_starts: Collection[str]) -> 
     for target in targets:
         epsilons = sorted({failure.epsilon for failure in failures if failure.target == target})
         places.append(f"{label(target)} (ε = {', '.join(map(epsilon_text, epsilons))})")
-    remedy = "A second initialization from stripes may strengthen the attack."
-    if all(target in two_starts for target in targets):
-        remedy = "A second initialization was already tried."
+    remedy = "The multistart optimizer may strengthen the attack."
+    if all(target in multistarts for target in targets):
+        remedy = "More steps may strengthen the attack."
     return (
         f"The white-box attack has failed on {'; '.join(places)}: another perturbation causes a clearly higher "
-        f"error, so the bold cell overstates robustness. {remedy}"
+        f"error, so the marked cell overstates robustness. {remedy}"
     )
 
 
-def warnings_of(failures: Collection[Failure], two_starts: Collection[str]) -> list[str]:
+def warnings_of(failures: Collection[Failure], multistarts: Collection[str]) -> list[str]:
     """One line for each network with failures, which names the largest. The arguments are as in `caption_note`."""
     warnings = []
     for target in ordered(failure.target for failure in failures):
         of_target = [failure for failure in failures if failure.target == target]
         worst = max(of_target, key=lambda failure: failure.error - failure.own)
         further = f" in {len(of_target)} settings" if len(of_target) > 1 else ""
-        remedy = "set sups.second_start: true"
-        if target in two_starts:
-            remedy = "a second initialization was already tried, so judge the network by its highest error"
+        remedy = "set sups.step_rule: multistart"
+        if target in multistarts:
+            remedy = "increase sups.steps, or judge the network by its highest error"
         warnings.append(
             f"the white-box attack on {label(target)} has failed{further}: on {label(worst.dataset)} at epsilon "
             f"{epsilon_text(worst.epsilon)}, D1 is {worst.own:.1f} % under the white-box SUP, but "

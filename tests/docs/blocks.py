@@ -38,7 +38,7 @@ class Block:
     @property
     def base(self):
         """Configuration files that the block is merged into."""
-        return re.findall(r"config/\S+\.yaml", self.note) or ["config/config.yaml"]
+        return re.findall(r"(?:config|examples)/\S+\.yaml", self.note) or ["config/config.yaml"]
 
 
 def blocks(*languages):

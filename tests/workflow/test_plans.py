@@ -36,7 +36,7 @@ def test_the_demo_has_its_sups_and_draws_studies_where_it_is_asked_to(workspace)
     planned = workspace.plan(config=[CONFIGS / "config.yaml", CONFIGS / "overlays/demo/studies.yaml"])
     assert planned.rules["train_sup"] > 26
     for suffix in ("md", "tex"):
-        assert names(planned, "tables", suffix) == ALL_STUDIES | {"transfer", "corruption_scores"}
+        assert names(planned, "tables", suffix) == ALL_STUDIES | {"transfer", "ranking", "corruption_scores"}
     drawn = {f"{study}_synthetic_driving" for study in ALL_STUDIES}
     drawn |= {f"{study}_synthetic_things" for study in ("finetuning", "tile_sizes")}
     for suffix in ("pdf", "png"):

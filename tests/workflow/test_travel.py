@@ -218,7 +218,7 @@ def test_the_table_of_the_shipped_students_needs_no_data_and_no_teacher(tmp_path
     assert comparison["ours"].notna().all()
     assert set(comparison.query("source == 'aanet' or target == 'aanet'")["verdict"]) == {"not comparable"}
     printed = (made / "tables/transfer.md").read_text()
-    assert "are identical to those stored with supcore" in printed.splitlines()[0]
+    assert "are identical to those stored with supcore" in printed.split("\n\n")[2]
     assert "PSMNet corrected" not in printed
     for name in ("tables/transfer.tex", "tables/corruptions.md", "index.html", "leaderboard.html"):
         assert "Do not use the distilled networks as baselines" in (made / name).read_text()

@@ -20,7 +20,7 @@ STORED = REPOSITORY / "reference_results/demo"
 
 def test_every_study_is_computed_printed_and_drawn(workspace):
     tables = [f"results/tables/{study}.csv" for study in STUDIES]
-    drawn = [name for name in STUDIES if name not in ("transfer", "corruption_scores", "across_datasets")]
+    drawn = [name for name in STUDIES if name not in ("transfer", "ranking", "corruption_scores", "across_datasets")]
     figures = [f"results/figures/{study}_synthetic_driving.pdf" for study in drawn]
     figures.append("results/figures/across_datasets.pdf")
     workspace.make(*tables, *figures, config=[SMOKE, SMOKE_STUDIES])
@@ -28,9 +28,8 @@ def test_every_study_is_computed_printed_and_drawn(workspace):
         rows = workspace.read(f"results/tables/{study}.md").decode().count("\n|")
         assert rows > 3, study
         header = workspace.read(f"results/tables/{study}.csv").decode().splitlines()[0].split(",")
-        assert ("bad1_ci_high" in header) == (study not in ("corruption_scores", "offsets", "geometry", "features")), (
-            study
-        )
+        without_further_metrics = ("ranking", "corruption_scores", "offsets", "geometry", "features")
+        assert ("bad1_ci_high" in header) == (study not in without_further_metrics), study
 
 
 def test_the_studies_for_a_gpu_run_at_their_smallest(workspace):

@@ -26,12 +26,14 @@ class Cell:
     Attributes:
         text: the number, with its standard deviation over seeds; a dash if it is missing.
         interval: the 95 % interval in brackets, or empty.
-        is_bold: whether ``text`` is emphasized.
+        is_bold: whether ``text`` is bold.
+        has_asterisk: whether an asterisk follows ``text``, to mark a white-box attack.
     """
 
     text: str
     interval: str = ""
     is_bold: bool = False
+    has_asterisk: bool = False
 
 
 @dataclass(frozen=True)
@@ -68,6 +70,8 @@ def printed_rows(matrix: Matrix, *, verbatim: bool = False) -> list[Row]:
         positions = list(group)
         for position in positions:
             name = label(names[position])
+            if names[position] in matrix._remarks:
+                name += f" ({matrix._remarks[names[position]]})"
             rows.append(Row(section, name, "measured", _measured_cells(matrix, position, verbatim)))
             if matrix.numbers is None:
                 continue
@@ -87,18 +91,27 @@ def _measured_cells(matrix: Matrix, position: int, verbatim: bool) -> list[Cell]
     """Return our cells in one row of the matrix."""
     cells = []
     for column in range(matrix.cells.shape[1]):
-        is_bold = bool(matrix.bold.iloc[position, column])
-        if verbatim or matrix.numbers is None:
-            cells.append(Cell(str(matrix.cells.iloc[position, column]), is_bold=is_bold))
-            continue
-        numbers = {name: float(values.to_numpy()[position, column]) for name, values in matrix.numbers.values.items()}
-        printed = {name: _number(value, matrix.numbers.decimals) for name, value in numbers.items()}
-        text = printed["ours"]
-        if pd.notna(numbers["spread"]):
-            text += f" ± {printed['spread']}"
-        interval = f"[{printed['low']}, {printed['high']}]" if pd.notna(numbers["low"]) else ""
-        cells.append(Cell(text, interval, is_bold and pd.notna(numbers["ours"])))
+        text = str(matrix.cells.iloc[position, column])
+        interval = ""
+        is_emphasized = bool(matrix.bold.iloc[position, column])
+        if matrix.numbers is not None:
+            numbers = {name: float(table.to_numpy()[position, column]) for name, table in matrix.numbers.values.items()}
+            is_emphasized &= pd.notna(numbers["ours"])
+            if not verbatim:
+                text, interval = _short_cell(numbers, matrix.numbers.decimals)
+        has_asterisk = is_emphasized and matrix._uses_asterisks
+        cells.append(Cell(text, interval, is_bold=is_emphasized and not has_asterisk, has_asterisk=has_asterisk))
     return cells
+
+
+def _short_cell(numbers: dict[str, float], decimals: int) -> tuple[str, str]:
+    """Return the text and the interval of a cell for a paper."""
+    printed = {name: _number(value, decimals) for name, value in numbers.items()}
+    text = printed["ours"]
+    if pd.notna(numbers["spread"]):
+        text += f" ± {printed['spread']}"
+    interval = f"[{printed['low']}, {printed['high']}]" if pd.notna(numbers["low"]) else ""
+    return text, interval
 
 
 def _plain_cells(values: pd.Series[float], decimals: int) -> list[Cell]:

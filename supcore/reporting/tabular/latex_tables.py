@@ -10,7 +10,6 @@ from itertools import groupby
 from textwrap import wrap
 from typing import TYPE_CHECKING
 
-from supcore.evaluation.labels import label
 from supcore.reporting.tabular._escaping import latex_text
 from supcore.reporting.tabular._rows import Row, printed_rows
 
@@ -34,6 +33,12 @@ _SHORT_CAPTION = 24  # pt, the height of a caption of one line
 # Characters of a name before it continues on the next line.
 _ROW_NAME = 20
 _COLUMN_NAME = 10
+
+# A compact table fits a column of LaTeX's class `article`, which is narrower than that of CVPR, with a margin for the
+# error of `_text_width`.
+_COMPACT_WIDTH = 222  # pt
+_COMPACT_GAP = 5  # pt between columns, if the names need the room
+_COMPACT_LINES = 32  # in one float
 
 Cell = list[str]
 """The text of a cell, line by line."""
@@ -97,35 +102,37 @@ def to_latex(matrix: Matrix, *, intervals: bool = True, caption: str | None = No
 
     In a paper with two columns, a narrow table occupies one column, and a wide table spans both. A table that is wider
     than the line or higher than the page shrinks to fit. If it would become illegible, it continues in further tables.
+    Legends and warnings are printed in a note below the table.
 
     Args:
         matrix: the table.
         intervals: whether to print the intervals, below the means. A matrix with sections has one line for each row,
             and so no intervals.
-        caption: replaces the caption that says what was measured and how to read it.
+        caption: replaces the caption that says what was measured.
     """
     titles = [matrix.corner.partition(" \\ ")[0]]
     if matrix.cells.index.nlevels > 1:
         titles.insert(0, str(matrix.cells.index.names[0]))
         intervals = False
-    whole = _Part(titles, [label(name) for name in matrix.cells.columns], printed_rows(matrix), intervals)
+    whole = _Part(titles, matrix._headings(), printed_rows(matrix), intervals)
+    title, note = matrix._paper_caption(intervals)
     if caption is None:
-        caption = matrix._paper_caption(intervals)
+        caption = title
     name = re.sub(r"[^A-Za-z0-9.+-]", "-", matrix.label)
+    if matrix._is_compact:
+        return _floats("table", _compact_bodies(whole), caption, note, name)
 
-    caption_height = min(_caption_height(caption, _TEXT_WIDTH), _TEXT_HEIGHT - 150)  # leave room for some rows
+    caption_height = min(_caption_height(caption, note, _TEXT_WIDTH), _TEXT_HEIGHT - 150)  # leave room for some rows
     parts: list[_Part] = []
     for columns in _split_columns(whole):
         parts += _split_rows(columns, caption_height if not parts else _SHORT_CAPTION)
     fits_column = whole.width() <= COLUMN_WIDTH
-    fits_column &= parts[0].height() + _caption_height(caption, COLUMN_WIDTH) <= _TEXT_HEIGHT
+    fits_column &= parts[0].height() + _caption_height(caption, note, COLUMN_WIDTH) <= _TEXT_HEIGHT
     environment = "table" if fits_column else "table*"
 
-    tables = [_float(environment, _fitted(parts[0], caption_height), latex_text(caption), name)]
-    continued = f"Table~\\ref{{tab:{name}}}, continued."
-    for number, part in enumerate(parts[1:], start=2):
-        tables.append(_float(environment, _fitted(part, _SHORT_CAPTION), continued, f"{name}-part{number}"))
-    return "\n".join(tables)
+    bodies = [_fitted(parts[0], caption_height)]
+    bodies += [_fitted(part, _SHORT_CAPTION) for part in parts[1:]]
+    return _floats(environment, bodies, caption, note, name)
 
 
 def _split_columns(whole: _Part) -> list[_Part]:
@@ -174,22 +181,76 @@ def _fitted(part: _Part, caption_height: int) -> list[str]:
         limit = f"\\dimexpr(\\textheight-{caption_height}pt)/2\\relax"  # half of a tabular is below the baseline
         boxes.insert(0, f"\\resizebox{{!}}{{\\ifdim\\height>{limit}{limit}\\else\\height\\fi}}{{%")
     fallback = r"\providecommand{\resizebox}[3]{#3}%"  # a document without graphicx gets the natural size
-    return [fallback, *boxes, *_tabular(part), "}" * len(boxes)]
+    return [_column_gap(_GAP), fallback, *boxes, *_tabular(part), "}" * len(boxes)]
 
 
-def _float(environment: str, body: Sequence[str], caption: str, name: str) -> str:
-    """Return one table environment. The caption is LaTeX source."""
-    lines = [
-        f"\\begin{{{environment}}}[tp] % requires \\usepackage{{booktabs,graphicx}}",
-        "\\centering",
-        "\\footnotesize",
-        f"\\setlength{{\\tabcolsep}}{{{_GAP / 2:g}pt}}",
-        *body,
-        f"\\caption{{{caption}}}",
-        f"\\label{{tab:{name}}}",
-        f"\\end{{{environment}}}",
-    ]
-    return "\n".join(lines) + "\n"
+def _compact_bodies(whole: _Part) -> list[list[str]]:
+    """Return the tabulars of a table that fits one column at its natural size, because long names are wrapped."""
+    head = [[whole.titles[0]], *(re.split("(?<=-)", name) for name in whole.columns)]
+    name_width = float(_COMPACT_WIDTH)
+    for number, heading in enumerate(head[1:]):
+        widths = list(map(_text_width, heading))
+        for row in whole.rows:
+            cell = row.cells[number]
+            widths.append(_text_width(cell.text.replace("at least ", "+")) * (1.2 if cell.is_bold else 1))
+        name_width -= max(widths)
+    widest_name = max(_text_width(row.name) for row in whole.rows)
+    gap = _GAP if widest_name + _GAP * len(whole.columns) <= name_width else _COMPACT_GAP
+    name_width -= gap * len(whole.columns)
+
+    blocks: list[list[str]] = [[]]
+    printed_lines = 0
+    for row in whole.rows:
+        name, name_lines = _name_box(row.name, name_width)
+        printed_lines += name_lines
+        if blocks[-1] and printed_lines > _COMPACT_LINES:
+            blocks.append([])
+            printed_lines = name_lines
+        cells = [[name]]
+        for cell in row.cells:
+            text = latex_text(cell.text).replace("at least ", r"$\geq$").replace(r"$\dagger$", r"\rlap{$^\dagger$}")
+            cells.append([f"\\textbf{{{text}}}" if cell.is_bold else text])
+        blocks[-1] += _lines(cells)
+
+    opening = [f"\\fontsize{{{_TYPE_SIZE}}}{{{_LINE_HEIGHT}}}\\selectfont", _column_gap(gap)]  # in any document
+    opening += [f"\\begin{{tabular}}{{@{{}}l{'r' * len(whole.columns)}@{{}}}}", "\\toprule"]
+    opening += [*_lines(_escaped(head), at_bottom=True), "\\midrule"]
+    return [[*opening, *block, "\\bottomrule", "\\end{tabular}"] for block in blocks]
+
+
+def _name_box(name: str, width: float) -> tuple[str, int]:
+    """Return the LaTeX source of a name that takes at most ``width`` pt, and the estimated number of its lines."""
+    if _text_width(name) <= width:
+        return latex_text(name), 1
+    words = []
+    for word in name.split():
+        pieces = []  # between which a line may end
+        for part in re.split(r"(?<=[a-z])(?=[A-Z])|(?<=[_/])", word):
+            pieces += [part] if _text_width(part) <= width - _TYPE_SIZE / 2 else list(part)
+        words.append(r"\hspace{0pt}".join(map(latex_text, pieces)))
+    box = f"\\parbox[t]{{{width / _TYPE_SIZE:.1f}em}}{{\\raggedright\\hangindent=0.5em {' '.join(words)}\\strut}}"
+    return box, math.ceil(1.3 * _text_width(name) / width)
+
+
+def _column_gap(gap: int) -> str:
+    """Return the command that sets the distance between columns to ``gap`` pt."""
+    return f"\\setlength{{\\tabcolsep}}{{{gap / 2:g}pt}}"
+
+
+def _floats(environment: str, bodies: Sequence[Sequence[str]], caption: str, note: str, name: str) -> str:
+    """Return one table environment for each part of a table. The first has the caption and the note, as plain text."""
+    tables = []
+    for number, body in enumerate(bodies, start=1):
+        lines = [f"\\begin{{{environment}}}[tp] % requires \\usepackage{{booktabs,graphicx}}"]
+        lines += ["\\centering", "\\footnotesize", *body]
+        if number == 1 and note:
+            lines += ["\\par\\smallskip", f"\\parbox{{\\linewidth}}{{\\scriptsize\\raggedright {latex_text(note)}}}"]
+        if number == 1:
+            lines += [f"\\caption{{{latex_text(caption)}}}", f"\\label{{tab:{name}}}"]
+        else:
+            lines += [f"\\caption{{Table~\\ref{{tab:{name}}}, continued.}}", f"\\label{{tab:{name}-part{number}}}"]
+        tables.append("\n".join([*lines, f"\\end{{{environment}}}"]) + "\n")
+    return "\n".join(tables)
 
 
 def _tabular(part: _Part) -> list[str]:
@@ -213,6 +274,8 @@ def _tabular(part: _Part) -> list[str]:
         for cell, source in zip(cells[len(part.titles) :], row.cells, strict=True):
             if source.is_bold:
                 cell[0] = f"\\textbf{{{cell[0]}}}"
+            if source.has_asterisk:
+                cell[0] += "$^*$"
         lines += _lines(cells)
         section = row.section
     return [*lines, "\\bottomrule", "\\end{tabular}%"]
@@ -252,11 +315,15 @@ def _wrapped(text: str, width: int) -> Cell:
 
 def _text_width(text: str) -> float:
     """About the width of a line in pt: half the type size for a character, less for narrow and more for wide ones."""
+    text = re.sub(r"[^\x00-\u03ff\u2000-\u22ff]", "[U+FFFF]", text)  # as `latex_text` prints most of them
     narrow = sum(character in " .,:;-()[]ijlt" for character in text)
-    wide = sum(character.isupper() or character in "±+mw%" for character in text)
-    return _TYPE_SIZE * (0.5 * len(text) - 0.2 * narrow + 0.25 * wide)
+    wide = sum(character.isupper() or character in "±+mw%&#@" for character in text)
+    widest = sum(character in "MW" for character in text)
+    return _TYPE_SIZE * (0.5 * len(text) - 0.2 * narrow + 0.25 * (wide + widest))
 
 
-def _caption_height(caption: str, width: float) -> int:
-    """Estimate the height in pt of a caption in 10 pt type on lines of ``width`` pt, with the space above it."""
-    return 12 + 12 * math.ceil(4.7 * (len(caption) + 10) / width)
+def _caption_height(caption: str, note: str, width: float) -> int:
+    """Estimate the height in pt of a caption in 10 pt type and a note in 7 pt type, on lines of ``width`` pt."""
+    caption_lines = math.ceil(4.7 * (len(caption) + 10) / width)
+    note_lines = math.ceil(3.9 * len(note) / width)
+    return 16 + 12 * caption_lines + 8 * note_lines

@@ -12,13 +12,13 @@ from typing import Literal
 import numpy as np
 import pandas as pd
 
-from supcore.evaluation.labels import SORT_KEYS, label, miniature_of, ordered
+from supcore.evaluation.labels import SORT_KEYS, attacked_by, label, miniature_of, ordered
 from supcore.evaluation.metric_table import METRICS, metric_label
-from supcore.reporting.tabular._escaping import markdown_text
+from supcore.reporting.tabular._escaping import latex_text, markdown_text
 from supcore.reporting.tabular._rows import Row, printed_rows
 from supcore.reporting.tabular.selection import is_attack
 
-# Which cells are bold, in words.
+# Which cells are emphasized, in words. OWN adds an asterisk, and the other rules use bold type.
 OWN = "a network under its own perturbation"
 LOWEST_IN_ROW = "the lowest number of a row"
 HIGHEST_IN_ROW = "the highest number of a row"
@@ -55,8 +55,9 @@ class TableLayout:
         rows: column of the table whose values become rows.
         columns: column whose values become columns.
         titles: names of the rows and of the columns.
-        bold: ``OWN``, or the lowest or highest error of a row or column, if its interval overlaps no other; for metrics
-            with ``higher_is_better`` the reverse.
+        bold: the cells to emphasize. ``OWN`` marks white-box attacks with an asterisk. The other rules print the lowest
+            or highest error of a row or column in bold, if its interval overlaps no other. They are reversed for
+            metrics with ``higher_is_better``.
         units: what the intervals are over: images or training seeds.
         sections: a column with printed texts, each of which gets a section with its rows; None for no sections.
     """
@@ -79,8 +80,8 @@ class Numbers:
         values: ``ours``, ``low`` and ``high`` (the interval), ``spread`` (over seeds) and ``published``, each with the
             rows and columns of the matrix; NaN where missing.
         decimals: the number of decimals in a paper.
-        title: a sentence that says what was measured; the caption begins with it.
-        bold_note: a sentence that says which cells are bold; empty if none is.
+        title: what was measured. It is printed as the caption, and the other sentences as a note below the table.
+        bold_note: a sentence that says which cells are emphasized; empty if none is.
         units: what the intervals are over: images or training seeds.
         counts: a sentence with the numbers of images and seeds, and any notes after it.
     """
@@ -99,12 +100,12 @@ class Matrix:
 
     Attributes:
         label: identifier for cross references.
-        caption: metric, setting, and the numbers of images and seeds.
+        caption: the metric and the setting, followed by legends and notes. Writers print the latter below the table.
         corner: text of the upper left cell.
         cells: our numbers as text. Rows and columns are named by the values of the table; writers replace these by
             names in print, and add rows for the published numbers. With sections, a row is named by its section and its
             value.
-        bold: True for each cell that is bold.
+        bold: True for each emphasized cell.
         numbers: the numbers in the cells; without them, LaTeX tables have the cells as they are.
     """
 
@@ -119,29 +120,54 @@ class Matrix:
     _reference: str = field(default="", repr=False)
     # The extreme of each column that a last row of the table, or of each section, repeats.
     _worst: Literal["highest", "lowest"] | None = field(default=None, repr=False)
+    # The beginning of ``caption`` that is printed as the caption; empty for all of it.
+    _title: str = field(default="", repr=False)
+    # Whether emphasized cells get an asterisk instead of bold type.
+    _uses_asterisks: bool = field(default=False, repr=False)
+    # Whether LaTeX prints the table in one column of a two-column page, without scaling.
+    _is_compact: bool = field(default=False, repr=False)
+    # Words that are printed in parentheses after the names of some rows.
+    _remarks: Mapping[str, str] = field(default_factory=dict, repr=False)
 
     def with_note(self, note: str) -> "Matrix":
-        """The matrix with a further sentence at the end of its caption, if that is not empty."""
+        """The matrix with a further sentence at the end of its note, if that sentence is not empty."""
         if not note:
             return self
+        title, _ = self._split_caption()
         numbers = self.numbers and replace(self.numbers, counts=f"{self.numbers.counts} {note}")
-        return replace(self, caption=f"{self.caption} {note}", numbers=numbers)
+        return replace(self, caption=f"{self.caption} {note}", numbers=numbers, _title=title)
+
+    def _with_title(self, title: str) -> "Matrix":
+        """Return the matrix with another caption and the same note."""
+        _, note = self._split_caption()
+        numbers = self.numbers and replace(self.numbers, title=title)
+        return replace(self, caption=f"{title} {note}".strip(), numbers=numbers, _title=title)
+
+    def _headings(self) -> list[str]:
+        """Return the printed names of the columns. Those of a compact table are fixed words, and not names."""
+        return [str(name) if self._is_compact else label(name) for name in self.cells.columns]
 
     def _rows(self) -> list[Row]:
         """Return the rows as a paper or a page shows them."""
         return printed_rows(self)
 
-    def _paper_caption(self, intervals: bool = True) -> str:
-        """Return the caption for :meth:`_rows`, with or without their intervals."""
+    def _split_caption(self) -> tuple[str, str]:
+        """Return the caption and the note for the text of ``cells``."""
+        if not self._title or not self.caption.startswith(self._title):  # a study may have replaced the caption
+            return self.caption, ""
+        return self._title, self.caption.removeprefix(self._title).strip()
+
+    def _paper_caption(self, intervals: bool = True) -> tuple[str, str]:
+        """Return the caption and the note for :meth:`_rows`, with or without their intervals."""
         numbers = self.numbers
         if numbers is None:
-            return self.caption
+            return self._split_caption()
         cells = "Mean over images"
         if numbers.values["spread"].notna().any(axis=None):
             cells += " ± standard deviation over SUP seeds"
         if intervals and numbers.values["low"].notna().any(axis=None):
             cells += f"; below, [95 % interval over {numbers.units}]"
-        return " ".join(filter(None, [numbers.title, f"{cells}.", numbers.bold_note, numbers.counts]))
+        return numbers.title, " ".join(filter(None, [f"{cells}.", numbers.bold_note, numbers.counts]))
 
 
 def arrange(shown: pd.DataFrame, layout: TableLayout, name: str, what: str, metric: str = "d1") -> Matrix:
@@ -149,9 +175,9 @@ def arrange(shown: pd.DataFrame, layout: TableLayout, name: str, what: str, metr
 
     Args:
         shown: rows of one data set and reference, each cell once. It needs the columns ``<metric>_mean`` (or
-            ``<metric>``), ``n_images`` and ``n_seeds``. The interval (``<metric>_ci_low`` and ``<metric>_ci_high``),
-            the spread over seeds (``<metric>_seed_std``) and the paper's number (``published_<metric>``) are printed
-            if they are there.
+            ``<metric>``) and ``n_images``. The interval (``<metric>_ci_low`` and ``<metric>_ci_high``), the number of
+            seeds (``n_seeds``), the spread over them (``<metric>_seed_std``) and the paper's number
+            (``published_<metric>``) are printed if they are there.
         layout: rows, columns and emphasis.
         name: part of the label that distinguishes this matrix from others of its data set, reference and metric.
         what: perturbation of the images, for the caption.
@@ -181,11 +207,11 @@ def arrange(shown: pd.DataFrame, layout: TableLayout, name: str, what: str, metr
         decimals=2 if is_in_pixels else 1,
         title=(
             f"{metric_label(metric)} on {label(dataset)} with respect to {compared_with}: "
-            f"{_with_tiles_in_words(what)}; rows: {row_title}, columns: {column_title}.{_miniatures_note(shown)}"
+            f"{_with_tiles_in_words(what)}; rows: {row_title}, columns: {column_title}."
         ),
         bold_note=_bold_note(numbers, rule),
         units=layout.units,
-        counts=_counts(shown),
+        counts=f"{_counts(shown)}{_miniatures_note(shown)}",
     )
     notes = [details.title, _cells_note(numbers, layout.units), details.bold_note, details.counts]
     identifiers = [name, dataset, reference, metric]
@@ -198,26 +224,37 @@ def arrange(shown: pd.DataFrame, layout: TableLayout, name: str, what: str, metr
         numbers=details,
         _dataset=dataset,
         _reference=reference,
+        _title=details.title,
+        _uses_asterisks=rule == OWN,
     )
 
 
 def to_markdown(matrix: Matrix) -> str:
-    """The matrix as a Markdown table, with its caption above."""
+    """The matrix as a Markdown table, with its caption above and its note below."""
     has_sections = matrix.cells.index.nlevels > 1
     head = [*matrix.cells.index.names[:-1], matrix.corner]
-    head += [markdown_text(label(name)) for name in matrix.cells.columns]
+    head += map(markdown_text, matrix._headings())
     lines = []
     for row in printed_rows(matrix, verbatim=True):
         line = [markdown_text(row.section)] if has_sections else []
         line.append(markdown_text(f"{row.name}, published" if row.kind == "published" else row.name))
-        line += [f"**{cell.text}**" if cell.is_bold else cell.text for cell in row.cells]
+        for cell in row.cells:
+            text = f"{cell.text}\\*" if cell.has_asterisk else cell.text
+            line.append(f"**{text}**" if cell.is_bold else text)
         lines.append(line)
     table = pd.DataFrame(lines, columns=head).to_markdown(index=False, disable_numparse=True)
-    return f"{markdown_text(matrix.caption)}\n\n{table}\n"
+    caption, note = matrix._split_caption()
+    return "\n\n".join(filter(None, [markdown_text(caption), table, markdown_text(note)])) + "\n"
 
 
-def document(matrices: Iterable[Matrix], write: Callable[[Matrix], str]) -> str:
-    """All matrices in one text. A long series of LaTeX tables contains page breaks, without which it would fail."""
+def document(matrices: Iterable[Matrix], write: Callable[[Matrix], str], *, _protocol: str = "") -> str:
+    """All matrices in one text. A long series of LaTeX tables contains page breaks, without which it would fail.
+
+    Args:
+        matrices: the tables.
+        write: formats one table, in LaTeX or Markdown.
+        _protocol: a paragraph of plain text that follows the last table.
+    """
     texts = []
     waiting = 0
     for text in map(write, matrices):
@@ -227,6 +264,12 @@ def document(matrices: Iterable[Matrix], write: Callable[[Matrix], str]) -> str:
             waiting = 0
         texts.append(text)
         waiting += floats
+
+    is_latex = waiting > 0
+    if _protocol and is_latex:
+        texts.append(f"\\paragraph{{Protocol.}}\n{latex_text(_protocol)}")
+    elif _protocol and texts:
+        texts.append(f"## Protocol\n\n{markdown_text(_protocol)}")
     return "\n\n".join(texts) + "\n"
 
 
@@ -297,7 +340,7 @@ def _pivot(shown: pd.DataFrame, layout: TableLayout, values: pd.DataFrame) -> di
 def _bold(low: pd.DataFrame, high: pd.DataFrame, rule: str) -> pd.DataFrame:
     """Cells of networks under their own SUP, or whose interval lies beyond those of all others."""
     if rule == OWN:
-        own = [low.columns == row for row in low.index.get_level_values(-1)]
+        own = [low.columns.isin([row, *attacked_by(row)]) for row in low.index.get_level_values(-1)]
         return pd.DataFrame(own, index=low.index, columns=low.columns)
 
     # Every other rule becomes "the lowest number of a column": the highest numbers are the lowest with the sign
@@ -322,7 +365,7 @@ def _cells_note(numbers: pd.DataFrame, units: str) -> str:
 
 
 def _miniatures_note(shown: pd.DataFrame) -> str:
-    """A further sentence for the title if a network in these rows is not the published one."""
+    """A further sentence for the note if a network in these rows is not the published one."""
     names = shown.filter(["target", "source", "design"]).to_numpy().ravel()
     kinds = {miniature.kind for miniature in map(miniature_of, names) if miniature is not None}
     if not kinds:
@@ -331,9 +374,9 @@ def _miniatures_note(shown: pd.DataFrame) -> str:
 
 
 def _bold_note(numbers: pd.DataFrame, rule: str) -> str:
-    """A sentence that says which cells are bold; empty if none can be."""
+    """A sentence that says which cells are emphasized; empty if none can be."""
     if rule == OWN:
-        return "Bold: white-box attack, optimized on the same network."
+        return "An asterisk marks a white-box attack, optimized on the same network."
     if numbers["low"].notna().any():
         return f"Bold: {rule}, if its interval does not overlap any other."
     return ""
@@ -345,5 +388,8 @@ def _counts(shown: pd.DataFrame) -> str:
     if "source" in shown and is_attack(shown).any():
         counted = shown[is_attack(shown)]  # clean images and noise have one seed, whatever the SUPs have
     images = count_range(shown["n_images"])
-    seeds = count_range(counted["n_seeds"])
-    return f"n = {images} images, seeds: {seeds}."
+    note = f"n = {images} image{'' if images == '1' else 's'}"
+    if "n_seeds" in shown:  # otherwise, the study lists its seeds by their values
+        seeds = count_range(counted["n_seeds"])
+        note += f", {seeds} seed{'' if seeds == '1' else 's'}"
+    return f"{note}."

@@ -56,6 +56,21 @@ def is_attack(table: pd.DataFrame) -> "pd.Series[bool]":
     return ~table["source"].isin([CLEAN, NOISE])
 
 
+def stripe_searches(table: pd.DataFrame) -> dict[str, str]:
+    """Identify the per-network stripe searches by their names, in a table whose configuration is unknown.
+
+    Returns:
+        The searched network of each source that is named ``<network>_stripes`` and is evaluated only on that network.
+    """
+    networks = set(table["target"])
+    searches = {}
+    for (source,), rows in groups(table, ["source"]):
+        network = source.removesuffix("_stripes")
+        if source not in networks and set(rows["target"]) == {network}:
+            searches[source] = network
+    return searches
+
+
 def with_attacked_targets(rows: pd.DataFrame) -> pd.DataFrame:
     """The rows without networks that have only clean images and noise in them, unless all networks are such."""
     attacked = rows.loc[is_attack(rows), "target"]

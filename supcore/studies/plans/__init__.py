@@ -13,6 +13,7 @@ from supcore.studies.plans.finetuning import FinetuningPlan
 from supcore.studies.plans.geometry import GeometryPlan
 from supcore.studies.plans.offsets import OffsetsPlan
 from supcore.studies.plans.per_image import PerImagePlan
+from supcore.studies.plans.ranking import RankingPlan
 from supcore.studies.plans.robust_design import RobustDesignPlan
 from supcore.studies.plans.sampling_efficiency import SamplingEfficiencyPlan
 from supcore.studies.plans.stripes import StripesPlan
@@ -22,6 +23,7 @@ from supcore.studies.plans.transfer import TransferPlan
 
 PLANS: dict[str, type[StudyPlan]] = {
     "transfer": TransferPlan,
+    "ranking": RankingPlan,
     "corruptions": CorruptionsPlan,
     "corruption_scores": CorruptionScoresPlan,
     "classes": ClassesPlan,

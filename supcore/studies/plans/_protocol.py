@@ -1,4 +1,4 @@
-"""The protocol of a run in words, for captions: its images, ground truth, optimization and trained networks.
+"""The protocol of a run in words: its images, ground truth, optimization and trained networks.
 
 Everything is a plain value, so that it is stored with the table, from where ``supcore table`` reads it. Networks,
 sources and data sets keep the names of the configuration; their printed names are only known when a table is printed.
@@ -9,7 +9,9 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from supcore.data.layouts import find_layout
+from supcore.networks.registry import NETWORKS
 from supcore.studies.plans._frames import frames_in_words, share_frames, split_frames
+from supcore.sup_names import tile_size
 from supcore.workflow.planning.plan import Plan
 from supcore.workflow.planning.recipes import origins
 from supcore.workflow.planning.sources import Source
@@ -32,16 +34,13 @@ def describe_images(plan: Plan, dataset: str) -> dict[str, Any]:
     """Describe the test images of an evaluated data set.
 
     Returns:
-        ``frames``, ``size`` and ``truth`` as phrases, and ``unlike_paper``, which lists those of the three that differ
-        from the paper's evaluation.
+        ``frames``, ``size`` and ``truth`` as phrases; ``unlike_paper``, which lists those of the three that differ from
+        the paper's evaluation; and ``sides``, the height and width.
     """
     entry = plan.config["datasets"][dataset]
     split = plan.config["evaluation"]["datasets"][dataset]["split"]
     height, width = plan.image_size(dataset)
     is_cropped = entry.get("fit") == "crop"
-    fit = "cropped to" if is_cropped else "resized to"
-    if entry["layout"] == "synthetic":
-        fit = "at"
 
     options = _layout_options(plan, dataset)
     folder_words = re.split(r"[^a-z]+", str(options.get("disparity")).lower())
@@ -63,7 +62,18 @@ def describe_images(plan: Plan, dataset: str) -> dict[str, Any]:
     frames = frames_in_words(plan, dataset, split)
     if "subset" in options:
         frames += f" of the {options['subset'].lower()} subset"
-    return {"frames": frames, "size": f"{fit} {height} × {width} pixels", "truth": truth, "unlike_paper": unlike_paper}
+    size = _size_in_words(plan, dataset)
+    return {"frames": frames, "size": size, "sides": [height, width], "truth": truth, "unlike_paper": unlike_paper}
+
+
+def _size_in_words(plan: Plan, dataset: str) -> str:
+    """Describe the size at which the images of a dataset are used, such as "resized to 256 × 640 pixels"."""
+    entry = plan.config["datasets"][dataset]
+    height, width = plan.image_size(dataset)
+    fit = "cropped to" if entry.get("fit") == "crop" else "resized to"
+    if entry["layout"] == "synthetic":
+        fit = "generated at"
+    return f"{fit} {height} × {width} pixels"
 
 
 def _layout_options(plan: Plan, dataset: str) -> dict[str, Any]:
@@ -78,49 +88,100 @@ def _layout_options(plan: Plan, dataset: str) -> dict[str, Any]:
     return options
 
 
+def describe_networks(plan: Plan) -> dict[str, Any]:
+    """List the networks for which the protocol may have to state an exception.
+
+    Returns:
+        The built-in networks that convert images to ``gray``. The ``external`` networks, whose input size is known only
+        once they are built. By dataset, the networks with ``unattacked_weights``: no SUP is made on the weights that
+        are evaluated there, but on other weights of the network.
+    """
+    attacked: dict[str, set[str]] = {}
+    for source in plan.sources:
+        for row in plan.attacked(source):
+            attacked.setdefault(row["network"], set()).add(row["weights"])
+    unattacked_weights: dict[str, list[str]] = {}
+    for dataset in sorted(plan.transfer_datasets):
+        for network in sorted(attacked.keys() & set(plan.targets(dataset))):
+            if plan.evaluation_weights(dataset, network) not in attacked[network]:
+                unattacked_weights.setdefault(dataset, []).append(network)
+
+    entries = {network: NETWORKS.get(plan.architecture(network)) for network in sorted(plan.networks)}
+    return {
+        "gray": [network for network, entry in entries.items() if entry and entry.network == "MCCNN"],
+        "external": [network for network in entries if not plan._architecture(network).is_built_in],
+        "unattacked_weights": unattacked_weights,
+    }
+
+
 def describe_source(plan: Plan, source: Source) -> dict[str, Any]:
     """Describe how the SUPs of a source are made.
 
     Returns:
-        ``method`` as a phrase. If the SUPs are made here, also the ``dataset`` and ``frames`` that they are made on,
-        and ``tested``, the evaluated data sets whose test frames are known to be among these frames.
+        ``made_by``, the folder of the ``weights``, and the ``method`` as a phrase. If the SUPs are made here, also the
+        ``dataset``, ``frames``, ``size`` and ``crops`` that they are made on, and ``tested``, the evaluated datasets
+        whose test frames are known to be among these frames. If they are optimized, also how the result is selected.
     """
+    facts: dict[str, Any] = {"made_by": source.made_by, "weights": source.folder}
     if source.made_by == "release":
-        return {"method": "precomputed, not optimized in this run"}
+        return facts | {"method": "precomputed, and not optimized in this run"}
     if source.pattern:
         period = source.pattern.get("period")
-        return {"method": f"fixed pattern with a period of {period:g} pixels" if period else "fixed pattern"}
+        return facts | {"method": f"fixed pattern with a period of {period:g} pixels" if period else "fixed pattern"}
 
-    method = f"gradient-free stripe search with {source.stripes} predictions"
-    if source.made_by == "gradients":
-        method = _describe_optimization(source)
     pairs = source.training
-    frames = frames_in_words(plan, pairs["dataset"], pairs["split"])
-    if source.crop_size:
-        height, width = source.crop_size
-        frames = f"{height} × {width} crops from {frames}"
-    tested = [dataset for dataset in plan.transfer_datasets if _includes_test_frames(plan, pairs, dataset)]
-    return {"method": method, "dataset": pairs["dataset"], "frames": frames, "tested": tested}
+    facts["dataset"] = pairs["dataset"]
+    facts["frames"] = frames_in_words(plan, pairs["dataset"], pairs["split"])
+    if pairs["dataset"] not in plan.transfer_datasets:  # otherwise, the protocol has already stated the size
+        facts["size"] = _size_in_words(plan, pairs["dataset"])
+    facts["crops"] = _describe_crops(source, plan.image_size(pairs["dataset"]))
+    facts["tested"] = [name for name in sorted(plan.transfer_datasets) if _includes_test_frames(plan, pairs, name)]
+    if source.made_by == "stripes":
+        predictions = "about 60" if source.stripes == "quick" else source.stripes
+        return facts | {"method": f"a search with {predictions} predictions"}
+
+    pairs = source.validation
+    facts["method"] = _describe_optimization(source)
+    facts["validation"] = {"dataset": pairs["dataset"], "frames": frames_in_words(plan, **pairs)}
+    facts["step_rule"] = source.attack["step_rule"]
+    facts["selection"] = source.selection
+    facts["second_start"] = source.second_start and facts["step_rule"] != "multistart"
+    return facts
+
+
+def _describe_crops(source: Source, image_size: list[int]) -> str:
+    """Describe the crops of a source, which contain a whole tile and fit the image. Return "" for whole pairs."""
+    if source.crop_size is None:
+        return ""
+    height, width = image_size
+    crops = {}
+    for size in source.settings["sizes"]:
+        tile_height, tile_width = tile_size(size, (height, width))
+        crop_height = min(max(source.crop_size[0], tile_height), height)
+        crop_width = min(max(source.crop_size[1], tile_width), width)
+        crops[crop_height, crop_width] = f"{crop_height} × {crop_width} crops"
+    if list(crops) == [(height, width)]:
+        return ""
+    return crops[min(crops)] if len(crops) == 1 else f"{crops[min(crops)]} (enlarged to contain larger SUPs)"
 
 
 def _describe_optimization(source: Source) -> str:
-    """Describe the optimizer, the steps and the selection of a source that follows gradients."""
-    rule = source.attack["step_rule"]
-    steps = source.attack.get("steps")
-    parts = [f"{_OPTIMIZERS.get(rule, rule)} optimizer"]
-    parts.append("one epoch" if steps is None else f"{steps} step{'s' if steps > 1 else ''}")
-    if "batch" in source.attack:
-        parts[-1] += f" of batch size {source.attack['batch']}"
+    """Describe the optimizer and the steps of a source that follows gradients."""
     first_epsilon, *other_epsilons = source.settings["epsilons"]
-    if other_epsilons and source.settings.get("further_steps") is not None:
-        parts[-1] += f" at ε = {first_epsilon:g} and {source.settings['further_steps']} more for each other ε"
+    options = source.options(first_epsilon)
+    rule = options["step_rule"]
+    steps = options.get("steps")
+    text = "one epoch" if steps is None else f"{steps} step{'s' if steps > 1 else ''}"
+    if rule == "multistart":
+        text = f"a total of {text}"
+    text += f" of the {_OPTIMIZERS.get(rule, rule)} optimizer"
+    if "batch" in options:
+        text += f" with batch size {options['batch']}"
     if source.goal:
-        parts.append("targeted")
-    if source.selection == "best":
-        parts.append("best validation step")
-    if source.second_start:
-        parts.append("best of two initializations")
-    return ", ".join(parts)
+        text += " toward a target disparity"
+    if other_epsilons and source.settings.get("further_steps") is not None:
+        text += f" at ε = {first_epsilon:g}, followed by {source.settings['further_steps']} more for each other ε"
+    return text
 
 
 def describe_training(plan: Plan, dataset: str) -> dict[str, list[str]]:

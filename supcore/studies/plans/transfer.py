@@ -4,9 +4,10 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from supcore.evaluation.columns import PaperCell
-from supcore.studies.plans._protocol import describe_images, describe_source, describe_training
+from supcore.studies.plans._protocol import describe_images, describe_networks, describe_source, describe_training
 from supcore.studies.plans.base import Drawing, StudyPlan
 from supcore.workflow.planning.plan import Plan
+from supcore.workflow.planning.sources import Source
 from supcore.workflow.planning.stand_ins import stand_ins
 
 _BARS = (
@@ -43,21 +44,28 @@ class TransferPlan(StudyPlan):
     def settings_in(cls, name: str, plan: Plan) -> Mapping[str, Any] | None:
         """Every configuration has it. Its settings are what the names in its table do not tell.
 
-        ``other_attacks`` are the sources that are no white-box attack on their network, since they have a target or
-        search among stripes. ``two_starts`` are the networks whose own SUPs have a second start. ``stand_ins`` has the
-        paper's network for each student that takes its place. The remaining settings are for captions: the
-        ``mode``, the test ``images`` and the networks' ``training`` by data set, and the ``methods`` by source.
+        - ``other_attacks``: the sources that are no white-box attack, since they have a target or search among stripes.
+        - ``searches``: the networks of each source that searches among stripes.
+        - ``merged``: those of these sources that share the row "searched stripes".
+        - ``multistarts``: the networks whose white-box SUPs come from the optimizer ``multistart``.
+        - ``stand_ins``: the paper's network for each distilled network that takes its place.
+
+        The remaining settings describe the protocol, see ``_protocol.py``.
         """
         sources = [plan.source(source) for source in sorted(plan.sources)]
+        optimized = [source for source in sources if source.made_by == "gradients" and len(source.networks) == 1]
         settings: dict[str, Any] = {
             "other_attacks": [source.name for source in sources if source.stripes or source.goal],
-            "two_starts": [source.networks[0] for source in sources if source.second_start and not source.networks[1:]],
+            "searches": {source.name: list(source.networks) for source in sources if source.made_by == "stripes"},
+            "merged": _merged_searches(sources),
+            "multistarts": [source.networks[0] for source in optimized if source.attack["step_rule"] == "multistart"],
             "stand_ins": stand_ins(plan),
         }
-        settings |= cls._evaluation(plan)
+        settings |= cls._evaluation(plan) | describe_networks(plan)
         settings["training"] = {name: describe_training(plan, name) for name in sorted(plan.transfer_datasets)}
         settings["methods"] = {source.name: describe_source(plan, source) for source in sources}
-        return {key: value for key, value in settings.items() if value}
+        # Without the first two keys, searches would be identified by their names.
+        return {key: value for key, value in settings.items() if value or key in ("searches", "merged")}
 
     @staticmethod
     def _evaluation(plan: Plan) -> dict[str, Any]:
@@ -102,3 +110,18 @@ class TransferPlan(StudyPlan):
         for source in plan.attacking(dataset, network):
             for name in plan._applied_sups(source, dataset, network):
                 yield PaperCell("", dataset, target, paper_names.get(source, source), name.size, name.epsilon)
+
+
+def _merged_searches(sources: Iterable[Source]) -> list[str]:
+    """Select for each network one stripe search that is evaluated on no other network.
+
+    If a network has several such searches, ``<network>_stripes`` is preferred, and the others keep their own rows.
+    """
+    by_network: dict[str, str] = {}
+    for source in sources:
+        if source.made_by != "stripes" or source.transfer or len(source.networks) > 1:
+            continue
+        (network,) = source.networks
+        if network not in by_network or source.name == f"{network}_stripes":
+            by_network[network] = source.name
+    return sorted(by_network.values())

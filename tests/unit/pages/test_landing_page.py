@@ -84,7 +84,7 @@ def text_of(page):
     return re.sub(r"\s+", " ", text)
 
 
-def test_the_page_has_six_parts_with_the_numbers_of_the_tables(page, published):
+def test_the_page_has_seven_parts_with_the_numbers_of_the_tables(page, published):
     """A SUP optimized on both networks is white-box on either, so it is no transfer."""
     text = text_of(page)
     for sentence in (
@@ -95,21 +95,23 @@ def test_the_page_has_six_parts_with_the_numbers_of_the_tables(page, published):
         "the scene with the largest error, D1 3.5 % clean, 77.5 % attacked",
         "clean images: 1.0 % to 2.0 % random noise: 1.1 % to 2.4 % "
         "the strongest SUP optimized on the network: 30.0 % to 48.0 %",
-        "rank network D1 (%) street, ε = 0.02 1 AANet 30.0 [26.0, 33.0] 2 PSMNet 48.0 [47.0, 49.0]",
-        "over images, not over repeated training runs of a network",
         "SUPs fool. +53.3 +28.1 (23.3 to 32.8) – reproduced",
         "Tuning helps. 94.6 % – – not tested needs studies.finetuning",
         f"None of the {len(compare(published, []))} published numbers was measured",
     ):
         assert sentence in text
-    titles = ("The transfer table", "Convergence", "Effect on one", "The perturbation", "Robustness", "Comparison")
-    assert [f"{number} {title}" in text for number, title in enumerate(titles, start=1)] == [True] * 6
+    titles = ("Ranking", "The transfer", "Convergence", "Effect on", "The perturbation", "Robustness", "Comparison")
+    assert [f"{number} {title}" in text for number, title in enumerate(titles, start=1)] == [True] * 7
 
 
-def test_the_page_begins_with_the_transfer_table_at_the_largest_epsilon(page):
+def test_the_page_begins_with_the_ranking_and_the_transfer_table_at_the_largest_epsilon(page):
+    assert text_of(page.partition("</table>")[0]).endswith(
+        "network clean noise stripes transfer white-box worst "
+        "AANet 1.0 1.1 – 19.0 30.0 30.0 PSMNet 2.0 2.4 – 12.0 48.0 48.0 "
+    )
     before_pictures = text_of(page.partition("<img")[0])
     assert "source PSMNet AANet none (clean) 2.0 [1.5, 2.6] 1.0" in before_pictures
-    assert "AANet 12.0 [11.0, 13.0] 30.0 [26.0, 33.0]" in before_pictures
+    assert "AANet 12.0 [11.0, 13.0] 30.0* [26.0, 33.0]" in before_pictures
     assert "highest 48.0 30.0" in before_pictures
 
 

@@ -1,4 +1,4 @@
-"""The caption of a transfer table states the protocol of its run, for any configuration."""
+"""Captions are short, and one paragraph states the protocol of a run, for any configuration."""
 
 import copy
 import json
@@ -7,12 +7,17 @@ import pytest
 import yaml
 from snakemake.utils import update_config
 
+from supcore import StereoPerturbation
 from supcore.evaluation import labels
+from supcore.files import write_json
+from supcore.reporting.tabular.printed_tables import document, to_markdown
 from supcore.studies import make_study
+from supcore.studies._reports.recorded import recorded_facts
 from supcore.studies.plans import PLANS
 from supcore.workflow.planning.paper import claimed_names
+from supcore.workflow.planning.pictures import featured_scene
 from supcore.workflow.planning.plan import Plan
-from tests.configurations import planned
+from tests.configurations import REPOSITORY, planned
 from tests.unit.studies.rows import frame, row
 
 CONFIG = yaml.safe_load("""
@@ -50,59 +55,133 @@ def plan_with(overlay):
 
 
 @pytest.fixture
-def caption(monkeypatch):
-    """Return the caption of the D1 table for an overlay, from settings that have passed through a JSON file."""
+def printed(monkeypatch, tmp_path):
+    """Return ``transfer.md`` for an overlay, from the metadata in ``tmp_path`` and settings that were saved as JSON."""
 
-    def of(overlay="{}"):
+    def of(overlay="{}", study="transfer"):
         plan = plan_with(overlay)
         monkeypatch.setattr(labels, "_RUN", plan.names)
-        settings = json.loads(json.dumps(PLANS["transfer"].settings_in("transfer", plan), sort_keys=True))
         rows = []
         for target in plan.networks:
-            rows += [row(target, source, 30.0, published_d1=20.0) for source in plan.sources]
-        return next(make_study("transfer", settings).matrices(frame(rows))).caption
+            for source, size, epsilon, seed in plan.perturbations("kitti2015", target):
+                rows.append(row(target, source, 30.0, size=size, epsilon=float(epsilon), seed=seed, published_d1=20.0))
+        table = frame(rows)
+        settings = PLANS[study].settings_in(study, plan)
+        records = [tmp_path / network / "weights/clean.csv" for network in plan.networks]
+        settings["recorded"] = recorded_facts(table, settings["methods"], records, [tmp_path / "absent", tmp_path])
+        report = make_study(study, json.loads(json.dumps(settings, sort_keys=True)))
+        return document(report.all_matrices(table), to_markdown, _protocol=report._protocol(table))
 
     return of
 
 
-def test_the_caption_of_the_papers_protocol(caption):
-    assert caption().endswith(
-        "Test set: frames 160 to 199, resized to 256 × 640 pixels; errors over all pixels with ground truth, including "
-        "occluded ones. Mode: as published (the original code's behavior). SUPs: spectral optimizer, 64 steps of batch "
-        "size 1, best validation step, on frames 0 to 151 of KITTI 2015. Trained on the test frames: PSMNet. "
-        "Published: Berger et al. (CVPR 2022)."
+@pytest.mark.parametrize("study", ["transfer", "ranking"])
+def test_the_papers_protocol_has_short_captions_and_one_paragraph(printed, study):
+    tables, paragraph = printed("sups: {epsilons: [0.02, 0.01]}", study).split("## Protocol\n\n")
+    captions = [line for line in tables.splitlines() if line.startswith(("D1 error", "EPE"))]
+    assert len(captions) == {"transfer": 6, "ranking": 4}[study]
+    for caption in captions:
+        assert len(caption.split()) <= 60
+        assert all(words in caption for words in ("KITTI 2015", "256 × 640", "including occluded", "L∞ bound"))
+    assert paragraph == (
+        "We evaluate RAFT small and PSMNet on frames 160 to 199 of KITTI 2015, resized to 256 × 640 pixels, and "
+        "measure errors over all pixels with ground truth, including occluded ones. The networks run as in the "
+        "original code of Berger et al. (CVPR 2022). A stereoscopic universal perturbation (SUP) is the same for all "
+        "stereo pairs, and adds to each view a tile of 64 × 64 pixels that is repeated over the image. Its L∞ norm is "
+        "bounded by ε = 0.02 and 0.01, for intensities in [0, 1]. The SUPs are optimized on frames 0 to 151 of KITTI "
+        "2015, with seed 0, by 64 steps of the spectral optimizer with batch size 1. The strongest step is selected "
+        "on frames 152 to 159 of KITTI 2015. The control is random noise of ±ε. The training data of PSMNet includes "
+        "the test frames, in whole or in part.\n"
     )
 
 
 @pytest.mark.parametrize(
     ("overlay", "words"),
     [
-        ("mode: corrected", "Mode: corrected"),
+        ("mode: corrected", "without the known errors"),
         ("datasets: {kitti2015: {fit: crop, image_size: [320, 1024]}}", "cropped to 320 × 1024 pixels"),
         ("datasets: {kitti2015: {fit: crop}}", "(CVPR 2022), with different image size."),
         ("datasets: {kitti2015: {layout_options: {disparity: disp_noc_0}}}", "over non-occluded pixels only"),
-        ("datasets: {kitti2015: {splits: {test: ['000170_10', '000171_10', '000180_10']}}}", "frames 170–171, 180,"),
+        ("datasets: {kitti2015: {splits: {test: ['000170_10', '000171_10', '000180_10']}}}", "frames 170–171, 180 "),
         ("datasets: {kitti2015: {layout: eth3d, layout_options: {occlusions: noc}}}", "over non-occluded pixels only"),
         ("datasets: {kitti2015: {layout: flyingthings3d}}", "pairs 161 to the last of the test subset"),
         ("datasets: {kitti2015: {layout: kitti2012}}", "No network is known to have been trained on the test frames"),
         ("datasets: {kitti2015: {splits: {train: ':170'}}}", "0 to 169 of KITTI 2015, which include test frames"),
-        ("sups: {crop_size: [256, 320], second_start: true}", "two initializations, on 256 × 320 crops from frames"),
+        ("sups: {crop_size: [300, 320]}", "on 256 × 320 crops from frames"),
+        ("sups: {crop_size: [256, 320], sizes: [full]}", "optimized on frames 0 to 151"),
+        (
+            "sups: {seeds: [3], epsilons: [0.02, 0.01], epsilon_seeds: {0.02: [3, 7]}}",
+            "3 and 7 at ε = 0.02, and seed 3",
+        ),
         (
             "sups: {sources: {each_network: {}, psmnet: {step_rule: sign, steps: 8}}}",
-            "SUPs from PSMNet: sign-gradient optimizer, 8 steps",
+            "from PSMNet are optimized on frames 0 to 151 of KITTI 2015, with seed 0, by 8 steps of the sign-gradient",
         ),
-        ("sups: {sources: {psmnet: {stripes: 400}}}", "SUPs: gradient-free stripe search with 400 predictions"),
-        ("networks: {mine: {architecture: anynet, weights: {own: {bundled: a.pth}}}}", "Training data unknown: mine."),
+        ("sups: {sources: {psmnet: {stripes: 400}}}", "that a search with 400 predictions finds without gradients"),
+        ("sups: {sources: {psmnet: {}}}", "No SUP is optimized on RAFT small."),
+        ("networks: {mccnn: {weights: {own: {untrained: true}}}}", "For MC-CNN, the perturbed images are converted"),
         (
-            "networks: {mine: {architecture: aanet, weights: {used: {registry: distilled}}}}",
-            "mine (indirectly, through",
+            "networks: {psmnet: {weights: {own: {untrained: true}}}}\nsups: {weights: [own, used]}",
+            "On KITTI 2015, PSMNet is evaluated with other weights",
         ),
-        (RECIPE % "late", "Trained on the test frames: PSMNet and mine."),
-        (RECIPE % "train", "Trained on the test frames: PSMNet. Published"),
+        ("networks: {mine: {architecture: anynet, weights: {own: {bundled: a.pth}}}}", "data of mine is unknown."),
+        ("networks: {mine: {architecture: aanet, weights: {used: {registry: distilled}}}}", "teacher network of mine"),
+        (RECIPE % "late", "The training data of PSMNet and mine includes"),
+        (RECIPE % "train", "The training data of PSMNet includes"),
     ],
 )
-def test_the_caption_follows_the_configuration(caption, overlay, words):
-    assert words in caption(overlay)
+def test_the_protocol_follows_the_configuration(printed, overlay, words):
+    assert words in printed(overlay)
+
+
+def test_the_protocol_names_the_exceptions_that_the_jobs_recorded(printed, tmp_path):
+    overlay = (
+        "{sups: {crop_size: [128, 320]}, networks: {mine: {architecture: '%s', weights: {own: {untrained: true}}}}}"
+    )
+    overlay %= REPOSITORY / "examples/own_network.py:TinyCorrelation"
+    assert "on mine use whole pairs instead of crops if the input size is fixed" in printed(overlay)
+
+    evaluation = {
+        "settings": {"network_input": {"size": [96, 160], "is_gray": True}},
+        "device": {"precision": "float32"},
+    }
+    write_json(tmp_path / "mine/weights/clean.json", evaluation)
+    write_json(tmp_path / "sups/psmnet/used/tile64_eps0.02/seed0/sup.json", {"device": {"precision": "bfloat16"}})
+    text = printed(overlay)
+    for words in (
+        "mine runs at 96 × 160 pixels.",
+        "The input size of mine is fixed, so the images are resized to 96 × 160 pixels",
+        "For mine, the perturbed images are converted to gray.",
+        "Attacks on mine use whole pairs instead of crops, because",
+        "SUPs from PSMNet are computed in bfloat16.",
+    ):
+        assert words in text
+
+
+@pytest.mark.parametrize("study", ["transfer", "ranking"])
+def test_the_note_says_where_stripes_were_kept(printed, tmp_path, study):
+    starts = {"psmnet": ["zero", "stripes"], "raft_small": ["refined stripes", "refined stripes"]}
+    overlay = "sups: {second_start: true, seeds: [0, 1]}"
+    assert "Plain stripes may have been kept as the SUP of RAFT small and PSMNet." in printed(overlay, study)
+    for source, of_seeds in starts.items():
+        for seed, start in enumerate(of_seeds):
+            file = tmp_path / f"sups/{source}/used/tile64_eps0.02/seed{seed}/sup.safetensors"
+            StereoPerturbation((64, 64), (256, 640), 0.02).save(file, {"start": start})
+    note = printed(overlay, study).split("\n\n")[2]
+    assert "were kept as the SUP of PSMNet (seed 1). Refined stripes were kept as the SUP of RAFT small." in note
+
+
+@pytest.mark.parametrize(
+    ("entry", "network", "source"),
+    [
+        ("weights: {used: {registry: kitti15}}", "raft_small", "raft_small"),
+        ("weights: {own: {bundled: a.pth}}", "mine", "mine"),
+        ("weights: {own: {bundled: a.pth}}, target_only: true", "mine", "raft_small"),
+    ],
+)
+def test_the_page_shows_the_scene_of_the_users_network(entry, network, source):
+    (scene,) = featured_scene(plan_with(f"networks: {{mine: {{architecture: anynet, {entry}}}}}"))
+    assert (scene["network"], scene["source"]) == (network, source)
 
 
 def test_only_distilled_weights_of_the_registry_bring_the_warning_about_stand_ins():

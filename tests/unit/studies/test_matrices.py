@@ -83,7 +83,7 @@ def tables(study, published, table=None):
 
 
 def rows(matrix):
-    return [re.sub(" +", " ", line).strip("| ") for line in to_markdown(matrix).splitlines()[4:]]
+    return [re.sub(" +", " ", line).strip("| ") for line in to_markdown(matrix).split("\n\n")[1].splitlines()[2:]]
 
 
 @pytest.fixture(scope="module")
@@ -106,7 +106,7 @@ def test_every_study_has_complete_tables_in_both_languages_and_none_without_rows
     assert markdown.count("n = ") == latex.count("\\begin{tabular}") == latex.count("\\end{tabular}") == len(found) > 0
     assert latex.count("{") == latex.count("}")
     assert "nan" not in markdown
-    assert all("40 images, seeds: " in matrix.caption for matrix in found)
+    assert all("40 images, " in to_markdown(matrix).split("\n\n")[2] for matrix in found)
     table, transfer, settings = STUDIES[study]
     none = None if table is None else table.iloc[:0]
     assert matrices_of(study, none, transfer.iloc[:0], published, settings) == []

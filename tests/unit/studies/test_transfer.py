@@ -47,16 +47,16 @@ def test_a_clearly_beaten_own_sup_is_named_in_the_warnings_and_in_both_prints(ow
     study = make_study("transfer", {"other_attacks": ["nearer"]})
     matrix, _ = study.matrices(errors)
     for text in (" ".join(study.failed_attacks(errors)), to_markdown(matrix), to_latex(matrix)):
-        assert ("PSMNet" in text and "has failed" in text and "second" in text) == has_failed
+        assert ("PSMNet" in text and "has failed" in text and "multistart" in text) == has_failed
 
 
 def test_the_remedy_is_not_what_has_been_tried():
     errors = table(("psmnet", "psmnet", 10), ("psmnet", "lines", 30), ("psmnet", "psmnet", 5, 0.01))
     assert make_study("transfer", {}).failed_attacks(errors) == [
         f"the white-box attack on PSMNet has failed: on {labels.label(errors['dataset'][0])} at epsilon 0.02, D1 is "
-        "10.0 % under the white-box SUP, but 30.0 % under lines; set sups.second_start: true"
+        "10.0 % under the white-box SUP, but 30.0 % under lines; set sups.step_rule: multistart"
     ]
-    assert "was already tried" in make_study("transfer", {"two_starts": ["psmnet"]}).failed_attacks(errors)[0]
+    assert "increase sups.steps" in make_study("transfer", {"multistarts": ["psmnet"]}).failed_attacks(errors)[0]
 
 
 def test_one_table_has_all_epsilons_with_the_papers_numbers_beside_a_stand_in(published):
@@ -68,7 +68,7 @@ def test_one_table_has_all_epsilons_with_the_papers_numbers_beside_a_stand_in(pu
     assert "| 0.02 | PSMNet, published | 19.72 |" in " ".join(to_markdown(whole).split())
     assert (
         "0.02 & PSMNet & 13.0 \\\\\n & \\quad published & 19.7 \\\\\n"
-        " & student & \\textbf{70.0} \\\\\n & \\quad published & 48.4 \\\\\n"
+        " & student & 70.0$^*$ \\\\\n & \\quad published & 48.4 \\\\\n"
         "\\cmidrule{2-3}\n & highest & 70.0 \\\\\n\\bottomrule"
     ) in to_latex(whole)
     assert " & highest & 5.0 " in to_latex(whole)
@@ -94,7 +94,37 @@ def test_tables_and_figures_follow_the_order_of_the_run_and_csv_files_do_not(mon
         "PSMNet",
     ]
     assert list(sort_table(errors, ["target"])["target"].unique()) == networks
-    assert "perturbations as tiles of 64 × 64, ε = 0.02" in matrix.caption
+    assert "tiles of 64 × 64 with an L∞ bound of ε = 0.02" in matrix.caption
+
+
+SEARCHES = {"psmnet_stripes": ["psmnet"], "student_stripes": ["student"]}
+
+
+@pytest.mark.parametrize("settings", [{"searches": SEARCHES, "merged": list(SEARCHES)}, {}], ids=["run", "bare CSV"])
+def test_the_stripes_of_all_networks_share_a_row_that_counts_for_the_highest_error(monkeypatch, settings):
+    monkeypatch.setattr(labels, "_RUN", NAMES | SEARCHES)
+    cells = [("psmnet", "psmnet_stripes", 60), ("student", "student_stripes", 7), ("student", "lines", 5)]
+    errors = table(("psmnet", "psmnet", 40), ("student", "psmnet", 9), *cells)
+    study = make_study("transfer", settings)
+    matrix, _ = study.matrices(errors)
+    rows = [[row.name, *(cell.text + "*" * cell.has_asterisk for cell in row.cells)] for row in matrix._rows()]
+    assert rows == [
+        ["lines", "–", "5.0"],
+        ["searched stripes", "60.0", "7.0"],
+        ["PSMNet", "40.0*", "9.0"],
+        ["highest", "60.0", "9.0"],
+    ]
+    assert "60.0 % under searched stripes" in study.failed_attacks(errors)[0]
+    heatmap = study.draw(errors, {}, kind="heatmap").axes[0]
+    assert [name.get_text() for name in heatmap.get_yticklabels()] == ["lines", "searched stripes", "PSMNet"]
+    assert len(heatmap.patches) == 1, "only the white-box attack is outlined"
+
+
+def test_an_ensemble_is_a_white_box_attack_and_transferred_stripes_are_not(monkeypatch):
+    monkeypatch.setattr(labels, "_RUN", NAMES | SEARCHES)
+    errors = table(*[(target, source, 9) for target in ("psmnet", "student") for source in ("both", "psmnet_stripes")])
+    matrix, _ = make_study("transfer", {"searches": SEARCHES, "merged": []}).matrices(errors)
+    assert matrix.bold.sum(axis="columns").to_dict() == {"both": 2, "psmnet_stripes": 0}
 
 
 def test_a_fixed_pattern_counts_for_the_worst_error_but_is_no_transferred_sup():

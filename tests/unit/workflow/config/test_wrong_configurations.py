@@ -198,4 +198,8 @@ def test_a_file_that_snakemake_would_misread_is_named(content, line, tmp_path):
 @pytest.mark.parametrize("config", [CONFIG, DEMO], ids=["that the cases change", "of the demo"])
 def test_right_configurations_pass(config, monkeypatch):
     monkeypatch.chdir(REPOSITORY)
-    assert {"transfer"} <= set(PlannedStudies(planned(copy.deepcopy(config))).by_name) <= {"transfer", "tile_sizes"}
+    assert (
+        {"transfer"}
+        <= set(PlannedStudies(planned(copy.deepcopy(config))).by_name)
+        <= {"transfer", "ranking", "tile_sizes"}
+    )

@@ -63,7 +63,7 @@ def test_a_data_set_without_class_maps_is_refused_before_anything_is_evaluated()
     with pytest.raises(SupError, match=r"studies.classes.datasets: kitti has no class maps; set datasets.kitti.la"):
         checked_plan(config)
     config["datasets"]["kitti"]["layout_options"] = {"segmentation": "semantic"}
-    assert list(PlannedStudies(checked_plan(config)).by_name) == ["transfer", "classes", "tile_sizes"]
+    assert list(PlannedStudies(checked_plan(config)).by_name) == ["transfer", "ranking", "classes", "tile_sizes"]
 
 
 def test_a_network_that_pairs_are_attacked_with_has_weights_there():
@@ -86,7 +86,7 @@ def test_a_network_without_gradients_needs_an_attack_without_gradients():
 
 def test_a_study_looks_at_everything_unless_it_says_what_at():
     chosen = studies(corruptions={"corruptions": "published"}, classes={"datasets": ["street"], "networks": ["wide"]})
-    assert list(chosen.by_name) == ["transfer", "corruptions", "corruption_scores", "classes", "tile_sizes"]
+    assert list(chosen.by_name) == ["transfer", "ranking", "corruptions", "corruption_scores", "classes", "tile_sizes"]
     assert chosen.by_name["corruptions"].datasets(chosen.plan) == ["street", "things"]
     assert chosen.by_name["corruptions"].networks(chosen.plan, "street") == ["psmnet", "wide"]
     assert chosen.by_name["classes"].datasets(chosen.plan) == ["street"]
@@ -111,7 +111,7 @@ def test_what_each_study_evaluates():
 
 def test_without_sources_a_study_looks_at_clean_images_unless_it_needs_some():
     chosen = studies(classes={"datasets": ["street"], "sources": []}, sampling_efficiency={"sources": []})
-    assert list(chosen.by_name) == ["transfer", "classes", "tile_sizes"]
+    assert list(chosen.by_name) == ["transfer", "ranking", "classes", "tile_sizes"]
     assert chosen.by_name["classes"].attacks(chosen.plan, "wide") == []
 
 
@@ -131,4 +131,4 @@ def test_targeted_sources_are_evaluated_without_being_asked_for():
 
 def test_the_schema_knows_every_study():
     known = complete_schema({}, SCHEMA)["properties"]["studies"]["properties"]
-    assert set(known) == set(STUDIES) - {"transfer", "corruption_scores", "targeted", "tile_sizes"}
+    assert set(known) == set(STUDIES) - {"transfer", "ranking", "corruption_scores", "targeted", "tile_sizes"}

@@ -1,0 +1,245 @@
+"""Write the protocol of a run as one paragraph of prose, which an author can adapt for a paper.
+
+The facts are the settings of the transfer study. ``plans/_protocol.py`` derives most of them from the configuration,
+and ``_reports/recorded.py`` adds those that only the finished jobs know.
+"""
+
+from collections.abc import Collection, Iterable, Mapping
+from typing import Any
+
+import pandas as pd
+
+from supcore.evaluation.columns import CLEAN, NOISE
+from supcore.evaluation.labels import attacked_by, label, ordered
+from supcore.reporting.tabular.selection import by_best_reference, groups
+from supcore.studies._captions import MODES, listed, seeds_in_words
+from supcore.sup_names import epsilon_text, tile_size
+
+_Facts = Mapping[str, Any]
+
+_MULTISTART = (
+    "The multistart optimizer optimizes several initializations that are restricted to different frequency bands, and "
+    "then refines the strongest of them."
+)
+
+
+def protocol(table: pd.DataFrame, settings: _Facts) -> str:
+    """Describe how the errors in a transfer table were measured. Return an empty text if the settings do not tell."""
+    if "images" not in settings:
+        return ""
+    rows = by_best_reference(table[table["n_images"] > 0])
+    perturbed = rows[rows["source"] != CLEAN]
+    sentences = [*_evaluation(rows, settings), MODES[settings["mode"]], *_network_exceptions(rows, settings)]
+    if len(perturbed):
+        sentences.append(_definition(perturbed))
+        sentences += _methods(perturbed, settings)
+        sentences += _method_exceptions(perturbed, settings)
+        sentences += _controls(perturbed, settings)
+    sentences += _training(rows, settings)
+    return " ".join(filter(None, sentences))
+
+
+def _names(names: Iterable[str]) -> str:
+    """List the printed names of networks or sources."""
+    return listed(map(label, ordered(names)))
+
+
+def _with_verb(names: Collection[str], singular: str, plural: str) -> str:
+    """List the printed names, followed by the verb that agrees with their number."""
+    return f"{_names(names)} {singular if len(names) == 1 else plural}"
+
+
+# ---- evaluation ------------------------------------------------------------------------------------------------------
+def _evaluation(rows: pd.DataFrame, settings: _Facts) -> list[str]:
+    """Describe the networks, test images and reference of each dataset."""
+    sentences = []
+    previous_networks = ""
+    for (dataset,), of_dataset in groups(rows, ["dataset"]):
+        images = settings["images"][dataset]
+        networks = _names(of_dataset["target"])
+        subject = "We also evaluate on" if networks == previous_networks else f"We evaluate {networks} on"
+        previous_networks = networks
+        errors = f"over {images['truth']}"
+        if (of_dataset["reference"] == "clean").all():
+            errors = "against each network's clean prediction, because there is no ground truth"
+        sentences.append(
+            f"{subject} {images['frames']} of {label(dataset)}, {images['size']}, and measure errors {errors}."
+        )
+    return sentences
+
+
+def _network_exceptions(rows: pd.DataFrame, settings: _Facts) -> list[str]:
+    """Name the networks that run at their own size, in gray, or in a lower precision."""
+    recorded = settings.get("recorded", {})
+    sizes = [settings["images"][dataset].get("sides") for dataset in set(rows["dataset"])]
+    sentences = []
+    gray = []
+    by_precision: dict[str, list[str]] = {}
+    for network in ordered(rows["target"]):
+        facts = recorded.get("networks", {}).get(network, {})
+        size = facts.get("size")
+        if size and any(size != image_size for image_size in sizes):
+            sentences.append(
+                f"The input size of {label(network)} is fixed, so the images are resized to {size[0]} × {size[1]} "
+                "pixels after they are perturbed, and the predicted disparities are resized back."
+            )
+        if facts.get("is_gray") or network in settings.get("gray", ()):
+            gray.append(network)
+        if facts.get("precision", "float32") != "float32":
+            by_precision.setdefault(facts["precision"], []).append(network)
+    if gray:
+        sentences.append(f"For {_names(gray)}, the perturbed images are converted to gray.")
+    for precision, networks in by_precision.items():
+        sentences.append(f"We evaluate {_names(networks)} in {precision}.")
+    return sentences
+
+
+def _training(rows: pd.DataFrame, settings: _Facts) -> list[str]:
+    """State which networks were trained on the test frames, and whose training data is unknown."""
+    sentences = []
+    unknown = set()
+    for (dataset,), of_dataset in groups(rows, ["dataset"]):
+        findings = settings.get("training", {}).get(dataset)
+        if findings is None:
+            continue
+        shown = set(of_dataset["target"])
+        frames = "the test frames" if rows["dataset"].nunique() == 1 else f"the test frames of {label(dataset)}"
+        trained = shown.intersection(findings["trained"])
+        taught = shown.intersection(findings["taught"])
+        unknown |= shown.intersection(findings["unknown"])
+        if trained:
+            sentences.append(f"The training data of {_names(trained)} includes {frames}, in whole or in part.")
+        if taught:
+            sentences.append(f"The teacher network of {_names(taught)} was trained on {frames}.")
+        if not trained and not taught:
+            sentences.append(f"No network is known to have been trained on {frames}.")
+    if unknown:
+        sentences.append(f"The training data of {_names(unknown)} is unknown.")
+    return sentences
+
+
+# ---- perturbations ---------------------------------------------------------------------------------------------------
+def _definition(perturbed: pd.DataFrame) -> str:
+    """Define a SUP, with its sizes and bounds."""
+    sizes = sorted(set(perturbed["size"]))
+    tiles = ["{} × {}".format(*tile_size(size, (0, 0))) for size in sizes if size != "full"]
+    shapes = []
+    if tiles:
+        shapes.append(f"a tile of {' or '.join(tiles)} pixels that is repeated over the image")
+    if "full" in sizes:
+        shapes.append("a pattern of the image's size")
+    epsilons = [epsilon_text(epsilon) for epsilon in sorted(set(perturbed["epsilon"]), reverse=True)]
+    return (
+        "A stereoscopic universal perturbation (SUP) is the same for all stereo pairs, and adds to each view "
+        f"{' or '.join(shapes)}. Its L∞ norm is bounded by ε = {listed(epsilons)}, for intensities in [0, 1]."
+    )
+
+
+def _methods(perturbed: pd.DataFrame, settings: _Facts) -> list[str]:
+    """Describe how the SUPs and the searched stripes were made. Sources with the same method share their sentences."""
+    methods = settings.get("methods", {})
+    sources_by_text: dict[tuple[bool, str], list[str]] = {}
+    for source in ordered(set(perturbed["source"]) & methods.keys()):
+        if attacked_by(source):
+            text = _method(methods[source], perturbed[perturbed["source"] == source], set(perturbed["dataset"]))
+            sources_by_text.setdefault((methods[source].get("made_by") == "stripes", text), []).append(source)
+
+    sentences = []
+    kinds = [is_search for is_search, _ in sources_by_text]
+    for (is_search, text), sources in sources_by_text.items():
+        is_only_method = kinds.count(is_search) == 1
+        subject = "The SUPs" if is_only_method else f"The SUPs from {_names(sources)}"
+        if is_search:
+            subject = "The searched stripes" if is_only_method else f"The searched stripes ({_names(sources)})"
+        sentences.append(f"{subject} {text}")
+        if methods[sources[0]].get("step_rule") == "multistart" and _MULTISTART not in sentences:
+            sentences.append(_MULTISTART)
+
+    attacked = {network for source in set(perturbed["source"]) for network in _optimized_on(source, methods)}
+    target_only = set(perturbed["target"]) - attacked
+    if attacked and target_only:
+        sentences.append(f"No SUP is optimized on {_names(target_only)}.")
+    return sentences
+
+
+def _optimized_on(source: str, methods: _Facts) -> Collection[str]:
+    """Return the networks whose gradients made the SUPs of a source."""
+    if source == NOISE or methods.get(source, {}).get("made_by") == "stripes":
+        return []
+    return attacked_by(source)
+
+
+def _method(method: _Facts, sups: pd.DataFrame, datasets: Collection[str]) -> str:
+    """Describe the method of one source, as sentences that lack their first subject."""
+    if "dataset" not in method:
+        return f"are {method['method']}."
+    pairs = f"{method['frames']} of {label(method['dataset'])}"
+    if method.get("size"):
+        pairs += f", {method['size']}"
+    if method.get("crops"):
+        pairs = f"{method['crops']} from {pairs}"
+    if set(datasets).intersection(method["tested"]):
+        pairs += ", which include test frames"
+    if "made_by" not in method:  # settings that version 0.10.0 saved with its table
+        return f"are made on {pairs} ({method['method']})."
+
+    if method["made_by"] == "stripes":
+        return (
+            f"are the strongest plain stripes for each network that {method['method']} finds without gradients, on "
+            f"{pairs}, with {seeds_in_words(sups)}."
+        )
+    text = f"are optimized on {pairs}, with {seeds_in_words(sups)}, by {method['method']}."
+    validation = f"{method['validation']['frames']} of {label(method['validation']['dataset'])}"
+    if method["step_rule"] == "multistart":
+        return f"{text} The result is selected on {validation}."
+    if method["selection"] == "best":
+        text += f" The strongest step is selected on {validation}."
+        validation = "these pairs"
+    if method["second_start"]:
+        text += f" Plain stripes, or a refinement of them, replace the result if they are stronger on {validation}."
+    return text
+
+
+def _method_exceptions(perturbed: pd.DataFrame, settings: _Facts) -> list[str]:
+    """Name the sources that were made without crops, in a lower precision, or on other weights than the evaluated."""
+    recorded = settings.get("recorded", {})
+    methods = settings.get("methods", {})
+    sources = set(perturbed["source"]) & methods.keys()
+    fixed = set()
+    unknown = set()
+    for source in sources:
+        for network in attacked_by(source) if methods[source].get("crops") else ():
+            facts = recorded.get("networks", {}).get(network, {})
+            if facts.get("size"):
+                fixed.add(network)
+            elif "size" not in facts and network in settings.get("external", ()):
+                unknown.add(network)  # it is not evaluated, or an earlier version has evaluated it
+
+    sentences = []
+    if fixed:
+        sentences.append(
+            f"Attacks on {_names(fixed)} use whole pairs instead of crops, because of the fixed input size."
+        )
+    if unknown:
+        sentences.append(f"Attacks on {_names(unknown)} use whole pairs instead of crops if the input size is fixed.")
+    for precision, of_precision in recorded.get("precisions", {}).items():
+        if shown := sources.intersection(of_precision):
+            sentences.append(f"SUPs from {_names(shown)} are computed in {precision}.")
+    for dataset, networks in settings.get("unattacked_weights", {}).items():
+        if shown := set(perturbed.loc[perturbed["dataset"] == dataset, "target"]).intersection(networks):
+            subject = _with_verb(shown, "is", "are")
+            sentences.append(f"On {label(dataset)}, {subject} evaluated with other weights than those attacked.")
+    return sentences
+
+
+def _controls(perturbed: pd.DataFrame, settings: _Facts) -> list[str]:
+    """Describe the perturbations that do not depend on any network."""
+    controls = []
+    for source in ordered(perturbed["source"]):
+        if source == NOISE:
+            controls.append("random noise of ±ε")
+        elif source in settings.get("methods", {}) and not attacked_by(source):
+            controls.append(f"“{label(source)}” (a {settings['methods'][source]['method']})")
+    if not controls:
+        return []
+    return [f"The control{'s are' if len(controls) > 1 else ' is'} {listed(controls)}."]

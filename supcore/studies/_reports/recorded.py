@@ -1,0 +1,81 @@
+"""Collect the facts about a run that the configuration does not tell, from the metadata that its jobs recorded.
+
+Tables state these facts in their notes and in the protocol. The metadata files are no inputs of the table's job:
+otherwise, deleting a SUP would force its optimization to run again just to print a table.
+"""
+
+import json
+from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+import pandas as pd
+from safetensors import SafetensorError, safe_open
+
+from supcore.files import read_json
+from supcore.sup_names import epsilon_text
+
+_UNREADABLE = (OSError, ValueError, TypeError, KeyError, SafetensorError)
+
+
+def recorded_facts(
+    table: pd.DataFrame, methods: Mapping[str, Any], records: Iterable[str], folders: Sequence[str | Path]
+) -> dict[str, Any]:
+    """Read what the evaluations and optimizations behind a transfer table have recorded.
+
+    Args:
+        table: the transfer table.
+        methods: the setting ``methods`` of the transfer study.
+        records: the files with the per-image errors of the table.
+        folders: the folders that may contain ``sups/``, in order of precedence.
+
+    Returns:
+        A mapping with three entries. ``networks`` contains the fixed input ``size``, ``is_gray`` and the ``precision``
+        of each network, as far as they are recorded. ``precisions`` lists the sources by each precision other than
+        float32. ``starts`` lists the SUPs with two initializations, each with the ``start`` that was kept.
+    """
+    networks: dict[str, dict[str, Any]] = {}
+    for file in map(Path, records):
+        with suppress(*_UNREADABLE):
+            provenance = read_json(file.with_suffix(".json"))
+            facts = networks.setdefault(file.parents[1].name, {})
+            facts |= provenance["settings"].get("network_input", {})
+            facts["precision"] = provenance["device"]["precision"]
+
+    precisions: dict[str, set[str]] = {}
+    starts = []
+    sups = table.loc[table["source"].isin(list(methods)), ["source", "size", "epsilon", "seed"]].drop_duplicates()
+    for source, size, epsilon, seed in sups.itertuples(index=False):
+        weights = methods[source]["weights"]
+        path = f"sups/{source}/{weights}/{size}_eps{epsilon_text(epsilon)}/seed{seed}/sup.safetensors"
+        files = [Path(folder, path) for folder in folders]
+        file = next((file for file in files if file.is_file() or file.with_suffix(".json").is_file()), files[0])
+        with suppress(*_UNREADABLE):
+            precision = read_json(file.with_suffix(".json"))["device"]["precision"]
+            precisions.setdefault(precision, set()).add(source)
+        if methods[source].get("second_start"):
+            starts.append(
+                {"source": source, "size": size, "epsilon": epsilon, "seed": int(seed), "start": _start(file)}
+            )
+
+    precisions.pop("float32", None)
+    return {
+        "networks": networks,
+        "precisions": {precision: sorted(sources) for precision, sources in precisions.items()},
+        "starts": starts,
+    }
+
+
+def _start(sup: Path) -> str:
+    """Return the entry ``start`` of a SUP's header, or "unknown". ``read_tensors`` would import PyTorch."""
+    with suppress(*_UNREADABLE), safe_open(sup, framework="numpy") as file:
+        return str(json.loads(file.metadata()["supcore"])["start"])
+    return "unknown"
+
+
+def settings_of_table(table: str | Path) -> dict[str, Any]:
+    """Return the ``settings`` in the metadata file of a finished table, or nothing if that file is unreadable."""
+    with suppress(*_UNREADABLE):
+        return dict(read_json(Path(table).with_suffix(".json"))["settings"])
+    return {}

@@ -1,0 +1,86 @@
+"""The tables of the ranking study, which condense the transfer table to one row per network."""
+
+from collections.abc import Iterator, Mapping
+from typing import Final, Literal
+
+import pandas as pd
+
+from supcore.evaluation.labels import attacked_by
+from supcore.leaderboard.printing import ranking_matrices
+from supcore.leaderboard.ranking import leaderboard
+from supcore.leaderboard.row import Row, standing
+from supcore.reporting.tabular.printed_tables import Matrix
+from supcore.reproduction.published import PublishedResults
+from supcore.studies._captions import with_images
+from supcore.studies.base import DerivedStudy
+from supcore.studies.plans.ranking import RankingPlan
+from supcore.studies.transfer import Transfer
+
+_METRICS: Final = ("d1", "epe")
+_COLUMNS = ["dataset", "reference", "epsilon", "metric", "target", "rank", "last_rank"]
+_COLUMNS += ["clean", "noise", "stripes", "transfer", "white_box", "worst", "worst_ci_low", "worst_ci_high"]
+_COLUMNS += ["worst_source", "worst_size", "worst_seed", "n_images", "mark"]
+
+
+class Ranking(RankingPlan, DerivedStudy):
+    """One row per network, ranked by its error under the strongest perturbation of the run."""
+
+    def derive(self, tables: Mapping[str, pd.DataFrame]) -> pd.DataFrame:
+        """Return one row per metric, dataset, epsilon and network."""
+        rows = []
+        for metric in _METRICS:
+            for row in self._ranked(tables["transfer"], metric):
+                low, high = row["worst_ci"] or (None, None)
+                cells = {**row, "metric": metric, "stripes": row["waves"], "worst_ci_low": low, "worst_ci_high": high}
+                cells["epsilon"] = float(row["epsilon"])
+                cells["mark"] = standing(row)
+                if cells["mark"]:
+                    cells |= {"rank": None, "last_rank": None}  # a rank would only count the other marked networks
+                rows.append(cells)
+        return pd.DataFrame(rows, columns=_COLUMNS).astype(dict.fromkeys(["rank", "last_rank", "worst_seed"], "Int64"))
+
+    def columns(self) -> list[str]:
+        return list(_COLUMNS)
+
+    def shown(
+        self, table: pd.DataFrame, tables: Mapping[str, pd.DataFrame], published: PublishedResults
+    ) -> pd.DataFrame:
+        """Return the transfer table, so that ``supcore table`` can rank a selection of its networks and sources."""
+        return tables["transfer"]
+
+    def matrices(self, shown: pd.DataFrame) -> Iterator[Matrix]:
+        """Yield one table per dataset and epsilon, from the largest epsilon; first for D1, and then for EPE."""
+        for metric in _METRICS:
+            for _, matrix in self._matrices(shown, metric):
+                yield matrix
+
+    def _overview(self, shown: pd.DataFrame) -> list[Matrix]:
+        """Return the tables for the overview page: D1 on each dataset, at its largest epsilon."""
+        first_of_dataset: dict[str, Matrix] = {}
+        for dataset, matrix in self._matrices(shown, "d1"):
+            first_of_dataset.setdefault(dataset, matrix)
+        return list(first_of_dataset.values())
+
+    def _protocol(self, shown: pd.DataFrame) -> str:
+        return self._transfer._protocol(shown)
+
+    @property
+    def _transfer(self) -> Transfer:
+        return Transfer("transfer", self.settings)
+
+    def _ranked(self, table: pd.DataFrame, metric: Literal["d1", "epe"]) -> list[Row]:
+        """Rank the networks of a transfer table, from the largest epsilon."""
+        attacked = {source: attacked_by(source) for source in set(table["source"])}
+        searches = self._transfer._searches(table)
+        rows = leaderboard(table, attacked | searches, stripes=searches, metric=metric)
+        datasets = list(dict.fromkeys(table["dataset"]))
+        return sorted(rows, key=lambda row: (datasets.index(row["dataset"]), -float(row["epsilon"])))
+
+    def _matrices(self, table: pd.DataFrame, metric: Literal["d1", "epe"]) -> Iterator[tuple[str, Matrix]]:
+        """Yield the tables of one metric with their notes, each after its dataset."""
+        failures = self._transfer._failures(table)
+        failed = {(failure.dataset, failure.epsilon, failure.target) for failure in failures}
+        for (dataset, epsilon), matrix in ranking_matrices(self._ranked(table, metric), metric, failed).items():
+            rows = table[(table["dataset"] == dataset) & (table["epsilon"] == epsilon)]
+            matrix = with_images(matrix, self.settings.get("images", {}))
+            yield dataset, matrix.with_note(self._transfer._sups_note(rows))

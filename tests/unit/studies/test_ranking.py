@@ -1,0 +1,117 @@
+"""The ranking for a paper: one row per network, in CSV, Markdown and LaTeX."""
+
+import re
+import shutil
+import subprocess
+
+import pytest
+
+from supcore.evaluation import labels
+from supcore.leaderboard.merging import merged_leaderboard
+from supcore.reporting.statistics.summary import write_csv
+from supcore.reporting.tabular.latex_tables import to_latex
+from supcore.reporting.tabular.printed_tables import document, to_markdown
+from supcore.studies import make_study
+from tests.unit.reporting.test_printed_tables import NAMES
+from tests.unit.studies.rows import frame, row
+
+STUDY = make_study("ranking", {})
+TABLE = frame(
+    [
+        row("psmnet", "none", 2.0),
+        row("psmnet", "noise", 2.5),
+        row("psmnet", "psmnet", 50.0, seed=0, epe_mean=9.0),
+        row("psmnet", "psmnet", 60.0, seed=1),
+        row("psmnet", "aanet", 10.0, seed=0),
+        row("psmnet", "aanet", 20.0, seed=1),
+        row("psmnet", "psmnet_stripes", 30.0),
+        row("aanet", "none", 3.0),
+        row("aanet", "noise", 3.5),
+        row("aanet", "aanet", 35.0),
+        row("aanet", "psmnet", 40.0, epe_mean=12.0),
+        row("aanet", "aanet_stripes", 25.0),
+        row("blind", "none", 1.0),
+        row("blind", "psmnet", 4.0),
+        row("blind", "blind_stripes", 5.0),
+        row("idle", "psmnet", 3.0),
+    ]
+)
+
+
+@pytest.fixture(autouse=True)
+def _without_a_run(monkeypatch):
+    monkeypatch.setattr(labels, "_RUN", {})
+
+
+def cells(matrix):
+    """The rows of a Markdown table, with single spaces."""
+    lines = to_markdown(matrix).split("\n\n")[1].splitlines()
+    return [" ".join(line.replace("|", " ").split()) for line in lines if ":--" not in line]
+
+
+def test_each_metric_has_its_own_maximum_and_no_failed_attack_is_bold():
+    d1, epe = STUDY.matrices(TABLE)
+    assert cells(d1) == [
+        "network clean noise stripes transfer white-box worst",
+        "AANet 3.0 3.5 **25.0** 40.0 35.0† **40.0**",
+        "PSMNet **2.0** **2.5** 30.0 **15.0** **60.0** 60.0",
+        "blind 1.0 – 5.0 4.0 – at least 5.0",
+        "idle (transfer only) – – – 3.0 – 3.0",
+    ]
+    assert cells(epe)[1:3] == [
+        "PSMNet **0.20** **0.25** 3.00 **1.50** **9.00** **9.00**",
+        "AANet 0.30 0.35 **2.50** 12.00 3.50† 12.00",
+    ]
+    assert "blind & 1.0 & -- & 5.0 & 4.0 & -- & $\\geq$5.0 \\\\" in to_latex(d1)
+    assert "worst take the strongest seed, whereas the transfer table shows means over seeds" in to_latex(d1)
+
+
+def test_the_csv_file_has_the_same_numbers_and_ranks_only_unmarked_networks():
+    ranking = STUDY.derive({"transfer": TABLE}).set_index(["metric", "target"])
+    assert ranking.loc["d1", ["stripes", "worst", "worst_seed"]].loc["psmnet"].tolist() == [30, 60, 1]
+    assert ranking.loc["epe", ["stripes", "worst", "worst_seed"]].loc["psmnet"].tolist() == [3, 9, 0]
+    assert ranking.loc["d1", "rank"].dropna().to_dict() == {"aanet": 1, "psmnet": 2}
+    assert ranking.loc["d1", "mark"].tolist() == ["", "", "at least", "transfer only"]
+
+
+def test_each_dataset_and_epsilon_has_a_table_even_without_ground_truth():
+    rows = [row("psmnet", "psmnet", 9.0, epsilon=epsilon) for epsilon in (0.01, 0.02)]
+    rows.append(row("psmnet", "psmnet", 9.0, dataset="street", reference="clean"))
+    matrices = list(STUDY.matrices(frame(rows)))
+    places = ["0.02-kitti2015-ground-truth", "0.01-kitti2015-ground-truth", "0.02-street-clean"]
+    assert [matrix.label for matrix in matrices] == [
+        f"ranking-{place}-{metric}" for metric in ("d1", "epe") for place in places
+    ]
+    assert "against the clean prediction" in matrices[2].caption
+
+
+def test_the_command_leaderboard_takes_a_networks_stripes_for_no_transferred_sup(tmp_path):
+    write_csv(TABLE, tmp_path / "transfer.csv")
+    rows = {row["target"]: row for row in merged_leaderboard([tmp_path / "transfer.csv"])}
+    assert (rows["psmnet"]["waves"], rows["psmnet"]["transfer"]) == (30, 15)
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not shutil.which("pdflatex"), reason="needs texlive-latex-recommended")
+def test_many_networks_with_any_names_fit_one_column_without_scaling(monkeypatch, tmp_path):
+    names = [
+        *NAMES,
+        "FoundationStereoViTLargeWithMoreWords",
+        "WWWWMMMM",
+        "网络网络网络",
+        "a name of several long words",
+    ] * 3
+    monkeypatch.setattr(labels, "_CHOSEN", {f"net{number}": name for number, name in enumerate(names)})
+    rows = []
+    for network in labels._CHOSEN:
+        rows += [row(network, source, 100.0, epe_mean=54.32) for source in ("none", "noise", "net0", "net1")]
+        rows.append(row(network, f"{network}_stripes", 100.0, epe_mean=54.32))
+    tables = document(STUDY.matrices(frame(rows)), to_latex, _protocol=" ".join(NAMES))
+    assert "resizebox" not in tables
+    paper = (
+        f"\\documentclass[twocolumn]{{article}}\\usepackage{{booktabs}}\\begin{{document}}\n{tables}\\end{{document}}"
+    )
+    (tmp_path / "paper.tex").write_text(paper)
+    done = subprocess.run(["pdflatex", "-halt-on-error", "paper.tex"], cwd=tmp_path, capture_output=True, text=True)
+    assert done.returncode == 0, done.stdout[-2000:]
+    assert not re.findall(r"Overfull .*|Float too large.*", done.stdout)
