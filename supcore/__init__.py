@@ -9,13 +9,13 @@ from supcore.earlier.modules import EarlierModules
 from supcore.imports import lazy_names
 
 if TYPE_CHECKING:
-    from supcore.attack import UniversalAttack
+    from supcore.attack import UniversalAttack, make_sup
     from supcore.data import read_pair
     from supcore.networks import load_pretrained
     from supcore.networks.acceleration import accelerate
     from supcore.perturbation import StereoPerturbation
 
-__all__ = ["StereoPerturbation", "UniversalAttack", "accelerate", "load_pretrained", "read_pair"]
+__all__ = ["StereoPerturbation", "UniversalAttack", "accelerate", "load_pretrained", "make_sup", "read_pair"]
 
 # Let idle threads sleep, which must be set before PyTorch is imported. By default they spin for a while and keep their
 # core busy: with two processes of two threads on two cores, a prediction takes fifty times longer.

@@ -31,7 +31,7 @@ class NotFiniteError(SupError):
 
 
 class NoGradientError(SupError):
-    """A network leaves PyTorch, so that nothing can follow its gradient."""
+    """A network provides no gradients, for example because it is quantized or computes outside PyTorch."""
 
 
 @contextmanager

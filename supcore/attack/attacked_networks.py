@@ -8,7 +8,7 @@ from functools import cache
 import torch
 from torch import Tensor, nn
 
-from supcore.errors import NotFiniteError, SupError
+from supcore.errors import NoGradientError, NotFiniteError, SupError
 from supcore.networks import StereoNetwork, StereoOutput, masked_smooth_l1
 from supcore.networks._spec.architecture import Architecture
 from supcore.networks.fast.saved_tensors import MemorySavingBackward
@@ -41,7 +41,7 @@ def as_networks(network: StereoNetwork | Sequence[StereoNetwork]) -> tuple[Stere
 def check_gradients(network: StereoNetwork) -> None:
     """Raise if the class or the weights of a network say that it has no gradients."""
     if network.target_only:
-        raise SupError(f"{describe(network)}: has no gradients (target_only); {_WITHOUT_GRADIENT}")
+        raise NoGradientError(f"{describe(network)}: has no gradients (target_only); {_WITHOUT_GRADIENT}")
     if any(tensor.is_inference() for tensor in (*network.parameters(), *network.buffers())):
         raise SupError(
             f"{describe(network)}: was created inside torch.inference_mode(), which disables gradients; build or load "
@@ -102,7 +102,7 @@ def gradients_of(loss: Tensor, images: Sequence[Tensor], network: StereoNetwork)
     if loss.requires_grad:
         gradients = network._foreign.gradients(network, loss, images)
     if all(gradient is None for gradient in gradients):
-        raise SupError(f"{describe(network)}: its output has no gradient; {_WITHOUT_GRADIENT}")
+        raise NoGradientError(f"{describe(network)}: its output has no gradient; {_WITHOUT_GRADIENT}")
 
     complete = []
     for image, gradient in zip(images, gradients, strict=True):

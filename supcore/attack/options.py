@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Literal, get_args
 if TYPE_CHECKING:
     from torch import Tensor
 
-StepRule = Literal["spectral", "clip", "sign", "clipped_sign", "normalized", "two_stage"]
-RULES_WITHOUT_ALPHA = ("spectral", "two_stage")  # their steps have no size to choose
+StepRule = Literal["spectral", "clip", "sign", "clipped_sign", "normalized", "two_stage", "multistart"]
+RULES_WITHOUT_ALPHA = ("spectral", "two_stage", "multistart")  # optimizers without a step size
 Selection = Literal["last", "best"]
 Norm = Literal["linf", "l2"]
 
@@ -79,18 +79,21 @@ class SupOptions:
     """Options for optimizing a SUP.
 
     Attributes:
-        alpha: bound or length of a step, in intensity units; ``spectral`` and ``two_stage`` need none.
-        step_rule: the name of a step rule of :class:`~supcore.attack.UniversalAttack`, or ``two_stage`` for
-            :class:`~supcore.attack.TwoStageAttack`. None is ``clip`` if there is an alpha, and otherwise ``spectral``.
+        alpha: the step size, in intensity units. ``spectral``, ``two_stage`` and ``multistart`` do not use it.
+        step_rule: the optimizer. This is a step rule of :class:`~supcore.attack.UniversalAttack`, ``two_stage`` for
+            :class:`~supcore.attack.TwoStageAttack`, or ``multistart``, which optimizes several initializations and
+            keeps the SUP that is strongest on the validation pairs. None selects ``clip`` if ``alpha`` is set, and
+            ``spectral`` otherwise.
         momentum: decay of the accumulated directions; None is 0.95 for the rules without alpha and 0 for the others.
         batch: stereo pairs per step.
-        steps: number of steps; None is one pass over the training pairs, as published.
+        steps: the number of steps. None selects one pass over the training pairs, as in the paper. With ``multistart``,
+            this is the total over all starts, and None selects 160.
         seed: the seed of the order of the pairs, their crops and the target noise.
         checkpoint_every: steps between validations, rows of the history and checkpoints.
         snapshot_steps: also keep the SUPs after these steps, to show how the error grows with the number of pairs. For
             steps after the end of the run, the last SUP is kept.
         selection: keep the SUP of the ``last`` step, or the ``best`` by validation D1 (as published) or, with a target,
-            by success.
+            by success. ``multistart`` always keeps the best.
         target: the target of a targeted SUP, whose history has ``target_success``; None is untargeted.
         workers: threads that decode images ahead; 0 for none.
         crop_size: (h, w) of the random crop that a step takes of each pair; None takes whole pairs. The validation
@@ -118,7 +121,74 @@ class SupOptions:
         """Number of steps with ``count`` training pairs."""
         if self.steps is not None:
             return self.steps
+        if self.step_rule == "multistart":
+            return MULTISTART_STEPS
         return math.ceil(count / self.batch)
+
+    def stage(self, step: int) -> str:
+        """Return the round of ``multistart`` that a step belongs to, for a log. It is empty for other optimizers.
+
+        Examples:
+            >>> SupOptions(step_rule="multistart").stage(1)
+            'round 1 of 5 (screening)'
+        """
+        if self.step_rule != "multistart":
+            return ""
+        rounds = multistart_rounds(self.steps or MULTISTART_STEPS)
+        for number, (name, (starts, length)) in enumerate(rounds.items(), start=1):
+            step -= starts * length
+            if step <= 0:
+                return f"round {number} of {len(rounds)} ({name})"
+        return ""
+
+    @property
+    def selects_on_validation(self) -> bool:
+        """Whether the validation pairs choose among several initializations, so that they must be held out."""
+        return self.second_start or self.step_rule == "multistart"
+
+
+MULTISTART_STEPS = 160
+
+# The rounds of `multistart` before the last one, at its default budget: the fewest useful starts, the number of starts,
+# and the steps of each start. See supcore/attack/sup/_multistart.py.
+_ROUNDS = {"screening": (1, 6, 8), "objectives": (2, 3, 10), "variations": (1, 3, 8), "finalists": (2, 2, 20)}
+_FEWEST_STEPS = 6  # a start needs about this many steps to settle on a frequency
+
+
+def multistart_rounds(steps: int) -> dict[str, tuple[int, int]]:
+    """Divide a budget of steps among the rounds of the optimizer ``multistart``.
+
+    Above the default budget, the number of starts and their lengths both grow with the square root of the budget. A
+    smaller budget omits the later rounds, except for the last one.
+
+    Returns:
+        The number of starts and the steps of each start, by the name of the round, in the order of the rounds.
+
+    Examples:
+        >>> multistart_rounds(64)
+        {'screening': (6, 6), 'objectives': (2, 6), 'refinement': (1, 16)}
+    """
+    if steps <= _FEWEST_STEPS:
+        return {"screening": (1, steps)}
+    scale = math.sqrt(steps / MULTISTART_STEPS)
+    reserved = max(steps // 9, min(steps // 3, 16))  # for the last round
+    remaining = steps
+    rounds = {}
+    for name, (fewest_starts, default_starts, default_length) in _ROUNDS.items():
+        length = max(_FEWEST_STEPS, round(scale * default_length))
+        starts = min(math.floor(max(scale, 1) * default_starts), (remaining - reserved) // length)
+        if starts < fewest_starts:
+            break
+        rounds[name] = (starts, length)
+        remaining -= starts * length
+    rounds["refinement"] = (1, remaining)
+    return rounds
+
+
+def multistart_batches(steps: int) -> int:
+    """Return the number of different batches in this budget. All starts share them, with their clean predictions."""
+    lengths = [length for _, length in multistart_rounds(steps).values()]
+    return min(sum(lengths), 2 * max(lengths))
 
 
 # The number of pairs on which patterns of stripes are tried. With more pairs, there would be time for fewer patterns.

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, get_args
 import click
 from click.core import ParameterSource
 
-from supcore.attack.options import RULES_WITHOUT_ALPHA, SEARCHED_PAIRS, Goal, StepRule, SupOptions
+from supcore.attack.options import MULTISTART_STEPS, RULES_WITHOUT_ALPHA, SEARCHED_PAIRS, Goal, StepRule, SupOptions
 from supcore.cli.common.chosen_pairs import take_pair_options
 from supcore.cli.common.doubts import doubts_option, recorded_doubts
 from supcore.cli.common.options import (
@@ -81,18 +81,20 @@ GRADIENT_OPTIONS = ("steps", "step_rule", "alpha", "batch", "shift", "scale", "s
     "--steps",
     type=click.IntRange(1),
     default=20,
-    help="Number of optimization steps. [default: 20; with --step-rule two_stage, 40]",
+    help="Number of optimization steps. [default: 20; with --step-rule two_stage, 40; with multistart, "
+    f"{MULTISTART_STEPS} for all starts together]",
 )
 @click.option(
     "--step-rule",
     type=click.Choice(get_args(StepRule)),
-    help="Optimizer that updates the SUP. `supcore benchmark` uses two_stage. [default: spectral, or sign if --alpha "
-    "is given]",
+    help="Optimizer that updates the SUP. multistart is the most reliable: it optimizes several initializations, "
+    "and keeps the one that is strongest on up to eight of the pairs. `supcore benchmark` uses two_stage. [default: "
+    "spectral, or sign if --alpha is given]",
 )
 @click.option(
     "--alpha",
     type=click.FloatRange(0, min_open=True),
-    help="Step size of the optimizer. Not accepted by spectral and two_stage. [default: epsilon / 5]",
+    help="Step size of the optimizer. Not accepted by spectral, two_stage and multistart. [default: epsilon / 5]",
 )
 @click.option(
     "--second-start",
@@ -192,6 +194,8 @@ def attack(
         choose_range(model, pairs)
         doubt_guess(model, pairs, JUDGED_PAIRS)
 
+    if step_rule == "multistart" and not is_given("steps"):
+        steps = MULTISTART_STEPS
     # The second stage has its own steps, and gains the most with a tall tile.
     if step_rule == "two_stage" and not is_given("steps"):
         steps = TWO_STAGE_STEPS
@@ -226,7 +230,8 @@ def attack(
         batch=batch,
         steps=steps,
         seed=seed,
-        checkpoint_every=max(1, min(steps, 10)),
+        # multistart also validates each start at the end of a round.
+        checkpoint_every=50 if step_rule == "multistart" else max(1, min(steps, 10)),
         target=goal,
         crop_size=crop_size,
         second_start=second_start,
@@ -288,16 +293,16 @@ def attack_by_gradients(
 
     def report(step: int, latest_row: dict[str, float]) -> None:
         if latest_row.get("step") != step:  # the SUP was not validated after this step
-            progress(step)
+            progress(step, stage=options.stage(step))
             return
         note = f"loss {latest_row['loss']:.4f}, D1 vs clean prediction {latest_row['d1_clean']:.1f} %"
         if options.target is not None:
             note += f", within 3 px of the target {latest_row['target_success']:.1f} %"
-        progress(step, note)
+        progress(step, note, stage=options.stage(step))
 
     checkpoint = unfinished_work(output)
     validated = pairs.samples[:4]
-    if options.second_start:  # they choose the result, so they should not all show one scene
+    if options.selects_on_validation:  # they choose the result, so they should not all show one scene
         validated = [pairs.samples[index] for index in spread(range(len(pairs)), SEARCHED_PAIRS)]
     validation = StereoDataset(validated, sup.image_size)
     with continuable(checkpoint):

@@ -76,8 +76,8 @@ class StepProgress:
         self._pace.begin()
         self._bar.reset()
 
-    def __call__(self, step: int, note: str = "") -> None:
-        """Report that ``step`` steps are done; a note is logged at once."""
+    def __call__(self, step: int, note: str = "", *, stage: str = "") -> None:
+        """Report that ``step`` steps are done. A ``note`` is logged at once; ``stage`` is shown next to the step."""
         if self._first_report is None:
             self._first_report = (step, self._clock())
             # The last call comes early if the interval does not divide the total.
@@ -89,10 +89,13 @@ class StepProgress:
             self._bar.reset()
             self._bar.initial = self._bar.n = self._bar.last_print_n = step
             self._bar.refresh()
+        self._bar.set_postfix_str(stage, refresh=False)
         self._bar.update(step - self._bar.n)
 
         if self._pace.takes_line(is_urgent=bool(note) or step == self._total):
             line = self._line(step, self._rate(step, *self._first_report))
+            if stage:
+                line = f"{line} in {stage}"
             self._log(f"{line}: {note}" if note else line)
         if step == self._total:
             self._bar.close()

@@ -1,23 +1,27 @@
-"""Make a SUP of stripes on a data set, so that an interrupted search can go on."""
+"""Search for the strongest stripes on a dataset, with checkpoints from which an interrupted search resumes."""
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import asdict
-from functools import partial
+from dataclasses import asdict, dataclass
+from functools import cache, partial
 from pathlib import Path
+from statistics import fmean
 from typing import Any
 
+import torch
 from torch import Tensor
 
 from supcore.attack.attacked_networks import frozen
 from supcore.attack.crops import RandomCrops, usable_crop_size
-from supcore.attack.options import SEARCHED_PAIRS
+from supcore.attack.options import SEARCHED_PAIRS, Goal
 from supcore.attack.predictions import seeded_prediction, spread
+from supcore.attack.stripe.plain_stripes import draw_pattern, strongest_pattern
 from supcore.attack.stripe.stripe_patterns import Attempt, strongest
 from supcore.attack.stripe.stripe_search import StripeSearch, try_patterns
 from supcore.attack.stripe.stripes import Stripes
 from supcore.data.dataset import StereoDataset
 from supcore.errors import SupError
 from supcore.evaluation.predictions import judge_matcher
+from supcore.metrics import d1_error, target_success
 from supcore.networks import StereoNetwork
 from supcore.networks.repetition import doubt_repetition
 from supcore.perturbation import StereoPerturbation
@@ -58,28 +62,12 @@ def search_stripes(
     Raises:
         SupError: there are no pairs.
     """
-    if not len(pairs):
-        raise SupError("no training pairs for the SUP; choose another split in sups.training")
-    chosen = searched_pairs(len(pairs))
-    job = {
-        "stripes": seed,
-        "networks": [network_identity(network) for network in networks],
-        "pairs": pairs.identity(),
-        "epsilon": perturbation.epsilon,
-        "size": list(perturbation.size),
-        "image_size": list(perturbation.image_size),
-        "versions": versions_of("images", "networks", "attack"),
-        "rest": dict(identity or {}),
-    }
     crop_size = usable_crop_size(crop_size, networks)
-    if crop_size is not None:
-        job["crop_size"] = list(crop_size)
+    job = _begin_search(networks, perturbation, pairs, seed, crop_size, identity)
     state = load_checkpoint(checkpoint, job)
     attempts = [] if state is None else [_attempt(values) for values in state["attempts"]]
 
-    for network in networks:
-        judge_matcher(network, pairs)
-        doubt_repetition(network, *pairs[0].views(network.device))
+    chosen = searched_pairs(len(pairs))
     with frozen(*networks):
         images = []
         for index in chosen:
@@ -97,6 +85,115 @@ def search_stripes(
                 note = f"D1 vs clean prediction {attempt.d1:.1f} %" if attempt is search.best else ""
                 progress(min(search.predictions, predictions), note)
     return search
+
+
+def _begin_search(
+    networks: Sequence[StereoNetwork],
+    perturbation: StereoPerturbation,
+    pairs: StereoDataset,
+    seed: int,
+    crop_size: tuple[int, int] | None,
+    identity: Mapping[str, Any] | None,
+) -> dict[str, Any]:
+    """Check the pairs and the networks, and return the description of the job for its checkpoint."""
+    if not len(pairs):
+        raise SupError("no training pairs for the SUP; choose another split in sups.training")
+    job = {
+        "stripes": seed,
+        "networks": [network_identity(network) for network in networks],
+        "pairs": pairs.identity(),
+        "epsilon": perturbation.epsilon,
+        "size": list(perturbation.size),
+        "image_size": list(perturbation.image_size),
+        "versions": versions_of("images", "networks", "attack"),
+        "rest": dict(identity or {}),
+    }
+    if crop_size is not None:
+        job["crop_size"] = list(crop_size)
+    for network in networks:
+        judge_matcher(network, pairs)
+        doubt_repetition(network, *pairs[0].views(network.device))
+    return job
+
+
+@dataclass(frozen=True)
+class PlainStripeSearch:
+    """A search of about 60 predictions for the plain stripes that change the most disparities.
+
+    :func:`~supcore.attack.stripe.plain_stripes.strongest_pattern` decides which patterns are tried on which pairs.
+
+    Attributes:
+        networks: the attacked networks, whose errors are averaged. They need no gradients.
+        perturbation: provides the size and the epsilon of the stripes. Its tiles do not change.
+        pairs: the training pairs.
+        indices: the pairs to search on. Five are used. If there are fewer, they are reused with other crops.
+        seed: the seed of the crops, and of the random numbers that the networks draw.
+        crop_size: (h, w) of the random crops in pixels; None uses whole pairs.
+        goal: if given, the search maximizes the percentage of pixels that reach this goal instead.
+    """
+
+    networks: Sequence[StereoNetwork]
+    perturbation: StereoPerturbation
+    pairs: StereoDataset
+    indices: Sequence[int]
+    seed: int = 0
+    crop_size: tuple[int, int] | None = None
+    goal: Goal | None = None
+
+    def run(self, errors: list[float], save: Callable[[], None]) -> tuple[dict[str, Any], float]:
+        """Return the strongest pattern, and its mean error against the clean predictions in percent.
+
+        Args:
+            errors: the results of an interrupted search, which are not measured again. New results are appended.
+            save: called after each new result.
+        """
+        views = cache(self._views)
+        trials: list[Mapping[str, Any]] = []
+
+        def error(pattern: Mapping[str, Any], number: int) -> float:
+            trials.append(pattern)
+            if len(trials) > len(errors):
+                errors.append(self._error(pattern, *views(number)))
+                save()
+            return errors[len(trials) - 1]
+
+        with frozen(*self.networks), torch.no_grad():
+            best = strongest_pattern(error, self.perturbation.size)
+        return best, fmean(result for pattern, result in zip(trials, errors, strict=True) if pattern == best)
+
+    def run_with_checkpoint(
+        self, checkpoint: str | Path, identity: Mapping[str, Any] | None = None
+    ) -> tuple[dict[str, Any], float, int]:
+        """Like :meth:`run`, but also returns the number of trials. :func:`search_stripes` documents the arguments."""
+        job = _begin_search(self.networks, self.perturbation, self.pairs, self.seed, self.crop_size, identity)
+        job["plain"] = list(self.indices)
+        state = load_checkpoint(checkpoint, job) or {"job": job, "errors": []}
+        pattern, error = self.run(state["errors"], partial(save_checkpoint, checkpoint, state))
+        return pattern, error, len(state["errors"])
+
+    def _views(self, number: int) -> tuple[Tensor, Tensor, list[Tensor]]:
+        """Return the cropped views of a pair, 1×3×h×w, and each network's clean prediction, 1×1×h×w."""
+        left, right = self.pairs[self.indices[number % len(self.indices)]].views(self.networks[0].device)
+        crop_size = usable_crop_size(self.crop_size, self.networks)
+        if crop_size is not None:
+            generator = torch_generator(self.seed, "stripes", number)
+            crop = RandomCrops(left.shape, crop_size, self.perturbation.size, generator)
+            left = crop(left)
+            right = crop(right)
+        return left, right, [predict(network, self.seed, left, right) for network in self.networks]
+
+    def _error(self, pattern: Mapping[str, Any], left: Tensor, right: Tensor, cleans: Sequence[Tensor]) -> float:
+        sup = self.perturbation
+        left_tile, right_tile = draw_pattern(pattern, sup.size, sup.epsilon).to(left.device)
+        striped = StereoPerturbation.from_tiles(left_tile, right_tile, sup.image_size, sup.epsilon)(left, right)
+        errors = []
+        for network, clean in zip(self.networks, cleans, strict=True):
+            disparity = predict(network, self.seed, *striped)
+            if self.goal is None:
+                errors.append(float(d1_error(disparity, clean)))
+            else:
+                errors.append(float(target_success(disparity, self.goal.disparity(clean))))
+        return fmean(errors)
 
 
 def predict(network: StereoNetwork, seed: int, left: Tensor, right: Tensor) -> Tensor:

@@ -1,6 +1,11 @@
-"""The paper's attack: one pair of tiles for all stereo pairs, optimized by the gradients of networks.
+"""The paper's attack: one pair of tiles for all stereo pairs, optimized with the gradients of networks.
 
-``universal`` takes one step by one of the ``step_rules``, and ``two_stages`` begins with stripes. ``optimization``
-runs the steps over a data set, with its ``optimization_state``, ``validation`` and ``snapshots``. ``seen_pairs`` notes
-which pairs it has used. ``_second_start`` chooses the plain stripes from which a SUP may start, too.
+Read the modules in this order:
+
+1. ``universal`` takes one step with one of the ``step_rules``. ``two_stages`` combines two rules.
+2. ``_run`` takes steps on a dataset, with ``validation`` and checkpoints (``optimization_state``).
+3. ``optimization`` produces candidates with one start, ``_multistart`` or ``_second_start``, and selects the result.
+4. ``_make`` provides ``make_sup``, which does all of this in one call.
+
+``snapshots`` stores intermediate SUPs, and ``seen_pairs`` records the pairs that a SUP was optimized on.
 """

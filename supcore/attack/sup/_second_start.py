@@ -1,40 +1,41 @@
-"""The second start of a SUP: the strongest plain stripes, and a few steps from them.
+"""The option ``second_start``: find the strongest plain stripes, and refine them for a few steps.
 
-From zero, an optimization finds the strongest wave only by luck. From stripes, it misses SUPs that are no single wave.
-Neither start wins on every network, so the validation pairs choose.
+An optimization from zero does not reliably find the strongest wave, and one from stripes misses SUPs that consist of
+several waves. Neither initialization is better on every network, so the validation pairs choose.
 """
 
-from collections.abc import Callable, Mapping, Sequence
+import logging
+import time
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from functools import cache
-from statistics import fmean
+from itertools import chain
 from typing import Any
 
-import torch
 from torch import Tensor
 
-from supcore.attack.attacked_networks import frozen
-from supcore.attack.crops import RandomCrops, usable_crop_size
-from supcore.attack.options import SupOptions
-from supcore.attack.predictions import seeded_prediction
-from supcore.attack.stripe.plain_stripes import draw_pattern, strongest_pattern
-from supcore.data.dataset import StereoDataset
-from supcore.metrics import d1_error, target_success
-from supcore.networks import StereoNetwork
-from supcore.perturbation import StereoPerturbation
-from supcore.running.seeding import derived_seed, torch_generator
+from supcore.attack.options import REFINING_STEPS
+from supcore.attack.stripe.plain_stripes import draw_pattern
+from supcore.attack.stripe.stripe_run import PlainStripeSearch
+from supcore.attack.sup._run import Candidate, Run, take_step, tiles_of, with_tiles
+from supcore.attack.sup.two_stages import TwoStageAttack
+from supcore.running.progress import Pace
+from supcore.running.seeding import derived_seed
+
+logger = logging.getLogger(__name__)
+
+_SECONDS_BETWEEN_LINES = 10
 
 
 @dataclass
 class SecondStart:
-    """What a second start has done so far, in values that a checkpoint can hold.
+    """The progress of a second start, as stored in the checkpoint.
 
     Attributes:
-        errors: the results of the predictions that choose the stripes, in their order.
-        steps: the number of steps from these stripes.
-        tiles: 2×3×h×w after these steps, on the CPU; None before the first.
-        velocity: that of the attack, likewise.
-        scores: the validation of each candidate by its name, in percent.
+        errors: the results of the stripe search so far, in their order.
+        steps: the number of finished steps from the selected stripes.
+        tiles: 2×3×h×w after these steps, on the CPU; None before the first step.
+        velocity: the velocity of the attack after these steps; None before the first step.
+        scores: the validation score of each candidate by its name, in percent.
     """
 
     errors: list[float] = field(default_factory=list)
@@ -44,7 +45,7 @@ class SecondStart:
     scores: dict[str, float] = field(default_factory=dict)
 
     def progress_note(self, total_steps: int, column: str) -> str:
-        """A line for the log, with the scores so far, which belong to this column of the history."""
+        """Return a log line with the scores so far, which are values of this column of the history."""
         stage = f"step {self.steps} of {total_steps}"
         if not self.steps:
             stage = f"choosing stripes, {len(self.errors)} trials so far"
@@ -53,65 +54,66 @@ class SecondStart:
         return f"second initialization: {stage}, {metric} {scores}"
 
 
-def with_tiles(sup: StereoPerturbation, tiles: Tensor) -> StereoPerturbation:
-    """A perturbation like another one and on its device, with 2×3×h×w tiles."""
-    left, right = tiles.to(sup.left.device)
-    return StereoPerturbation.from_tiles(left, right, sup.image_size, sup.epsilon)
+def start_from_stripes(run: Run, earlier: Mapping[str, Candidate]) -> tuple[dict[str, Candidate], dict[str, Any]]:
+    """Select plain stripes and refine them, resuming from the checkpoint. ``run.perturbation`` does not change.
 
-
-def choose_stripes(
-    networks: Sequence[StereoNetwork],
-    sup: StereoPerturbation,
-    training: StereoDataset,
-    indices: Sequence[int],
-    options: SupOptions,
-    errors: list[float],
-    save: Callable[[], None],
-) -> dict[str, Any]:
-    """The plain stripes that change the most disparities of some training pairs, or lead the most to a target.
+    Both parts use the first batches of the first start, so the SUP is not optimized on any additional pairs.
 
     Args:
-        networks: the attacked networks; the mean of their errors counts.
-        sup: gives the size and epsilon of the stripes.
-        training: the training pairs.
-        indices: the pairs to take, in their order. If they are too few, they are taken again, with other crops.
-        options: the options of the optimization, for its seed, crops and target.
-        errors: the results of an interrupted search, which are not measured again. New ones are appended.
-        save: called after each new result.
+        run: an optimization whose regular steps are finished.
+        earlier: the candidates from these steps, by name. The log shows the strongest.
+
+    Returns:
+        The plain and the refined stripes by name, and the parameters of the pattern.
     """
-    seed = derived_seed(options.seed, "predictions under stripes")
-    crop_size = usable_crop_size(options.crop_size, networks)
+    sup = run.perturbation
+    column = run.state.score_column
+    step_count = min(REFINING_STEPS, len(run.batches))
+    done = SecondStart(**run.state._starts.get("second_start", {}))
+    run.state._starts["second_start"] = vars(done)
+    leader = max(earlier, key=lambda name: earlier[name].score)
+    done.scores[leader] = earlier[leader].score
+    pace = Pace(_SECONDS_BETWEEN_LINES, time.monotonic)
 
-    @cache
-    def pair(number: int) -> tuple[Tensor, Tensor, list[Tensor]]:
-        left, right = training[indices[number % len(indices)]].views(networks[0].device)
-        if crop_size is not None:
-            crop = RandomCrops(left.shape, crop_size, sup.size, torch_generator(options.seed, "stripes", number))
-            left = crop(left)
-            right = crop(right)
-        return left, right, [seeded_prediction(network, seed, left, right) for network in networks]
+    def save() -> None:
+        run.save()
+        if pace.takes_line():
+            logger.info("%s", done.progress_note(step_count, column))
 
-    def measure(pattern: Mapping[str, Any], number: int) -> float:
-        left, right, clean_predictions = pair(number)
-        striped = with_tiles(sup, draw_pattern(pattern, sup.size, sup.epsilon))(left, right)
-        of_networks = []
-        for network, clean in zip(networks, clean_predictions, strict=True):
-            disparity = seeded_prediction(network, seed, *striped)
-            if options.target is None:
-                of_networks.append(float(d1_error(disparity, clean)))
-            else:
-                of_networks.append(float(target_success(disparity, options.target.disparity(clean))))
-        return fmean(of_networks)
+    logger.info("%s", done.progress_note(step_count, column))
+    options = run.options
+    indices = list(chain.from_iterable(run.batches[:step_count]))
+    search = PlainStripeSearch(
+        run.networks, sup, run.training, indices, options.seed, options.crop_size, options.target
+    )
+    pattern, _ = search.run(done.errors, save)
+    stripes = draw_pattern(pattern, sup.size, sup.epsilon)
+    refined = _refine(run, stripes, step_count, done, save)
 
-    stored = iter(list(errors))
-
-    def error(pattern: Mapping[str, Any], number: int) -> float:
-        result = next(stored, None)
-        if result is None:
-            result = measure(pattern, number)
-            errors.append(result)
+    candidates = {}
+    for name, tiles, step in (("stripes", stripes, 0), ("refined stripes", refined, step_count)):
+        if name not in done.scores:
+            done.scores[name] = run.validate(with_tiles(sup, tiles))[column]
             save()
-        return result
+        candidates[name] = Candidate(tiles, step, done.scores[name])
+    return candidates, pattern
 
-    with frozen(*networks), torch.no_grad():
-        return strongest_pattern(error, sup.size)
+
+def _refine(run: Run, stripes: Tensor, step_count: int, done: SecondStart, save: Callable[[], None]) -> Tensor:
+    """Optimize the 2×3×h×w ``stripes``, resuming from ``done``, and return the resulting tiles."""
+    refined = with_tiles(run.perturbation, stripes)
+    attack = run.new_attack(refined, step_count)
+    if done.tiles is not None and done.velocity is not None:
+        refined.left, refined.right = done.tiles.to(run.device)
+        attack.velocity = done.velocity
+    if isinstance(attack, TwoStageAttack):
+        attack.finished_steps = done.steps
+
+    seed = derived_seed(run.options.seed, "second start")
+    for number, left, right in run.views(range(done.steps + 1, step_count + 1)):
+        take_step(attack, seed, number, left, right, None)
+        done.steps = number
+        done.tiles = tiles_of(refined).cpu()
+        done.velocity = attack.velocity.cpu()
+        save()
+    return tiles_of(refined)

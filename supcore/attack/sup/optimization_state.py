@@ -9,7 +9,6 @@ import torch
 from torch import Tensor
 
 from supcore.attack.options import SupOptions, step_settings
-from supcore.attack.sup._second_start import SecondStart
 from supcore.attack.sup.universal import UniversalAttack
 from supcore.perturbation import StereoPerturbation
 from supcore.running.resume import load_checkpoint, save_checkpoint
@@ -41,10 +40,12 @@ class OptimizationState:
         self.score_column = "d1_ground_truth" if options.target is None else "target_success"
         self.job = _settings(self.perturbation, options) | dict(job)
         self.snapshot_steps = snapshot_steps
+        self._snapshots_best = options.step_rule == "multistart"  # whose latest tiles may belong to a weak start
         self.history: list[Row] = []
         self.snapshots: dict[int, Tensor] = {}
         self.best: dict[str, Any] = {"score": -1.0}
-        self._second = SecondStart() if options.second_start else None
+        # The progress of `multistart` and of the second start, by the name of its entry in the checkpoint.
+        self._starts: dict[str, dict[str, Any]] = {}
         # Both have a value for each step since the last row of the history.
         self._losses: list[float] = []
         self._clipped_fractions: list[float] = []
@@ -53,8 +54,7 @@ class OptimizationState:
         """Note the loss of a step. If a snapshot is wanted at this step, keep the tiles."""
         self._losses.append(loss)
         self._clipped_fractions.append(self.attack.clipped_fraction)
-        if step in self.snapshot_steps:
-            self.snapshots[step] = self._tiles()
+        self._take_snapshot(step)
 
     def add_row(self, step: int, validation: Row) -> None:
         """End an interval: add its means and the validation after it to the history, and keep the best tiles."""
@@ -73,6 +73,7 @@ class OptimizationState:
         score = validation[self.score_column]
         if score > self.best["score"]:
             self.best = {"score": score, "step": step, "tiles": tiles}
+            self._take_snapshot(step)
 
     def save(self, checkpoint: str | Path, step: int) -> None:
         """Write a checkpoint. Call :meth:`add_row` first: losses that are in no row of the history are not stored."""
@@ -85,9 +86,7 @@ class OptimizationState:
             "snapshots": self.snapshots,
             "best": self.best,
         }
-        if self._second is not None:
-            state["second_start"] = vars(self._second)
-        save_checkpoint(checkpoint, state)
+        save_checkpoint(checkpoint, state | self._starts)
 
     def resume(self, checkpoint: str | Path) -> int:
         """Load the checkpoint and return the number of finished steps; 0 if there is none, or one of another job."""
@@ -99,9 +98,13 @@ class OptimizationState:
         self.best = state["best"]
         self.perturbation.left, self.perturbation.right = state["tiles"]
         self.attack.velocity = state["velocity"]
-        if self._second is not None:
-            self._second = SecondStart(**state["second_start"])
+        self._starts = {name: state[name] for name in ("multistart", "second_start") if name in state}
         return int(state["step"])
+
+    def _take_snapshot(self, step: int) -> None:
+        if step in self.snapshot_steps:
+            has_best = self._snapshots_best and "tiles" in self.best
+            self.snapshots[step] = self.best["tiles"] if has_best else self._tiles()
 
     def _tiles(self) -> Tensor:
         return torch.stack((self.perturbation.left, self.perturbation.right)).cpu()
@@ -115,6 +118,8 @@ def _settings(sup: StereoPerturbation, options: SupOptions) -> dict[str, Any]:
     settings = asdict(options)
     settings["step_rule"], settings["momentum"] = step_settings(options.alpha, options.step_rule, options.momentum)
     del settings["workers"]  # their number changes no result
+    if options.step_rule == "multistart":
+        settings["selection"] = "best"
     if not options.second_start:
         del settings["second_start"]
     del settings["crop_size"]

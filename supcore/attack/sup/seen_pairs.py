@@ -39,14 +39,14 @@ def seen_pairs(
         samples: all pairs of the optimization, which may have drawn only some of them.
         options: the options of the optimization.
         start: the file of the SUP that the optimization started from. The pairs of that SUP come first.
-        validation: the validation pairs. They count with a second start, whose result they choose.
+        validation: the validation pairs. They are included if they choose among several initializations.
     """
     drawn: list[int] = []
     for batch in ordered_batches(len(samples), options):
         drawn += batch
     first_drawn = list(dict.fromkeys(drawn))[:MOST]  # each pair once, in the order of the optimization
     hashes = [pair_hash(samples[index]) for index in first_drawn]
-    if options.second_start:
+    if options.selects_on_validation:
         hashes = [*map(pair_hash, validation[:MOST]), *hashes]
     if start:
         _, start_header = read_tensors(start)

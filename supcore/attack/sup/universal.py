@@ -103,6 +103,8 @@ class UniversalAttack:
         step_rule, momentum = step_settings(alpha, step_rule, momentum)
         if step_rule == "two_stage":
             raise ValueError("step_rule 'two_stage' needs the number of steps; use supcore.attack.TwoStageAttack")
+        if step_rule == "multistart":
+            raise ValueError("step_rule 'multistart' needs validation pairs; use supcore.make_sup")
         if step_rule not in STEP_RULES:
             raise ValueError(f"step_rule must be one of {', '.join(STEP_RULES)}, got {step_rule!r}")
         if alpha is None and step_rule != "spectral":

@@ -69,7 +69,7 @@ def tile_change(velocity, step_rule, alpha):
 
 # ---- the tests -------------------------------------------------------------------------------------------------------
 def test_every_rule_of_the_options_is_there():
-    assert (*STEP_RULES, "two_stage") == get_args(StepRule)  # which is an attack of its own
+    assert (*STEP_RULES, "two_stage", "multistart") == get_args(StepRule)  # the last two combine rules
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,109 @@
+"""Optimize a SUP with one call."""
+
+from collections.abc import Sequence
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any, Literal
+
+from torch.utils.data import Dataset
+from tqdm import tqdm
+
+from supcore.attack.attacked_networks import as_networks
+from supcore.attack.options import Goal, SupOptions, multistart_batches
+from supcore.attack.predictions import spread
+from supcore.attack.sup._given_pairs import GivenPairs, count_pairs
+from supcore.attack.sup.optimization import optimize_sup
+from supcore.attack.sup.optimization_state import Row
+from supcore.checking.inputs import InputError
+from supcore.networks import StereoNetwork
+from supcore.perturbation import StereoPerturbation
+from supcore.running.seeding import numpy_generator
+
+_FEWEST_TO_HOLD_OUT = 8
+_MOST_VALIDATION_PAIRS = 8
+
+
+def make_sup(
+    network: StereoNetwork | Sequence[StereoNetwork],
+    pairs: Sequence[Any] | Dataset[Any],
+    epsilon: float = 0.02,
+    *,
+    size: tuple[int, int] | Literal["full"] = (64, 64),
+    steps: int | None = None,
+    batch: int = 1,
+    crop_size: tuple[int, int] | None = None,
+    target: Goal | None = None,
+    seed: int = 0,
+    checkpoint: str | Path | None = None,
+    progress: bool = True,
+) -> StereoPerturbation:
+    """Optimize a SUP with the optimizer ``multistart``, and return it on the CPU.
+
+    Given at least eight pairs, a quarter of them, and at most eight, are held out to select among the starts. With
+    fewer pairs, the training pairs are also used for this selection. Ground truth is optional. Evaluate the SUP on
+    pairs that you did not pass to this function.
+
+    Args:
+        network: the network to attack, or several networks to attack together. The SUP is optimized on their device.
+        pairs: a list or a dataset, such as a :class:`~supcore.data.StereoDataset`. Each item is a tuple
+            ``(left, right)`` or ``(left, right, disparity)``, or an item that :func:`~supcore.data.find_pairs` returns.
+            A tuple contains either paths of files, or tensors: 3×H×W or 1×3×H×W images in [0, 1], which are rounded to
+            8 bits, and a disparity map in pixels, with 0 where the disparity is unknown. Pairs of different sizes are
+            cropped at the right and bottom edges to the smallest size.
+        epsilon: the largest change of a pixel value, for images in [0, 1].
+        size: (h, w) of the tiles in pixels, or ``"full"`` for the size of the images.
+        steps: the number of gradient steps of all starts together. None selects 160.
+        batch: the number of pairs per step.
+        crop_size: (h, w) in pixels of the random crops on which the steps are taken. None uses whole pairs.
+        target: the disparity toward which a targeted SUP moves the predictions. None is untargeted.
+        seed: the seed for the order of the pairs and for the crops.
+        checkpoint: a file from which an interrupted call resumes. It is deleted when the SUP is finished.
+        progress: whether to show a progress bar.
+
+    Raises:
+        SupError: a pair or an argument is invalid, or a network has no gradients.
+
+    Examples:
+        >>> import torch
+        >>> from supcore.networks import build_network
+        >>> network = build_network("psmnet", base_channels=4, pooling_sizes=(8, 4, 2, 1), max_disparity=16)
+        >>> left, right = torch.rand(2, 1, 3, 32, 64)
+        >>> make_sup(network, [(left, right)], size=(16, 16), steps=2, progress=False).size
+        (16, 16)
+    """
+    networks = as_networks(network)
+    for name, value in (("steps", 1 if steps is None else steps), ("batch", batch)):
+        if not isinstance(value, int) or value < 1:
+            raise InputError(f"{name} must be a positive integer, got {value!r}")
+    options = SupOptions(
+        step_rule="multistart", steps=steps, batch=batch, seed=seed, target=target, crop_size=crop_size
+    )
+
+    # The pairs. Of a large dataset, only the pairs that the steps use are read.
+    count = count_pairs(pairs)
+    step_count = options.length(count)
+    training_indices, validation_indices = _split(count, batch * multistart_batches(step_count), seed)
+    training, validation = GivenPairs.of_one_size(pairs, training_indices, validation_indices)
+    assert training.image_size is not None
+    sup = StereoPerturbation(size, training.image_size, epsilon)
+
+    with TemporaryDirectory() as folder, tqdm(total=step_count, desc="SUP", unit="step", disable=not progress) as bar:
+
+        def report(step: int, _: Row) -> None:
+            bar.set_postfix_str(options.stage(step), refresh=False)
+            bar.update(step - bar.n)
+
+        file = Path(checkpoint or Path(folder, "checkpoint.pt"))
+        optimize_sup(networks, sup, training, validation, options, checkpoint=file, progress=report)
+        file.unlink(missing_ok=True)
+    return sup.cpu()
+
+
+def _split(count: int, most_training_pairs: int, seed: int) -> tuple[list[int], list[int]]:
+    """Choose the indices of the training pairs and of the validation pairs among ``count`` pairs."""
+    if count < _FEWEST_TO_HOLD_OUT:
+        return list(range(count)), list(range(count))
+    validation = spread(range(count), min(count // 4, _MOST_VALIDATION_PAIRS))
+    shuffled = numpy_generator(seed, "training pairs").permutation(count).tolist()
+    training = [index for index in shuffled if index not in validation]
+    return training[:most_training_pairs], validation

@@ -1,0 +1,261 @@
+"""The optimizer ``multistart``: optimize several initializations briefly, and continue the strongest ones.
+
+A ``spectral`` optimization settles on one frequency within its first steps, and rarely leaves it. ``multistart``
+therefore runs these rounds, and validates every start after its steps in a round:
+
+1. ``screening``: each start begins at zero. Most starts are restricted to a band of horizontal frequencies.
+2. ``objectives``: the strongest start is continued twice, with ``spectral`` and with the second stage of ``two_stage``,
+   which maximizes a smooth D1. Neither is better on every network. The next strongest starts use the better one.
+3. ``variations``: the vertical frequencies of the strongest start are raised, lowered or mirrored.
+4. ``finalists``: the strongest starts are continued, but only one of those that derive from the same screened start.
+5. ``refinement``: the remaining steps maximize the smooth D1, from the strongest tiles so far.
+
+:func:`~supcore.attack.options.multistart_rounds` divides the steps among the rounds.
+"""
+
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import Any
+
+import torch
+from torch import Tensor
+
+from supcore.attack.attacked_networks import frozen
+from supcore.attack.crops import RandomCrops, usable_crop_size
+from supcore.attack.options import multistart_rounds
+from supcore.attack.sup._frequencies import BandLimitedAttack, has_frequencies, shift_vertical_frequencies
+from supcore.attack.sup._run import Candidate, Run, take_step, tiles_of
+from supcore.attack.sup.step_rules import divide_by_l1_norm, emphasize_waves
+from supcore.attack.sup.two_stages import TwoStageAttack
+from supcore.attack.sup.universal import UniversalAttack
+from supcore.perturbation import StereoPerturbation
+from supcore.running.seeding import torch_generator
+
+# The bands of the screening round, in horizontal periods per 64 px; None is unrestricted. A small budget uses only the
+# first entries, and a large one repeats the list.
+_BANDS = (None, (1, 1), (4, 8), (2, 3), (0, 0), None, (9, 32))
+
+_VARIATIONS: dict[str, Callable[[Tensor], Tensor]] = {
+    "with higher frequencies": partial(shift_vertical_frequencies, periods=1),
+    "with lower frequencies": partial(shift_vertical_frequencies, periods=-1),
+    "mirrored": partial(torch.flip, dims=(2,)),
+}
+_WEIGHT_OF_VARIATION = 2.0  # the velocity of a variation begins as if this many steps had led to its tiles
+
+# Below this epsilon, the image content dominates the gradient, and a start settles slowly. Starts that are restricted
+# to a band are therefore screened at up to twice their epsilon. They are validated at the true epsilon.
+_SCREENING_EPSILON = 0.01
+
+_CACHED_BYTES = 2**28  # limit for the clean predictions that are kept for the next start
+
+
+@dataclass
+class Start:
+    """One initialization and its latest state, as stored in the checkpoint.
+
+    Attributes:
+        origin: how the start was initialized, in words.
+        root: the number of the screened start that this start derives from, or its own number.
+        tiles: 2×3×h×w, within ±epsilon.
+        velocity: 2×3×h×w, the velocity of the start's latest attack.
+        band: the lowest and highest number of horizontal periods per 64 px in ``spectral`` steps; None is unrestricted.
+    """
+
+    origin: str
+    root: int
+    tiles: Tensor
+    velocity: Tensor
+    band: tuple[int, int] | None = None
+
+
+class Multistart:
+    """Runs the rounds of ``multistart``.
+
+    Starts are numbered from 1, in the order of their creation. To resume, :meth:`optimize` runs from its beginning, but
+    reads the scores of finished steps from the history instead of repeating the steps. Every decision therefore must
+    depend only on these scores, and not on the tiles.
+    """
+
+    def __init__(self, run: Run) -> None:
+        self._run = run
+        self._rounds = multistart_rounds(run.step_count)
+        self._starts = [Start(**values) for values in run.state._starts.get("multistart", {}).get("starts", [])]
+        self._scores: dict[int, float] = {}  # the latest score of each start, by its number
+        self._step = 0  # the steps that were taken or skipped in this call
+        self._round = 0
+        self._round_length = 0  # the steps of each start in the current round
+        self._first_batch = 0  # of the current round, counted from 0
+        self._crop_size = usable_crop_size(run.options.crop_size, run.networks)
+        self._clean: dict[int, list[Tensor]] = {}  # each network's clean prediction, by the number of the batch
+
+    def optimize(self) -> dict[str, Candidate]:
+        """Take the remaining steps, and return the candidate with the highest score of any validation, by its name."""
+        self._screen(self._begin_round("screening"))
+        maximizes_d1 = self._choose_objective(self._begin_round("objectives"))
+        self._vary(self._begin_round("variations"), maximizes_d1)
+        for number in self._leaders(self._begin_round("finalists")):
+            self._advance(number, maximizes_d1)
+        if self._begin_round("refinement"):
+            self._refine()
+
+        best = self._run.state.best
+        number = int(self._row(best["step"])["start"])
+        return {f"start {number} ({self._starts[number - 1].origin})": Candidate(**best)}
+
+    # ---- the rounds --------------------------------------------------------------------------------------------------
+
+    def _begin_round(self, name: str) -> int:
+        """Begin a round, and return its number of starts, which is 0 if the budget omits the round."""
+        count, length = self._rounds.get(name, (0, 0))
+        self._round += count > 0
+        self._first_batch += self._round_length
+        self._round_length = length
+        return count
+
+    def _screen(self, count: int) -> None:
+        run = self._run
+        zero = torch.zeros(2, 3, *run.perturbation.size)
+        bands = [band for band in _BANDS if band is None or has_frequencies(band, run.perturbation.size[1])]
+        for index in range(count):
+            band = bands[index % len(bands)]
+            start = Start(_band_text(band), index + 1, zero, zero, band)
+            if index == 0 and run.first_start == "given":
+                start = Start("given tiles", 1, tiles_of(run.perturbation), run.state.attack.velocity)
+            # Starts with the same band would be identical if they took their batches in the same order.
+            repetitions = sum(bands[earlier % len(bands)] == band for earlier in range(index))
+            self._advance(self._add(start), maximizes_d1=False, skipped_batches=3 * repetitions)
+
+    def _choose_objective(self, count: int) -> bool:
+        """Continue the strongest starts, and return whether the smooth D1 is the better objective."""
+        if not count:
+            return True
+        leader, *others = self._leaders(count - 1)
+        copy = self._add(replace(self._starts[leader - 1], origin=f"start {leader} with the D1 objective"))
+        self._advance(leader, maximizes_d1=False)
+        self._advance(copy, maximizes_d1=True)
+        maximizes_d1 = self._scores[copy] > self._scores[leader]
+        for number in others:
+            self._advance(number, maximizes_d1)
+        return maximizes_d1
+
+    def _vary(self, count: int, maximizes_d1: bool) -> None:
+        leaders = self._leaders(count)
+        for index in range(count):
+            rank, variation = divmod(index, len(_VARIATIONS))
+            name, change = list(_VARIATIONS.items())[variation]
+            parent = self._starts[leaders[rank] - 1]
+            tiles = self._run.perturbation.epsilon * emphasize_waves(change(parent.tiles)).sign()
+            velocity = _WEIGHT_OF_VARIATION * divide_by_l1_norm(tiles)
+            start = replace(parent, origin=f"start {leaders[rank]} {name}", tiles=tiles, velocity=velocity)
+            self._advance(self._add(start), maximizes_d1)
+
+    def _refine(self) -> None:
+        """Continue from the strongest tiles of any validation, because further steps can weaken a start."""
+        state = self._run.state
+        earlier_rows = [row for row in state.history if row["step"] <= self._step]
+        number = int(max(earlier_rows, key=lambda row: row[state.score_column])["start"])
+        if self._run.step == self._step:  # otherwise, the checkpoint contains the first steps of this round
+            self._starts[number - 1].tiles = state.best["tiles"]
+        self._advance(number, maximizes_d1=True)
+
+    def _leaders(self, count: int) -> list[int]:
+        """Return the numbers of the strongest starts with different roots. Of equal starts, the earlier one leads."""
+        by_root: dict[int, int] = {}
+        for number in sorted(self._scores, key=lambda number: -self._scores[number]):
+            by_root.setdefault(self._starts[number - 1].root, number)
+        return list(by_root.values())[:count]
+
+    def _add(self, start: Start) -> int:
+        """Add a start, unless the checkpoint already contains it, and return its number."""
+        number = len(self._scores) + 1
+        self._scores[number] = -1.0
+        if number > len(self._starts):
+            self._starts.append(start)
+        return number
+
+    # ---- the steps of one start --------------------------------------------------------------------------------------
+
+    def _advance(self, number: int, maximizes_d1: bool, skipped_batches: int = 0) -> None:
+        """Take the steps of one start in the current round, unless they are finished, and update its score.
+
+        Args:
+            number: the number of the start.
+            maximizes_d1: whether the steps maximize the smooth D1, instead of following ``spectral``.
+            skipped_batches: this many of the round's first batches are moved to its end.
+        """
+        run = self._run
+        length = self._round_length
+        finished = run.step - self._step
+        self._step += length
+        if finished < length:
+            start = self._starts[number - 1]
+            attack = self._attack(start, maximizes_d1, finished)
+            order = [(skipped_batches + index) % length for index in range(length)]
+            batches = [(self._first_batch + index) % len(run.batches) + 1 for index in order]
+            for batch, left, right in run.views(batches[finished:]):
+                loss = take_step(attack, run.options.seed, batch, *self._inputs(attack, batch, left, right))
+                finished += 1
+                start.tiles = tiles_of(attack.perturbation)
+                if attack.perturbation.epsilon != run.perturbation.epsilon:
+                    start.tiles = run.perturbation.epsilon * start.tiles.sign()
+                start.velocity = attack.velocity
+                run.perturbation.left, run.perturbation.right = start.tiles
+                run.state._starts["multistart"] = {"starts": [vars(each) for each in self._starts]}
+                validates = finished % run.options.checkpoint_every == 0 or finished == length
+                run.end_step(loss, validates=validates, labels={"round": self._round, "start": number})
+        self._scores[number] = self._row(self._step)[run.state.score_column]
+
+    def _attack(self, start: Start, maximizes_d1: bool, finished: int) -> UniversalAttack:
+        """Create the attack that continues a start after ``finished`` steps of the current round."""
+        run = self._run
+        options = run.options
+        epsilon = run.perturbation.epsilon
+        tiles = start.tiles.to(run.device)
+        if self._round == 1 and start.band is not None:
+            epsilon = max(epsilon, min(2 * epsilon, _SCREENING_EPSILON))
+            tiles = epsilon * tiles.sign()
+
+        sup = StereoPerturbation(run.perturbation.size, run.perturbation.image_size, epsilon)
+        attack: UniversalAttack
+        if maximizes_d1:
+            attack = TwoStageAttack(run.networks, sup, self._round_length, goal=options.target)
+            attack.first_steps = 0
+            attack.finished_steps = finished
+        else:
+            attack = BandLimitedAttack(run.networks, sup, start.band, options.momentum, options.target)
+        # The constructors would round given tiles to ±epsilon, so the state is restored afterwards.
+        sup.left, sup.right = tiles
+        attack.velocity = start.velocity
+        return attack
+
+    def _inputs(
+        self, attack: UniversalAttack, batch: int, left: Tensor, right: Tensor
+    ) -> tuple[Tensor, Tensor, list[Tensor]]:
+        """Crop a batch, and return its views with each network's clean prediction. Both are the same for all starts."""
+        run = self._run
+        attack.generator = torch_generator(run.options.seed, "shared batch", batch)
+        clean = run.stored_clean(batch)
+        if self._crop_size is not None:
+            crop = RandomCrops(left.shape, self._crop_size, run.perturbation.size, attack.generator)
+            left = crop(left)
+            right = crop(right)
+            clean = None  # the prediction for a crop differs from the crop of a prediction
+        clean = clean or self._clean.get(batch)
+        if clean is None:
+            with frozen(*run.networks):
+                clean = [attack._predict(network, left, right) for network in run.networks]
+            if (len(self._clean) + 1) * sum(prediction.nbytes for prediction in clean) <= _CACHED_BYTES:
+                self._clean[batch] = clean
+        return left, right, clean
+
+    def _row(self, step: int) -> dict[str, Any]:
+        return next(row for row in self._run.state.history if row["step"] == step)
+
+
+def _band_text(band: tuple[int, int] | None) -> str:
+    if band is None:
+        return "all frequencies"
+    lowest, highest = band
+    periods = str(lowest) if lowest == highest else f"{lowest} to {highest}"
+    return f"horizontal frequency {periods}"

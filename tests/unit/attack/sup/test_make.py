@@ -1,0 +1,89 @@
+"""``make_sup``: the forms of pairs that it accepts, which pairs it holds out, and its errors."""
+
+import pytest
+import torch
+
+from supcore import make_sup
+from supcore.errors import SupError
+from tests.toy_network import Toy
+from tests.unit.attack.sup.test_second_start import Interrupted
+
+SMALL = {"size": (16, 16), "steps": 14, "progress": False}
+IMAGE = torch.full((1, 3, 32, 64), 0.5)
+
+
+@pytest.fixture(scope="module")
+def pairs(make_pairs):
+    return make_pairs(2, seed=1)
+
+
+def test_all_forms_of_the_same_pairs_give_the_same_sup(toy_network, pairs):
+    expected = make_sup(toy_network, pairs, 0.05, **SMALL)
+    assert (expected.size, expected.image_size, expected.epsilon) == ((16, 16), (32, 64), 0.05)
+    loaded = [pairs[index] for index in range(2)]
+    forms = [
+        pairs.samples,
+        [(sample.left, sample.right, sample.disparity) for sample in pairs.samples],
+        [(*pair.views(), pair.disparity) for pair in loaded],
+        torch.utils.data.StackDataset(
+            *([view[0] for view in views] for views in zip(*(pair.views() for pair in loaded), strict=True)),
+            [pair.disparity[0] for pair in loaded],
+        ),
+    ]
+    for form in forms:
+        assert make_sup(toy_network, form, 0.05, **SMALL).left.equal(expected.left)
+    assert not make_sup(toy_network, pairs, 0.05, seed=1, **SMALL).left.equal(expected.left)
+
+
+@pytest.mark.parametrize(("count", "held_out"), [(7, set()), (8, {0, 4})])
+def test_pairs_are_held_out_from_eight_on_and_cropped_to_one_size(count, held_out, capsys):
+    network = Toy().eval()
+    seen = {True: set(), False: set()}  # the numbers of the pairs, by whether they had gradients
+
+    def note(_, inputs):
+        seen[inputs[0].requires_grad].add(int(inputs[0][0, 0, 0].argmax()))
+
+    network.features.register_forward_pre_hook(note)
+    pairs = []
+    for number in range(count):
+        image = 0.5 * torch.rand(3, 32 + number, 80 - number, generator=torch.Generator().manual_seed(number))
+        image[0, 0, number] = 1  # marks the pair
+        pairs.append((image, image.clone()))
+    sup = make_sup(network, pairs, size=(16, 16), steps=14)
+    assert sup.image_size == (32, 81 - count)
+    assert seen[False] >= set(range(count))
+    assert seen[True] == set(range(count)) - held_out
+    assert "14/14" in capsys.readouterr().err
+
+
+def test_an_interrupted_call_resumes_from_its_checkpoint(pairs, tmp_path, monkeypatch):
+    network = Interrupted().eval()
+    expected = make_sup(network, pairs, **SMALL)
+    monkeypatch.setattr(Interrupted, "passes", 0)
+    network.last_pass = 28
+    with pytest.raises(KeyboardInterrupt):
+        make_sup(network, pairs, checkpoint=tmp_path / "work.pt", **SMALL)
+    assert make_sup(network, pairs, checkpoint=tmp_path / "work.pt", **SMALL).left.equal(expected.left)
+    assert Interrupted.passes < 28 + 20
+    assert not list(tmp_path.iterdir())
+
+
+@pytest.mark.parametrize(
+    ("pairs", "options", "message"),
+    [
+        ([], {}, "pairs: is empty"),
+        ("left.png", {}, "pairs: got a str"),
+        (iter([(IMAGE, IMAGE)]), {}, "pairs: got a list_iterator"),
+        ((IMAGE, IMAGE), {}, r"pairs\[0\]: is not a tuple .* such as \[\(left, right\)"),
+        ([(IMAGE, IMAGE), (255 * IMAGE, IMAGE)], {}, r"pairs\[1\]: values of left must be in \[0, 1\]"),
+        ([(IMAGE.repeat(2, 1, 1, 1),) * 2], {}, "batch of 2 pairs"),
+        ([(IMAGE, IMAGE, IMAGE)], {}, "the disparity must be a tensor of 32x64"),
+        ([("missing.png", "missing.png")], {}, "missing.png"),
+        ([(IMAGE, IMAGE)], {"size": (64, 64)}, "does not fit"),
+        ([(IMAGE, IMAGE)], {"steps": 0}, "steps must be a positive integer"),
+        ([(IMAGE, IMAGE)], {"epsilon": 8}, "epsilon must be in"),
+    ],
+)
+def test_invalid_arguments_are_named(toy_network, pairs, options, message):
+    with pytest.raises(SupError, match=message):
+        make_sup(toy_network, pairs, **SMALL | options)
