@@ -451,18 +451,20 @@ def unfinished_work(output: Path) -> Path:
 
 
 @contextmanager
-def continuable(checkpoint: Path | None = None) -> Iterator[None]:
+def continuable(checkpoint: Path | None = None) -> Iterator[list[bool]]:
     """Run a block whose work the same command can continue. After Ctrl-C, the last line says so.
 
     Args:
         checkpoint: the file from which the command continues, which is only there after some steps. None stands for the
             results of a workflow.
 
+    Yields:
+        A list that receives an entry for each interruption, even if the block catches the exception.
+
     Raises:
         SystemExit: the block was interrupted.
     """
-    # The block may catch the exception, as Snakemake does. So interruptions are noted here.
-    interruptions = []
+    interruptions: list[bool] = []
 
     def interrupt(*_: object) -> None:
         interruptions.append(True)
@@ -472,7 +474,7 @@ def continuable(checkpoint: Path | None = None) -> Iterator[None]:
     if handler_before is signal.default_int_handler:  # behind nohup, interruptions are ignored
         signal.signal(signal.SIGINT, interrupt)
     try:
-        yield
+        yield interruptions
     except KeyboardInterrupt:
         raise SystemExit(1) from None  # click would add the line "Aborted!"
     finally:

@@ -133,7 +133,8 @@ def run(arguments: tuple[str, ...]) -> None:
         LOGGER.addFilter(planned)
     options = ["--snakefile", str(shipped_file("Snakefile")), *options]
     with progress, each_warning_once() as shown:
-        status, missing = _run_without_missing_files(options, files, targets or [transfer_table, "all"])
+        all_targets = targets or [transfer_table, "all"]
+        status, missing = _run_what_is_possible(options, files, all_targets, results if runs_jobs else None)
         summary = shown.without_repetitions(_where_to_look(results, targets)) if runs_jobs and not status else []
     if planned and planned.text():
         click.echo(f"{planned.text()}. Add --quiet host to see the files and resources of each job.")
@@ -160,6 +161,28 @@ def _parsed_options(options: list[str]) -> Namespace:
             with suppress(Exception):  # Snakemake reports errors other than those of usage briefly when it starts
                 parse_args(["--snakefile", str(shipped_file("Snakefile")), *options])
     return parsed
+
+
+def _run_what_is_possible(
+    options: list[str], files: list[str], targets: list[str], results: Path | None
+) -> tuple[Any, str]:
+    """Run Snakemake, and restart it without the white-box SUPs of networks that turn out to have no gradients.
+
+    ``results`` is the results folder, or None if no job runs.
+
+    Returns:
+        The exit status of the last run, and a message about what the results lack, which is empty if they are complete.
+    """
+    from supcore.workflow.jobs.no_gradients import MissingGradients
+
+    if results is None:
+        return _run_without_missing_files(options, files, targets)
+    gradients = MissingGradients(results)
+    status, missing = _run_without_missing_files(options, files, targets)
+    while status and gradients.read_notes():
+        click.echo("Continuing without white-box SUPs for networks that have no gradients", err=True)
+        status, missing = _run_without_missing_files(options, [*files, str(gradients.overlay)], targets)
+    return status, "\n".join(filter(None, [*gradients.errors, missing]))
 
 
 def _run_without_missing_files(options: list[str], files: list[str], targets: list[str]) -> tuple[Any, str]:
@@ -225,11 +248,11 @@ def _run_snakemake(command: list[str]) -> Any:
     LOGGER.addFilter(lambda record: not names_file_of_report(record))
     LOGGER.addFilter(lambda record: not lacks_statistics(record))
     LOGGER.addFilter(_create_missing_logs)
-    try:
-        with continuable():
-            return run_command(command)
-    except SystemExit as end:  # after Ctrl-C
-        return end.code
+    with continuable() as interruptions:
+        status = run_command(command)
+    if interruptions:  # Snakemake reports Ctrl-C like a failed job, after which the caller might restart it
+        raise SystemExit(status)
+    return status
 
 
 def _create_missing_logs(record: logging.LogRecord) -> bool:

@@ -13,6 +13,7 @@ from typing import Any
 
 from supcore._store.result import counted_params
 from supcore.checking.doubts import noting_doubts
+from supcore.errors import NoGradientError
 from supcore.evaluation.labels import print_miniatures, print_names
 from supcore.files import checked_writes, read_json, remove_leftovers
 from supcore.networks._spec.entry_points import entered_by
@@ -22,6 +23,7 @@ from supcore.workflow.jobs.job_errors import explain_error, lasting_error, note_
 from supcore.workflow.jobs.job_lock import lock_job
 from supcore.workflow.jobs.job_log import _name_job_in_terminal, check_newest, open_log
 from supcore.workflow.jobs.job_provenance import known_provenance
+from supcore.workflow.jobs.no_gradients import _explain_and_note
 
 # How long a job with a GPU waits for another process that runs the same job.
 MINUTES_WITH_GPU = 10
@@ -150,6 +152,8 @@ def job(snakemake: Any) -> Iterator[Job]:
         sys.exit(130)  # without a traceback
     except Exception as error:
         explanation = explain_error(error, snakemake.rule)
+        if isinstance(error, NoGradientError) and snakemake.rule.endswith("train_sup"):
+            explanation = _explain_and_note(snakemake, error)
         if explanation is None:
             log.exception("unexpected failure in rule %s", snakemake.rule)
         else:
