@@ -170,8 +170,8 @@ properties:
       validation:
         description: >-
           `{dataset, split}` on which each SUP is validated during its optimization. The errors are written to the SUP's
-          `history.csv`. These pairs are also used to choose the final SUP if `second_start` is `true` or `selection` is
-          `best`.
+          `history.csv`. These pairs also select the final SUP if `step_rule` is `multistart`, `second_start` is `true`,
+          or `selection` is `best`.
         $ref: "#/$defs/split_reference"
       weights:
         description: >-
@@ -210,10 +210,12 @@ properties:
             stripes:
               description: >-
                 Search for the strongest stripe pattern instead of optimizing with gradients. The value is the
-                approximate number of forward passes for the search, such as 400. The search works on any network,
-                including `target_only` networks.
-              type: integer
+                approximate number of forward passes for the search, such as 400. The value `quick` instead selects
+                a search of about 60 forward passes among plain stripes, both slanted and horizontal. Both searches work
+                on any network, including `target_only` networks.
+              type: [integer, string]
               minimum: 1
+              pattern: ^quick$
             pattern:
               description: >-
                 Use a fixed pattern of plain stripes as a control. This requires neither a network nor training pairs,
@@ -332,7 +334,9 @@ properties:
         items: {$ref: "#/$defs/count"}
       step_rule:
         description: >-
-          Optimizer that updates the SUP. `spectral` produces strong SUPs in a few dozen steps. `two_stage` is the
+          Optimizer that updates the SUP. `multistart` is the most reliable: it optimizes several initializations, and
+          keeps the SUP that is strongest on the validation pairs. As with `second_start`, these must not be reported
+          pairs. `spectral` takes a few dozen steps from a single initialization. `two_stage` is the
           optimizer of `supcore benchmark`. It is designed for 40 steps on a tile as tall as the images. `clip` is the
           paper's optimizer. `sign`, `clipped_sign` and `normalized` are simpler optimizers for short runs. The default
           is `clip` if a step size such as `alpha` is set, and `spectral` otherwise. If your overlay adds a step size to
@@ -341,8 +345,8 @@ properties:
         registry: step rules
       alpha:
         description: >-
-          Step size, for images in [0, 1]. `spectral` and `two_stage` do not use a step size. The default for `clip` is
-          1e-4, or 0.2 times epsilon in an overlay on `config.yaml`, `real.yaml`, `released.yaml` or
+          Step size, for images in [0, 1]. `spectral`, `two_stage` and `multistart` do not use a step size. The default
+          for `clip` is 1e-4, or 0.2 times epsilon in an overlay on `config.yaml`, `real.yaml`, `released.yaml` or
           `paper_psmnet.yaml`. At epsilon 0.02, the paper uses 5e-5 for its PSMNet variants with deformable
           convolutions, and 1e-4 otherwise. Do not set both `alpha` and `alpha_of_epsilon`.
         $ref: "#/$defs/positive"
@@ -365,8 +369,8 @@ properties:
         additionalProperties: {$ref: "#/$defs/positive"}
       momentum:
         description: >-
-          Momentum of the optimizer, in [0, 1). The default is 0.95 for `spectral` and `two_stage`. For the other
-          optimizers, the default is 0, as in the paper.
+          Momentum of the optimizer, in [0, 1). The default is 0.95 for `spectral`, `two_stage` and `multistart`. For
+          the other optimizers, the default is 0, as in the paper.
         type: number
         minimum: 0
         exclusiveMaximum: 1
@@ -375,7 +379,9 @@ properties:
         $ref: "#/$defs/count"
         default: 2
       steps:
-        description: Number of optimization steps. `null` means one pass over the training pairs.
+        description: >-
+          Number of optimization steps. `null` means one pass over the training pairs. With `multistart`, this is the
+          total over all starts, and `null` means 160.
         type: [integer, "null"]
         minimum: 1
         default: null
@@ -397,6 +403,7 @@ properties:
       checkpoint_every:
         description: >-
           Interval, in steps, at which a checkpoint is saved, the SUP is validated, and a row is added to `history.csv`.
+          `multistart` counts the steps of one start within a round, and always validates at the end of these steps.
         $ref: "#/$defs/count"
         default: 500
       selection:
@@ -405,7 +412,8 @@ properties:
           the highest D1 against the ground truth of the validation pairs. If the source sets a `target`, `best` instead
           maximizes the percentage of pixels within 3 px of the target disparity. In mode `as_published`, the default is
           `best`, as in the paper's code, which validates on the same frames that it reports results on. In mode
-          `corrected`, the default is `last`.
+          `corrected`, the default is `last`. `multistart` always keeps the best checkpoint, and uses the clean
+          prediction as the reference if the validation pairs have no ground truth.
         registry: selections
       second_start:
         description: >-

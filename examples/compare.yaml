@@ -6,6 +6,7 @@
 mode: as_published  # `corrected` runs each network as it was trained, even where the paper's code does not
 device: cpu  # or `cuda`
 threads: 1  # per job, such as 4; jobs run in parallel on all cores
+# precision: auto  # optimizes SUPs in bfloat16 where that is faster; errors are always measured in float32
 image_size: [256, 640]  # height and width, as in the paper
 
 datasets:
@@ -30,14 +31,12 @@ sups:
   sizes: [tile64]  # tiles of 64 x 64 pixels
   training: {dataset: kitti2015, split: train}
   validation: {dataset: kitti2015, split: validation}
-  step_rule: spectral  # our optimizer; the paper takes 23,945 steps of `clip` on KITTI raw
-  steps: 64
+  step_rule: multistart  # our optimizer; the paper takes 23,945 steps of `clip` on KITTI raw
   batch: 1
   crop_size: [256, 320]
-  checkpoint_every: 8  # steps between validations
-  selection: best  # keep the step with the highest validation error
-  second_start: true  # also start from plain stripes, and keep the stronger result
-  # One SUP per network. The controls are horizontal stripes and, in every table, random noise.
-  sources: {each_network: {}, horizontal_stripes: {pattern: {period: 8, offset: 1}}}
+  sources:  # every table also contains random noise
+    each_network: {}  # one SUP per network
+    each_network_stripes: {stripes: quick, transfer: false, seeds: [0]}  # the strongest plain stripes for each network
+    horizontal_stripes: {pattern: {period: 8, offset: 1}}
 
 evaluation: {datasets: {kitti2015: {split: test}}}

@@ -2,7 +2,16 @@
 
 import pandas as pd
 
-from supcore.attack.stripe.stripe_run import search_stripes, searched_pairs, stripes_header, stripes_history
+from supcore.attack.options import STRIPE_ROUNDS
+from supcore.attack.predictions import spread
+from supcore.attack.stripe.plain_stripes import draw_pattern
+from supcore.attack.stripe.stripe_run import (
+    PlainStripeSearch,
+    search_stripes,
+    searched_pairs,
+    stripes_header,
+    stripes_history,
+)
 from supcore.attack.sup.seen_pairs import searched_pairs_header
 from supcore.files import atomic_path
 from supcore.perturbation import StereoPerturbation
@@ -30,26 +39,41 @@ with job(snakemake) as running:
         networks.append(load_network(description, weights, device))
     pairs = load_pairs(snakemake)
 
-    # The search. It takes a few of the pairs, and a pattern needs a prediction for each of these.
-    searched = [pairs.samples[index] for index in searched_pairs(len(pairs))]
+    # The search, which uses only a few of the pairs.
     image_size = tuple(params.settings["image_size"])
     sup = StereoPerturbation(tile_size(size, image_size), image_size, float(epsilon))
-    progress = StepProgress(predictions, name, running.log.info, interval=len(searched))
-    search = search_stripes(
-        networks,
-        sup,
-        pairs,
-        predictions,
-        derived_seed(params.settings["seed"], "stripes", source, size, epsilon, seed),
-        checkpoint=params.checkpoint,
-        identity=job_identity(snakemake),
-        progress=progress,
-        crop_size=params.attack.get("crop_size"),
-    )
+    search_seed = derived_seed(params.settings["seed"], "stripes", source, size, epsilon, seed)
+    crop_size = params.attack.get("crop_size")
+    identity = job_identity(snakemake)
+    if predictions == "quick":
+        indices = spread(range(len(pairs)), 1 + len(STRIPE_ROUNDS))
+        search = PlainStripeSearch(networks, sup, pairs, indices, search_seed, crop_size)
+        pattern, error, trials = search.run_with_checkpoint(params.checkpoint, identity)
+        sup.left, sup.right = draw_pattern(pattern, sup.size, sup.epsilon)
+        sup.train_step = 0
+        found = {"pattern": pattern, "predictions": trials}
+        history = [{"step": trials, "d1_clean": error}]
+    else:
+        indices = searched_pairs(len(pairs))
+        progress = StepProgress(predictions, name, running.log.info, interval=len(indices))
+        finished_search = search_stripes(
+            networks,
+            sup,
+            pairs,
+            predictions,
+            search_seed,
+            checkpoint=params.checkpoint,
+            identity=identity,
+            progress=progress,
+            crop_size=crop_size,
+        )
+        found = stripes_header(finished_search)
+        history = stripes_history(finished_search)
 
     # The results.
+    running.log.info("result: D1 %.1f %% against the clean prediction of the searched pairs", history[-1]["d1_clean"])
     header = {"source": source, "weights": snakemake.wildcards.weights}
-    header |= stripes_header(search) | searched_pairs_header(searched)
+    header |= found | searched_pairs_header([pairs.samples[index] for index in indices])
     sup.to("cpu").save(snakemake.output.sup, header)
     with atomic_path(snakemake.output.history) as temporary:
-        pd.DataFrame(stripes_history(search)).to_csv(temporary, index=False, float_format="%.8g")
+        pd.DataFrame(history).to_csv(temporary, index=False, float_format="%.8g")

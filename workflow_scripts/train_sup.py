@@ -5,7 +5,7 @@ import math
 import pandas as pd
 
 from supcore.attack.options import Goal, SupOptions
-from supcore.attack.sup.optimization import choice_note, optimize_sup, ordered_batches
+from supcore.attack.sup.optimization import choice_note, optimize_sup
 from supcore.attack.sup.seen_pairs import seen_pairs
 from supcore.attack.sup.snapshots import save_snapshots
 from supcore.files import atomic_path, sha256
@@ -92,12 +92,13 @@ with job(snakemake) as running:
         identity["start"] = sha256(files.start)
 
     # The optimization. It calls `report` after every step, with the latest row of its history.
-    step_count = len(ordered_batches(len(training), options))
+    step_count = options.length(len(training))
     progress = StepProgress(step_count, name, running.log.info, seconds=20)
 
     def report(step, latest_row):
         was_validated = latest_row.get("step") == step
-        progress(step, validation_note(latest_row) if was_validated else "")
+        note = validation_note(latest_row) if was_validated else ""
+        progress(step, note, stage=options.stage(step))
 
     result = optimize_sup(
         networks,
@@ -124,8 +125,10 @@ with job(snakemake) as running:
     if "stripes" not in result.header.get("start", ""):
         sup.train_step = (sup.train_step or 0) + earlier_steps
     note = kept_note(result.history, options)
+    if options.second_start:
+        note = f"the first start {note}"
     if result.header:
-        note = f"the first start {note}; {choice_note(result.header)}"
+        note = f"{note}; {choice_note(result.header)}"
     running.log.info("result: %s", note)
     header = {"source": source, "weights": snakemake.wildcards.weights}
     if target:

@@ -191,8 +191,9 @@ def _method(method: _Facts, sups: pd.DataFrame, datasets: Collection[str]) -> st
     text = f"are optimized on {pairs}, with {seeds_in_words(sups)}, by {method['method']}."
     validation = f"{method['validation']['frames']} of {label(method['validation']['dataset'])}"
     if method["step_rule"] == "multistart":
-        return f"{text} The result is selected on {validation}."
-    if method["selection"] == "best":
+        text += f" The result is selected on {validation}."
+        validation = "these pairs"
+    elif method["selection"] == "best":
         text += f" The strongest step is selected on {validation}."
         validation = "these pairs"
     if method["second_start"]:

@@ -28,4 +28,4 @@ networks:
 
 sups:
   epsilons: [0.02, 0.01, 0.005, 0.002]
-  epsilon_seeds: {0.02: [0, 1, 2]}
+  epsilon_seeds: {0.02: [0, 1, 2], 0.01: [0, 1, 2], 0.005: [0, 1, 2]}

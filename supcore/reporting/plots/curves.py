@@ -181,7 +181,8 @@ def sup_curves(histories: Mapping[str, pd.DataFrame]) -> Figure:
     Args:
         histories: the history of each optimization by its legend entry, with the columns ``step``, ``d1_clean`` and
             ``clipped_fraction``, and optionally ``d1_ground_truth``. The optional column ``kept`` marks the row of the
-            SUP that was kept. If that SUP comes from the second start, the row has no ``step``.
+            SUP that was kept. If that SUP comes from the second start, the row has no ``step``. If a history has the
+            column ``start``, each start gets its own line.
     """
     column, title = "d1_clean", "D1 against clean (%)"
     if all(history.filter(["d1_ground_truth"]).notna().any(axis=None) for history in histories.values()):
@@ -264,9 +265,15 @@ def _history_panels(
     for axes, (title, drawn_columns) in zip(grid, panels.items(), strict=True):
         for column, linestyle in zip(drawn_columns, ("-", "--"), strict=False):
             for name, history in histories.items():
-                if column in history:
-                    every = math.ceil(len(history) / 12)  # at most a dozen markers a line
-                    axes.plot(history["step"], history[column], **looks[name], markevery=every, linestyle=linestyle)
+                if column not in history:
+                    continue
+                lines = [rows for _, rows in history.groupby("start")] if "start" in history else [history]
+                look = looks[name] | {"linestyle": linestyle}
+                if len(lines) > 1:
+                    look["linewidth"] = 0.6
+                for rows in lines:
+                    every = math.ceil(len(rows) / 12)  # at most a dozen markers a line
+                    axes.plot(rows["step"], rows[column], **look, markevery=every)
         axes.set(xlabel="step", ylabel=title)
         axes.xaxis.set_major_locator(MaxNLocator(6, integer=True))
     handles = [Line2D([], [], label=name, **look) for name, look in looks.items()]

@@ -145,7 +145,7 @@ def describe_source(plan: Plan, source: Source) -> dict[str, Any]:
     facts["validation"] = {"dataset": pairs["dataset"], "frames": frames_in_words(plan, **pairs)}
     facts["step_rule"] = source.attack["step_rule"]
     facts["selection"] = source.selection
-    facts["second_start"] = source.second_start and facts["step_rule"] != "multistart"
+    facts["second_start"] = source.second_start
     return facts
 
 

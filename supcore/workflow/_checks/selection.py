@@ -1,7 +1,8 @@
 """Detect SUPs that would be selected on the same pairs on which results are reported.
 
-With ``second_start``, the validation pairs select the better of two initializations, so they must not come from a
-reported split. This check reads only the configuration. ``overlap.csv`` compares the images, and so also finds copies.
+With ``multistart`` or ``second_start``, the validation pairs select among several initializations, so they must not
+come from a reported split. This check reads only the configuration. ``overlap.csv`` compares the images, and so also
+finds copies.
 """
 
 import sys
@@ -16,21 +17,23 @@ _PLACE = ("layout", "root", "layout_options", "exclude")
 
 @dataclass(frozen=True)
 class Conflict:
-    """Validation pairs that choose between two starts, and that are also reported.
+    """Validation pairs that choose among several starts, and that are also reported.
 
     Attributes:
         key: the configuration key that names the validation pairs.
         reported: the dataset and the split that include them.
+        setting: the setting that causes the selection.
     """
 
     key: str
     reported: str
+    setting: str
 
     def as_error(self) -> str:
         """The message for SUPs that have yet to be optimized."""
         return (
-            f"config key {self.key}: with second_start, these pairs are used to select the SUP, but they are also in "
-            f"the reported split {self.reported}; specify other pairs, such as some of the training pairs"
+            f"config key {self.key}: with {self.setting}, these pairs are used to select the SUP, but they are also "
+            f"in the reported split {self.reported}; specify other pairs, such as some of the training pairs"
         )
 
     def as_warning(self) -> str:
@@ -47,10 +50,14 @@ def selection_conflicts(plan: Plan) -> dict[str, Conflict]:
     if plan.config["mode"] == "as_published":
         return conflicts
     for name in plan.sources:
-        reported = _reporting_split(plan, **plan.source(name).validation) if plan.source(name).second_start else None
+        source = plan.source(name)
+        if not source.second_start and not source._is_multistart:
+            continue
+        reported = _reporting_split(plan, **source.validation)
         if reported:
             own = f".sources.{name}" if "validation" in plan.own_keys[name] else ""
-            conflicts[name] = Conflict(f"sups{own}.validation", reported)
+            setting = "second_start" if source.second_start else "multistart"
+            conflicts[name] = Conflict(f"sups{own}.validation", reported, setting)
     return conflicts
 
 

@@ -1,6 +1,7 @@
-"""Warn about user settings that have no effect, because a more specific key in an earlier file overrides them.
+"""Warn about user settings that have no effect.
 
-If the more specific key is in the same file or a later one, the override is assumed to be intentional.
+Usually, a more specific key in an earlier file overrides the setting. If that key is in the same file or a later one,
+the override is assumed to be intentional. The optimizer ``multistart`` also ignores some settings.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -11,7 +12,7 @@ from supcore.files.package_files import SHIPPED, portable_path
 from supcore.files.yaml_files import read_yaml
 from supcore.workflow.config.removals import Keys
 from supcore.workflow.planning.plan import Plan
-from supcore.workflow.planning.sources import OWN_KEYS
+from supcore.workflow.planning.sources import EACH_NETWORK, OWN_KEYS, STEP_SIZE_KEYS
 
 # For keys of `sups`, those that replace them for some epsilons or networks.
 _MORE_SPECIFIC = {
@@ -58,7 +59,34 @@ def overridden_settings(plan: Plan, files: Sequence[str | Path], typed: Mapping[
                 f"Warning: {_text(key)} in {names[position]} has no effect{extent}, because {_text(overriding[0])} in "
                 f"{place} overrides it; {_remedy(key, overriding[0])}"
             )
+    for key, reason in _ignored_by_multistart(plan):
+        position = origins.get(key)
+        if position is not None and is_users[position]:
+            warnings.append(
+                f"Warning: {_text(key)} in {names[position]} has no effect, because the optimizer multistart {reason}; "
+                "remove the key"
+            )
     return list(dict.fromkeys(warnings))
+
+
+def _ignored_by_multistart(plan: Plan) -> Iterator[tuple[Keys, str]]:
+    """Yield the keys that only sources with ``multistart`` read and that have no effect on them, with the reason."""
+    reasons = dict.fromkeys(STEP_SIZE_KEYS, "uses no step size")
+    reasons["selection"] = "always keeps the SUP that is strongest on the validation pairs"
+    for name, reason in reasons.items():
+        is_ignored: dict[Keys, bool] = {}
+        for source in map(plan.source, plan.sources_made_by("gradients")):
+            value = source.settings.get(name)
+            if value is None or value == "best":
+                continue
+            key: Keys = ("sups", name)
+            if name in plan.own_keys[source.name]:
+                entry = source.name
+                if entry not in plan.config["sups"]["sources"]:
+                    entry = entry.replace(source.networks[0], EACH_NETWORK, 1)
+                key = ("sups", "sources", entry, name)
+            is_ignored[key] = is_ignored.get(key, True) and source._is_multistart
+        yield from ((key, reason) for key, ignored in is_ignored.items() if ignored)
 
 
 def _overrides(plan: Plan) -> Iterator[tuple[Keys, list[Keys], str]]:

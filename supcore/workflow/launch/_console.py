@@ -23,6 +23,7 @@ _LONGEST_PAUSE = 300.0
 _QUIET = re.compile(r"-q|--quiet(=.*)?")
 
 _PROGRESS = re.compile(r"second initialization: .*|(?:step|pair) (?P<done>\d+) of \d+")
+_ROUND = re.compile(r" in round \d+ of \d+ \(\w+\)")
 # See `validation_note` in workflow_scripts/train_sup.py.
 _VALIDATION = re.compile(
     r"D1 vs ground truth (?P<truth>\S+) %, vs clean (?P<clean>\S+) %(?:, within 3 px of the target (?P<target>\S+) %)?"
@@ -134,18 +135,21 @@ def read_messages(log: str) -> list[str]:
 def latest_progress(messages: list[str]) -> str:
     """The last step in a log with the last validation before it, such as ``step 24 of 64, D1 71.3 %``; may be empty."""
     latest = None
+    text = ""
     for message in reversed(messages):
         progress = _PROGRESS.match(message)
         if progress is None:
             continue
-        latest = latest or progress
+        if latest is None:
+            latest = progress
+            text = progress[0] + "".join(_ROUND.findall(message))
         if latest["done"] is None:  # the lines of the second start include their errors
             break
         validation = _VALIDATION.search(message)
         if validation:
             earlier_step = "" if progress["done"] == latest["done"] else f" at step {progress['done']}"
-            return f"{latest[0]}, {_main_error(validation)}{earlier_step}"
-    return latest[0] if latest else ""
+            return f"{text}, {_main_error(validation)}{earlier_step}"
+    return text
 
 
 def _main_error(validation: re.Match[str]) -> str:

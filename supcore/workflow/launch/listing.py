@@ -34,6 +34,8 @@ def _maker(plan: Plan, sup: Row) -> str:
         return f"released by {source.released}"
     if source.pattern:
         return "a fixed pattern"
+    if source.stripes == "quick":
+        return "quick stripe search"
     if source.stripes:
         return f"stripe search, {source.stripes} predictions"
     options = source.options(float(sup["epsilon"]))

@@ -8,7 +8,7 @@ from dataclasses import astuple, dataclass, fields, replace
 from pathlib import Path
 from typing import Any
 
-from supcore.attack.options import REFINING_STEPS, SEARCHED_PAIRS
+from supcore.attack.options import REFINING_STEPS, SEARCHED_PAIRS, multistart_batches, multistart_rounds
 from supcore.data.indexing import index_pairs
 from supcore.data.layouts import find_layout
 from supcore.earlier.adapters import renamed_arguments
@@ -26,7 +26,7 @@ STEP_PAIRS = 2
 STEP_SIZE = (256, 640)
 # The timed step has two forward passes (clean prediction and loss) and a backward pass. Each counts as a third of it.
 PASSES = 3
-# About so many predictions choose the stripes of a second start.
+# The approximate number of predictions in the search among plain stripes, including those of the clean pairs.
 _CHOOSING_PREDICTIONS = 65
 # A stored disparity is a float32.
 BYTES_PER_PIXEL = 4
@@ -34,6 +34,36 @@ BYTES_PER_PIXEL = 4
 STAGES = {"train": "training networks", "finetune": "fine-tuning networks"}
 # Layouts of real pairs that the workflow fetches itself, with their numbers of pairs.
 FETCHED = {"motorcycle": 1, "oak_d": 12}
+
+
+@dataclass(frozen=True)
+class _SupWork:
+    """The work of optimizing one SUP, for each attacked network.
+
+    Attributes:
+        steps: the number of steps.
+        clean_predictions: the number of these steps that also predict their clean batch.
+        validations: the number of passes over the validation pairs, including the one over the clean pairs.
+    """
+
+    steps: int
+    clean_predictions: int
+    validations: int
+
+
+def _sup_work(source: Source, epsilon: float, training_pairs: int) -> _SupWork:
+    """Count the work for the source's SUP with this epsilon, without the stripe search of a second start."""
+    steps = source.options(epsilon)["steps"] or math.ceil(training_pairs / source.settings["batch"])
+    rounds = list(multistart_rounds(steps).values()) if source._is_multistart else [(1, steps)]
+    batches = multistart_batches(steps) if source._is_multistart else steps
+    clean_predictions = 0 if source.store_clean else batches
+    validations = 1
+    for starts, length in rounds:
+        validations += starts * math.ceil(length / source.settings["checkpoint_every"])
+    if not source.second_start:
+        return _SupWork(steps, clean_predictions, validations)
+    refining_steps = min(batches, REFINING_STEPS)
+    return _SupWork(steps + refining_steps, clean_predictions + refining_steps, validations + 2)
 
 
 @dataclass(frozen=True)
@@ -132,23 +162,13 @@ class CostEstimate:
             source = self.plan.source(name)
             jobs = len(source.grid)
             batch = source.settings["batch"]
-            steps_of_one_pass = math.ceil(self.pairs(**source.training) / batch)
+            work = [_sup_work(source, float(sup.epsilon), self.pairs(**source.training)) for sup in source.grid]
+            all_steps = sum(each.steps for each in work)
+            validated_pairs = sum(each.validations for each in work) * self.pairs(**source.validation)
 
-            all_steps = 0
-            validations = 0
-            for sup in source.grid:
-                steps = source.options(float(sup.epsilon))["steps"] or steps_of_one_pass
-                all_steps += steps
-                # A SUP is validated at its start and at each checkpoint.
-                validations += 1 + math.ceil(steps / source.settings["checkpoint_every"])
-                if source.second_start:
-                    all_steps += min(steps, REFINING_STEPS)
-                    validations += 2
-            validated_pairs = validations * self.pairs(**source.validation)
-
-            # Stored clean predictions save one of the passes of a step.
-            share_of_passes = (PASSES - 1) / PASSES if source.store_clean else 1
-            share = share_of_passes * batch / STEP_PAIRS
+            # A step without a clean prediction saves one of its passes.
+            saved_passes = 1 - sum(each.clean_predictions for each in work) / all_steps
+            share = (PASSES - saved_passes) / PASSES * batch / STEP_PAIRS
             # A job optimizes a SUP on all networks of the source, and validates it.
             for network in source.networks:
                 yield self._cost("optimizing SUPs", network, jobs, all_steps, share, self._cropped_size(source))
@@ -159,13 +179,14 @@ class CostEstimate:
                 jobs = 0
 
     def _stripes(self) -> Iterator[Cost]:
-        """The searches among stripes. Each has a number of predictions, which its networks share equally."""
+        """The stripe searches. If a source specifies a number of predictions, its networks share them equally."""
         for name in self.plan.sources_made_by("stripes"):
             source = self.plan.source(name)
             jobs = len(source.grid)
-            clean_predictions = min(SEARCHED_PAIRS, self.pairs(**source.training))
-            striped_predictions = round(int(source.stripes or 0) / len(source.networks))
-            predictions = jobs * (clean_predictions + striped_predictions)
+            predictions = jobs * _CHOOSING_PREDICTIONS
+            if isinstance(source.stripes, int):
+                clean_predictions = min(SEARCHED_PAIRS, self.pairs(**source.training))
+                predictions = jobs * (clean_predictions + round(source.stripes / len(source.networks)))
             for network in source.networks:
                 yield self._predictions("searching stripes", network, jobs, predictions, self._cropped_size(source))
                 jobs = 0  # those of the first network search on all of them

@@ -8,11 +8,10 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from supcore.attack.options import REFINING_STEPS
 from supcore.errors import SupError
 from supcore.files.package_files import shipped_file
 from supcore.files.tables import read_rows
-from supcore.workflow.planning.cost import _CHOOSING_PREDICTIONS, STEP_SIZE, CostEstimate
+from supcore.workflow.planning.cost import _CHOOSING_PREDICTIONS, STEP_SIZE, CostEstimate, _sup_work
 from supcore.workflow.planning.planned_studies import PlannedStudies
 
 # Seconds of one core for a prediction and for a step of a SUP, on one pair of STEP_SIZE; tests/benchmarks/cpu_times.py.
@@ -23,7 +22,7 @@ START_SECONDS = 8
 SPREAD = 1.5
 # The epsilon of the paper's main table, to which a user may restrict a stored experiment.
 _MAIN_EPSILON = 0.02
-# Timing a network delays the run by ten seconds or more.
+# Timing a network delays the run by ten seconds or more. The estimate lists any further networks as unknown.
 _MOST_TIMED = 3
 
 Wildcards = Mapping[str, str]
@@ -69,9 +68,7 @@ class Duration:
         is_new = any(not self.plan.is_stored(f"evaluations/*/{network}") for network in self._other_times)
         if self.plan.config["device"] != "cpu" or not (is_long or (has_stored_run and is_new)):
             return None
-        if len(self._other_times) > _MOST_TIMED:
-            return None
-        for network in self._other_times:
+        for network in list(self._other_times)[:_MOST_TIMED]:
             weights, entry = next(iter(self.plan.config["networks"][network]["weights"].items()))
             self._other_times[network] = self._timer(self.plan.built(network, weights) | {"weights": entry})
 
@@ -135,26 +132,23 @@ class Duration:
     def _sup(self, wildcards: Wildcards) -> float:
         """The time of optimizing a SUP, or of searching stripes."""
         source = self.plan.source(wildcards["source"])
-        options = source.options(float(wildcards["epsilon"]))
         size = self.plan.source_size(source.name)
         crop = [min(sides) for sides in zip(size, source.crop_size or size, strict=True)]
+        on_crop = sum(self._time(network, "prediction", crop) for network in source.networks)
+        if source.stripes == "quick":
+            return _CHOOSING_PREDICTIONS * on_crop
         if source.stripes:
-            times = [self._time(network, "prediction", crop) for network in source.networks]
-            return source.stripes * sum(times) / len(times)
+            return source.stripes * on_crop / len(source.networks)
 
-        steps = options["steps"] or math.ceil(self.pairs(**source.training) / options["batch"])
-        validations = 2 + math.ceil(steps / source.settings["checkpoint_every"])  # with clean pairs and step 0
-        predictions = 0
+        work = _sup_work(source, float(wildcards["epsilon"]), self.pairs(**source.training))
+        step = sum(self._time(network, "step", crop) for network in source.networks)
+        on_pair = sum(self._time(network, "prediction", size) for network in source.networks)
+        # The time of a step includes a clean prediction.
+        seconds = source.settings["batch"] * (work.steps * step - (work.steps - work.clean_predictions) * on_crop)
+        seconds += work.validations * self.pairs(**source.validation) * on_pair
         if source.second_start:
-            steps += min(steps, REFINING_STEPS)
-            validations += 2
-            predictions = _CHOOSING_PREDICTIONS
-        seconds = 0.0
-        for network in source.networks:
-            seconds += predictions * self._time(network, "prediction", crop)
-            seconds += steps * options["batch"] * self._time(network, "step", crop)
-            seconds += validations * self.pairs(**source.validation) * self._time(network, "prediction", size)
-        return seconds
+            seconds += _CHOOSING_PREDICTIONS * on_crop
+        return float(seconds)
 
     def _time(self, network: str, work: str, size: Sequence[int]) -> float:
         """Seconds of a ``prediction`` or a ``step`` on one pair of a size; 0 while the network has no times."""

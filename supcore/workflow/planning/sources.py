@@ -16,9 +16,9 @@ settings. It inherits all other settings from ``sups``::
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Literal
 
-from supcore.attack.options import RULES_WITHOUT_ALPHA, step_settings
+from supcore.attack.options import MULTISTART_STEPS, RULES_WITHOUT_ALPHA, step_settings
 from supcore.earlier.adapters import renamed_arguments
 from supcore.earlier.calls import earlier_call, lists_networks
 from supcore.errors import SupError
@@ -156,8 +156,8 @@ class Source:
         networks: the networks that are attacked together; usually one, and none for a fixed pattern.
         weights: the weights of each of the networks.
         released: name of the collection in ``weights.yaml`` from which its SUPs are downloaded; None to make them here.
-        stripes: how many predictions the search for the most harmful pattern of stripes may make; None to optimize by
-            gradients.
+        stripes: the number of predictions for the stripe search, or ``quick`` for the search among plain stripes; None
+            to optimize by gradients.
         transfer: whether its SUPs are also measured on other networks than those that they are made on.
         settings: the keys of ``sups``, with the source's own in place of the common ones.
         default_selection: which SUP of a run is kept unless the settings say otherwise.
@@ -172,7 +172,7 @@ class Source:
     settings: Mapping[str, Any]
     default_selection: str
     goal: Mapping[str, float] | None = None
-    stripes: int | None = None
+    stripes: int | Literal["quick"] | None = None
     transfer: bool = True
     pattern: Mapping[str, float] | None = None
 
@@ -271,6 +271,8 @@ class Source:
             momentum=self.settings.get("momentum"),
         )
         settings = {**self.settings, "step_rule": step_rule, "momentum": momentum}
+        if step_rule == "multistart":
+            settings["steps"] = settings.get("steps") or MULTISTART_STEPS
         options: dict[str, Any] = {}
         for key in ("batch", "steps", "step_rule", "momentum", "checkpoint_every"):
             if key in settings:
@@ -328,7 +330,13 @@ class Source:
     @property
     def selection(self) -> str:
         """Which SUP of a run is kept: ``best`` validation D1 (as published) or the ``last``."""
+        if self._is_multistart:
+            return "best"
         return str(self.settings.get("selection", self.default_selection))
+
+    @property
+    def _is_multistart(self) -> bool:
+        return self.made_by == "gradients" and self.settings.get("step_rule") == "multistart"
 
     @property
     def second_start(self) -> bool:
