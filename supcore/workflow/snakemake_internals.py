@@ -88,6 +88,7 @@ class Options:
     _site: Site = field(default_factory=Site, compare=False, repr=False)
     _starts_slurm_step: bool = field(default=False, compare=False, repr=False)
     _executor: str | None = field(default=None, compare=False, repr=False)
+    _profile_error: str = field(default="", compare=False, repr=False)  # what the parser printed if it rejected one
 
 
 def argument_parser() -> ArgumentParser:
@@ -108,7 +109,8 @@ def read_options(arguments: Sequence[str]) -> Options:
     from snakemake.cli import parse_args
 
     typed = parsed = of_site = None
-    with redirect_stderr(StringIO()), suppress(SystemExit):  # its messages have been printed already
+    printed = StringIO()
+    with redirect_stderr(printed), suppress(SystemExit):  # its messages have been printed already
         typed = parsed = argument_parser().parse_args(arguments)
         # With --directory, this ends where the path of a profile is relative, since the working directory has changed.
         _, parsed = parse_args(arguments)
@@ -131,6 +133,7 @@ def read_options(arguments: Sequence[str]) -> Options:
         _site=site,
         _starts_slurm_step=parsed.executor == "slurm-jobstep",
         _executor=parsed.executor,
+        _profile_error=printed.getvalue() if parsed is typed else "",
     )
 
 

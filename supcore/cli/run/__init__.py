@@ -6,7 +6,6 @@ repeated warnings, and ``_usage_errors`` shortens the errors of Snakemake's argu
 
 import logging
 import re
-from argparse import Namespace
 from collections.abc import Sequence
 from contextlib import AbstractContextManager, nullcontext, suppress
 from functools import reduce
@@ -19,7 +18,6 @@ import click
 
 from supcore.cli.common.options import continuable, examples
 from supcore.cli.common.terminal import RUN_LOGGER, keep_lines_whole, let_jobs_print_any_letter
-from supcore.cli.run._usage_errors import MissingPluginError, short_usage_errors, without_cluster
 from supcore.errors import SupError
 from supcore.imports import require_workflow
 
@@ -69,6 +67,7 @@ def run(arguments: tuple[str, ...]) -> None:
     require_workflow("supcore run", "snakemake", "matplotlib", "seaborn", "skimage", "tabulate")
     from supcore.cli.run._job_lines import JobLines
     from supcore.cli.run._planned_jobs import JobTable
+    from supcore.cli.run._usage_errors import MissingPluginError, parsed_options, without_cluster
     from supcore.cli.run._warnings import each_warning_once
     from supcore.files.package_files import shipped_file
     from supcore.workflow.config.experiments import Experiment
@@ -79,13 +78,13 @@ def run(arguments: tuple[str, ...]) -> None:
     # The options and targets of the command line.
     options, targets = _sorted_arguments(arguments)
     try:
-        snakemake_options = _parsed_options(options)
+        snakemake_options = parsed_options(options)
     except MissingPluginError as error:
         if _DRY_RUN.isdisjoint(options):
             raise
         click.echo(f"Warning: a real run would stop: {error}. This dry run ignores the profiles", err=True)
         options = without_cluster(options)
-        snakemake_options = _parsed_options(options)
+        snakemake_options = parsed_options(options)
     # Snakemake knows which options take no value. A word behind them is a target.
     targets += [word for word in options if word in snakemake_options.targets]
     options = [word for word in options if word not in snakemake_options.targets]
@@ -143,24 +142,6 @@ def run(arguments: tuple[str, ...]) -> None:
     if missing:
         raise SupError(missing)
     raise SystemExit(status)
-
-
-def _parsed_options(options: list[str]) -> Namespace:
-    """Parse Snakemake's options, and check the profiles that they select. The result excludes the profiles' values."""
-    from snakemake.cli import parse_args
-
-    from supcore.files.package_files import shipped_file
-    from supcore.workflow.snakemake_internals import argument_parser
-
-    parser = argument_parser()
-    parser.prog = "supcore run"
-    parser.usage = "supcore run [TARGET]... [SNAKEMAKE'S OPTIONS]"  # Snakemake's own has a hundred lines
-    with short_usage_errors():
-        parsed = parser.parse_args(options)
-        if parsed.profile or parsed.workflow_profile:
-            with suppress(Exception):  # Snakemake reports errors other than those of usage briefly when it starts
-                parse_args(["--snakefile", str(shipped_file("Snakefile")), *options])
-    return parsed
 
 
 def _run_what_is_possible(

@@ -1,14 +1,17 @@
 """Report a wrong option or profile in one line, instead of Snakemake's usage text of about a hundred lines."""
 
 import re
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager, redirect_stderr
+from argparse import Namespace
+from collections.abc import Sequence
+from contextlib import redirect_stderr, suppress
 from importlib.util import find_spec
 from io import StringIO
 
 import click
 
 from supcore.errors import SupError
+from supcore.files.package_files import shipped_file
+from supcore.workflow.snakemake_internals import argument_parser, read_options
 
 # The options through which a command line can ask for SLURM. Each is followed by at most one value.
 _CLUSTER_OPTION = re.compile(r"(--workflow-profile|--profile|--executor|-e|--slurm-[\w-]+)(?P<value>=.*)?")
@@ -18,23 +21,38 @@ class MissingPluginError(SupError):
     """The command line or a profile asks for SLURM, but Snakemake's executor plugin is not installed."""
 
 
-@contextmanager
-def short_usage_errors() -> Iterator[None]:
-    """Within the block, an error of Snakemake's argument parser raises an exception with only its cause."""
+def parsed_options(options: list[str]) -> Namespace:
+    """Parse Snakemake's options, and check the profiles that they select. The result excludes the profiles' values."""
+    parser = argument_parser()
+    parser.prog = "supcore run"
+    parser.usage = "supcore run [TARGET]... [SNAKEMAKE'S OPTIONS]"  # Snakemake's own has a hundred lines
     printed = StringIO()
     try:
         with redirect_stderr(printed):
-            yield
+            parsed = parser.parse_args(options)
     except SystemExit as end:
         if not end.code:  # after --help or --version
             raise
-        cause = printed.getvalue().rpartition(": error: ")[2].strip()
-        is_about_slurm = re.search(r"--slurm-|invalid choice: 'slurm'", cause)
-        if is_about_slurm and find_spec("snakemake_executor_plugin_slurm") is None:
-            raise MissingPluginError(
-                "running on SLURM needs snakemake-executor-plugin-slurm: pip install 'supcore[workflow,cluster]'"
-            ) from None
-        raise click.UsageError(f"{cause}; `supcore run -h` lists Snakemake's options") from None
+        raise _usage_error(printed.getvalue()) from None
+
+    profile_error = ""
+    if parsed.profile or parsed.workflow_profile:
+        with suppress(Exception):  # Snakemake reports errors other than those of usage briefly when it starts
+            profile_error = read_options(["--snakefile", str(shipped_file("Snakefile")), *options])._profile_error
+    if ": error: " in profile_error:
+        raise _usage_error(profile_error)
+    return parsed
+
+
+def _usage_error(printed: str) -> Exception:
+    """Reduce the output of Snakemake's argument parser to an error with the cause and the remedy."""
+    cause = printed.rpartition(": error: ")[2].strip()
+    is_about_slurm = re.search(r"--slurm-|invalid choice: 'slurm'", cause)
+    if is_about_slurm and find_spec("snakemake_executor_plugin_slurm") is None:
+        return MissingPluginError(
+            "running on SLURM needs snakemake-executor-plugin-slurm: pip install 'supcore[workflow,cluster]'"
+        )
+    return click.UsageError(f"{cause}; `supcore run -h` lists Snakemake's options")
 
 
 def without_cluster(options: Sequence[str]) -> list[str]:
