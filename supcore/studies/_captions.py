@@ -43,6 +43,13 @@ def with_images(matrix: Matrix, images: Mapping[str, Mapping[str, Any]]) -> Matr
 
 def seeds_in_words(sups: pd.DataFrame) -> str:
     """List the seeds in some rows of a transfer table, such as "seeds 0 and 1 at ε = 0.02, and seed 0 at ε = 0.01"."""
+    seeds_of_sources = sups.groupby(["epsilon", "source"])["seed"].agg(_seeds)
+    if (seeds_of_sources.groupby("epsilon").nunique() > 1).any():  # some sources have seeds of their own
+        sources_by_seeds: dict[str, list[str]] = {}
+        for source in ordered(sups["source"]):
+            sources_by_seeds.setdefault(seeds_in_words(sups[sups["source"] == source]), []).append(label(source))
+        return "; ".join(f"{seeds} ({listed(sources)})" for seeds, sources in sources_by_seeds.items())
+
     epsilons_by_seeds: dict[str, list[str]] = {}
     for epsilon in sorted(set(sups["epsilon"]), reverse=True):
         seeds = _seeds(sups.loc[sups["epsilon"] == epsilon, "seed"])
@@ -76,7 +83,7 @@ def kept_stripes_note(starts: Sequence[Mapping[str, Any]], sups: pd.DataFrame) -
             of_source = shown[shown["source"] == source]
             places.append(label(source) + _which_sups(of_source[of_source["start"] == start], of_source))
         if places:
-            sentences.append(sentence.format(listed(places)))
+            sentences.append(sentence.format(", ".join(places)))
     return " ".join(sentences)
 
 
@@ -84,16 +91,18 @@ def _which_sups(chosen: pd.DataFrame, of_source: pd.DataFrame) -> str:
     """Identify some SUPs of a source in parentheses. Return an empty text if they are all of its SUPs."""
     if len(chosen) == len(of_source):
         return ""
+    epsilons_by_words: dict[tuple[str, str], list[str]] = {}
+    for (size, _), sups in chosen.groupby(["size", "epsilon"]):
+        epsilon = sups["epsilon"].iloc[0]
+        has_all_seeds = len(sups) == ((of_source["size"] == size) & (of_source["epsilon"] == epsilon)).sum()
+        size_words = label(str(size)) if of_source["size"].nunique() > 1 else ""
+        seed_words = "" if has_all_seeds else _seeds(sups["seed"])
+        epsilons_by_words.setdefault((size_words, seed_words), []).append(epsilon_text(epsilon))
+
     places = []
-    for (size, epsilon), seeds in chosen.groupby(["size", "epsilon"]):
-        words = []
-        if of_source["size"].nunique() > 1:
-            words.append(label(str(size)))
-        if of_source["epsilon"].nunique() > 1:
-            words.append(f"ε = {epsilon_text(seeds['epsilon'].iloc[0])}")
-        if len(seeds) < ((of_source["size"] == size) & (of_source["epsilon"] == epsilon)).sum():
-            words.append(_seeds(seeds["seed"]))
-        places.append(", ".join(words))
+    for (size_words, seed_words), epsilons in epsilons_by_words.items():
+        epsilon_words = f"ε = {listed(epsilons)}" if of_source["epsilon"].nunique() > 1 else ""
+        places.append(", ".join(filter(None, [size_words, epsilon_words, seed_words])))
     return f" ({'; '.join(places)})"
 
 

@@ -11,23 +11,23 @@ import pandas as pd
 
 from supcore.evaluation.columns import CLEAN, NOISE
 from supcore.evaluation.labels import attacked_by, label, ordered
-from supcore.reporting.tabular.selection import by_best_reference, groups
+from supcore.reporting.tabular.selection import by_best_reference, groups, with_attacked_targets
 from supcore.studies._captions import MODES, listed, seeds_in_words
 from supcore.sup_names import epsilon_text, tile_size
 
 _Facts = Mapping[str, Any]
 
 _MULTISTART = (
-    "The multistart optimizer optimizes several initializations that are restricted to different frequency bands, and "
-    "then refines the strongest of them."
+    "The multistart optimizer divides its steps among several initializations, most of which are restricted to a band "
+    "of frequencies, and refines the strongest of them."
 )
 
 
 def protocol(table: pd.DataFrame, settings: _Facts) -> str:
     """Describe how the errors in a transfer table were measured. Return an empty text if the settings do not tell."""
-    if "images" not in settings:
+    if "images" not in settings or table.empty:
         return ""
-    rows = by_best_reference(table[table["n_images"] > 0])
+    rows = with_attacked_targets(by_best_reference(table[table["n_images"] > 0]))
     perturbed = rows[rows["source"] != CLEAN]
     sentences = [*_evaluation(rows, settings), MODES[settings["mode"]], *_network_exceptions(rows, settings)]
     if len(perturbed):
@@ -44,16 +44,12 @@ def _names(names: Iterable[str]) -> str:
     return listed(map(label, ordered(names)))
 
 
-def _with_verb(names: Collection[str], singular: str, plural: str) -> str:
-    """List the printed names, followed by the verb that agrees with their number."""
-    return f"{_names(names)} {singular if len(names) == 1 else plural}"
-
-
 # ---- evaluation ------------------------------------------------------------------------------------------------------
 def _evaluation(rows: pd.DataFrame, settings: _Facts) -> list[str]:
     """Describe the networks, test images and reference of each dataset."""
     sentences = []
     previous_networks = ""
+    previous_errors = ""
     for (dataset,), of_dataset in groups(rows, ["dataset"]):
         images = settings["images"][dataset]
         networks = _names(of_dataset["target"])
@@ -62,9 +58,9 @@ def _evaluation(rows: pd.DataFrame, settings: _Facts) -> list[str]:
         errors = f"over {images['truth']}"
         if (of_dataset["reference"] == "clean").all():
             errors = "against each network's clean prediction, because there is no ground truth"
-        sentences.append(
-            f"{subject} {images['frames']} of {label(dataset)}, {images['size']}, and measure errors {errors}."
-        )
+        ending = "" if errors == previous_errors else f", and measure errors {errors}"
+        previous_errors = errors
+        sentences.append(f"{subject} {images['frames']} of {label(dataset)}, {images['size']}{ending}.")
     return sentences
 
 
@@ -98,6 +94,7 @@ def _training(rows: pd.DataFrame, settings: _Facts) -> list[str]:
     """State which networks were trained on the test frames, and whose training data is unknown."""
     sentences = []
     unknown = set()
+    unseen = []
     for (dataset,), of_dataset in groups(rows, ["dataset"]):
         findings = settings.get("training", {}).get(dataset)
         if findings is None:
@@ -112,7 +109,10 @@ def _training(rows: pd.DataFrame, settings: _Facts) -> list[str]:
         if taught:
             sentences.append(f"The teacher network of {_names(taught)} was trained on {frames}.")
         if not trained and not taught:
-            sentences.append(f"No network is known to have been trained on {frames}.")
+            unseen.append(label(dataset))
+    if unseen and unknown != set(rows["target"]):
+        place = f" of {listed(unseen)}" if sentences else ""
+        sentences.append(f"No network is known to have been trained on the test frames{place}.")
     if unknown:
         sentences.append(f"The training data of {_names(unknown)} is unknown.")
     return sentences
@@ -141,7 +141,7 @@ def _methods(perturbed: pd.DataFrame, settings: _Facts) -> list[str]:
     sources_by_text: dict[tuple[bool, str], list[str]] = {}
     for source in ordered(set(perturbed["source"]) & methods.keys()):
         if attacked_by(source):
-            text = _method(methods[source], perturbed[perturbed["source"] == source], set(perturbed["dataset"]))
+            text = _method(methods[source], set(perturbed["dataset"]))
             sources_by_text.setdefault((methods[source].get("made_by") == "stripes", text), []).append(source)
 
     sentences = []
@@ -152,8 +152,12 @@ def _methods(perturbed: pd.DataFrame, settings: _Facts) -> list[str]:
         if is_search:
             subject = "The searched stripes" if is_only_method else f"The searched stripes ({_names(sources)})"
         sentences.append(f"{subject} {text}")
-        if methods[sources[0]].get("step_rule") == "multistart" and _MULTISTART not in sentences:
+        method = methods[sources[0]]
+        if method.get("step_rule") == "multistart" and _MULTISTART not in sentences:
             sentences.append(_MULTISTART)
+        if "dataset" in method:  # a published SUP has no seed
+            seeds = seeds_in_words(perturbed[perturbed["source"].isin(sources)])
+            sentences.append(f"{'The search uses' if is_search else 'These SUPs use'} {seeds}.")
 
     attacked = {network for source in set(perturbed["source"]) for network in _optimized_on(source, methods)}
     target_only = set(perturbed["target"]) - attacked
@@ -169,7 +173,7 @@ def _optimized_on(source: str, methods: _Facts) -> Collection[str]:
     return attacked_by(source)
 
 
-def _method(method: _Facts, sups: pd.DataFrame, datasets: Collection[str]) -> str:
+def _method(method: _Facts, datasets: Collection[str]) -> str:
     """Describe the method of one source, as sentences that lack their first subject."""
     if "dataset" not in method:
         return f"are {method['method']}."
@@ -184,11 +188,8 @@ def _method(method: _Facts, sups: pd.DataFrame, datasets: Collection[str]) -> st
         return f"are made on {pairs} ({method['method']})."
 
     if method["made_by"] == "stripes":
-        return (
-            f"are the strongest plain stripes for each network that {method['method']} finds without gradients, on "
-            f"{pairs}, with {seeds_in_words(sups)}."
-        )
-    text = f"are optimized on {pairs}, with {seeds_in_words(sups)}, by {method['method']}."
+        return f"are found for each network without gradients, by {method['method']} on {pairs}."
+    text = f"are optimized by {method['method']}, on {pairs}."
     validation = f"{method['validation']['frames']} of {label(method['validation']['dataset'])}"
     if method["step_rule"] == "multistart":
         text += f" The result is selected on {validation}."
@@ -228,8 +229,7 @@ def _method_exceptions(perturbed: pd.DataFrame, settings: _Facts) -> list[str]:
             sentences.append(f"SUPs from {_names(shown)} are computed in {precision}.")
     for dataset, networks in settings.get("unattacked_weights", {}).items():
         if shown := set(perturbed.loc[perturbed["dataset"] == dataset, "target"]).intersection(networks):
-            subject = _with_verb(shown, "is", "are")
-            sentences.append(f"On {label(dataset)}, {subject} evaluated with other weights than those attacked.")
+            sentences.append(f"On {label(dataset)}, we evaluate other weights of {_names(shown)} than those attacked.")
     return sentences
 
 

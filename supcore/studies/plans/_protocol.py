@@ -137,8 +137,9 @@ def describe_source(plan: Plan, source: Source) -> dict[str, Any]:
     facts["crops"] = _describe_crops(source, plan.image_size(pairs["dataset"]))
     facts["tested"] = [name for name in sorted(plan.transfer_datasets) if _includes_test_frames(plan, pairs, name)]
     if source.made_by == "stripes":
-        predictions = "about 60" if source.stripes == "quick" else source.stripes
-        return facts | {"method": f"a search with {predictions} predictions"}
+        if source.stripes == "quick":
+            return facts | {"method": "a search among plain stripes with about 60 predictions"}
+        return facts | {"method": f"a search with {source.stripes} predictions"}
 
     pairs = source.validation
     facts["method"] = _describe_optimization(source)

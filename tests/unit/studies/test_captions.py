@@ -88,10 +88,10 @@ def test_the_papers_protocol_has_short_captions_and_one_paragraph(printed, study
         "measure errors over all pixels with ground truth, including occluded ones. The networks run as in the "
         "original code of Berger et al. (CVPR 2022). A stereoscopic universal perturbation (SUP) is the same for all "
         "stereo pairs, and adds to each view a tile of 64 × 64 pixels that is repeated over the image. Its L∞ norm is "
-        "bounded by ε = 0.02 and 0.01, for intensities in [0, 1]. The SUPs are optimized on frames 0 to 151 of KITTI "
-        "2015, with seed 0, by 64 steps of the spectral optimizer with batch size 1. The strongest step is selected "
-        "on frames 152 to 159 of KITTI 2015. The control is random noise of ±ε. The training data of PSMNet includes "
-        "the test frames, in whole or in part.\n"
+        "bounded by ε = 0.02 and 0.01, for intensities in [0, 1]. The SUPs are optimized by 64 steps of the spectral "
+        "optimizer with batch size 1, on frames 0 to 151 of KITTI 2015. The strongest step is selected on frames 152 "
+        "to 159 of KITTI 2015. These SUPs use seed 0. The control is random noise of ±ε. The training data of PSMNet "
+        "includes the test frames, in whole or in part.\n"
     )
 
 
@@ -108,21 +108,24 @@ def test_the_papers_protocol_has_short_captions_and_one_paragraph(printed, study
         ("datasets: {kitti2015: {layout: kitti2012}}", "No network is known to have been trained on the test frames"),
         ("datasets: {kitti2015: {splits: {train: ':170'}}}", "0 to 169 of KITTI 2015, which include test frames"),
         ("sups: {crop_size: [300, 320]}", "on 256 × 320 crops from frames"),
-        ("sups: {crop_size: [256, 320], sizes: [full]}", "optimized on frames 0 to 151"),
+        ("sups: {crop_size: [256, 320], sizes: [full]}", "batch size 1, on frames 0 to 151"),
         (
             "sups: {seeds: [3], epsilons: [0.02, 0.01], epsilon_seeds: {0.02: [3, 7]}}",
             "3 and 7 at ε = 0.02, and seed 3",
         ),
         (
             "sups: {sources: {each_network: {}, psmnet: {step_rule: sign, steps: 8}}}",
-            "from PSMNet are optimized on frames 0 to 151 of KITTI 2015, with seed 0, by 8 steps of the sign-gradient",
+            "The SUPs from PSMNet are optimized by 8 steps of the sign-gradient optimizer",
         ),
-        ("sups: {sources: {psmnet: {stripes: 400}}}", "that a search with 400 predictions finds without gradients"),
+        ("sups: {sources: {psmnet: {stripes: 400}}}", "without gradients, by a search with 400 predictions"),
+        ("sups: {sources: {each_network: {}, psmnet: {seeds: [1, 2]}}}", "seed 0 (RAFT small); seeds 1 and 2 (PSMNet)"),
+        ("sups: {step_rule: multistart}", "a total of 64 steps of the multistart optimizer"),
+        ("sups: {sources: {each_network_stripes: {stripes: quick, transfer: false}}}", "| searched stripes "),
         ("sups: {sources: {psmnet: {}}}", "No SUP is optimized on RAFT small."),
         ("networks: {mccnn: {weights: {own: {untrained: true}}}}", "For MC-CNN, the perturbed images are converted"),
         (
             "networks: {psmnet: {weights: {own: {untrained: true}}}}\nsups: {weights: [own, used]}",
-            "On KITTI 2015, PSMNet is evaluated with other weights",
+            "On KITTI 2015, we evaluate other weights of PSMNet",
         ),
         ("networks: {mine: {architecture: anynet, weights: {own: {bundled: a.pth}}}}", "data of mine is unknown."),
         ("networks: {mine: {architecture: aanet, weights: {used: {registry: distilled}}}}", "teacher network of mine"),
@@ -162,7 +165,7 @@ def test_the_protocol_names_the_exceptions_that_the_jobs_recorded(printed, tmp_p
 def test_the_note_says_where_stripes_were_kept(printed, tmp_path, study):
     starts = {"psmnet": ["zero", "stripes"], "raft_small": ["refined stripes", "refined stripes"]}
     overlay = "sups: {second_start: true, seeds: [0, 1]}"
-    assert "Plain stripes may have been kept as the SUP of RAFT small and PSMNet." in printed(overlay, study)
+    assert "Plain stripes may have been kept as the SUP of RAFT small, PSMNet." in printed(overlay, study)
     for source, of_seeds in starts.items():
         for seed, start in enumerate(of_seeds):
             file = tmp_path / f"sups/{source}/used/tile64_eps0.02/seed{seed}/sup.safetensors"
