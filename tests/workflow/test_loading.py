@@ -158,7 +158,7 @@ def test_all_routes_give_the_same_network(workspace, name, monkeypatch):
     workflow, workflow_warnings, converted = through_workflow(workspace, name, case)
 
     assert sha256(converted).startswith(case.converted)
-    assert command_warnings == library_warnings  # outside of a command, both address a Python caller
+    assert command_warnings == library_warnings
     assert [case.warning in text for text in library_warnings] == [True] * bool(case.warning)
     expected = [case.warning, *case.unapplied]
     assert len(workflow_warnings) == any(expected)

@@ -90,7 +90,7 @@ class Snapshot:
         tensors = list(chain(network.parameters(), network.buffers()))
         self.values = {name: copy_of(value) for name, value in state.items() if _is_dense(value)}
         self._dense = [(tensor, copy_of(tensor)) for tensor in tensors if _is_dense(tensor)]
-        self._lazy = [(tensor, type(tensor), tensor.data) for tensor in tensors if nn.parameter.is_lazy(tensor)]
+        self._lazy = [(tensor, type(tensor), tensor.data) for tensor in tensors if not has_shape(tensor)]
         self._attributes: list[tuple[dict[str, Any], dict[str, Any]]] = []
         for layer in network.modules():
             for attributes in (vars(layer), layer._parameters, layer._buffers, layer._modules):

@@ -2,10 +2,10 @@
 
 import json
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import nullcontext, suppress
 from copy import deepcopy
-from dataclasses import asdict, replace
+from dataclasses import asdict
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -155,7 +155,7 @@ def _load(network: nn.Module, path: str | Path, key: str | None, prefix: str) ->
     expected = network.state_dict()
     optional = tuple(getattr(network, "optional_weights", ()))
     ignored = [name for name in weights if name not in expected and name.startswith(optional)]
-    by_name = _attempt_by_name(path, network, saved, stored, weights, ignored)
+    by_name = partial(_attempt_by_name, path, network, saved, stored, weights, ignored)
     before = Snapshot(network)
     try:
         outcome = load_best(path, before, _attempts(network, by_name, saved, prefix))
@@ -174,15 +174,17 @@ def _load(network: nn.Module, path: str | Path, key: str | None, prefix: str) ->
     return ignored
 
 
-def _attempts(network: nn.Module, by_name: Attempt, saved: _SavedState, prefix: str) -> Iterator[Attempt]:
+def _attempts(
+    network: nn.Module, by_name: Callable[..., Attempt], saved: _SavedState, prefix: str
+) -> Iterator[Attempt]:
     """The ways to load a file, in order of preference. A later one is used only if it leaves fewer gaps."""
-    yield by_name
+    yield by_name()
     if not has_load_hooks(network):
         return
     yield from hook_attempts(network, saved, prefix)
     # An override may expect the names in the authors' files, which differ from those that `save_weights` writes.
     if saved.is_current:
-        yield replace(by_name, load=partial(by_name.load, skips_override=True), is_last_resort=True)
+        yield by_name(skips_override=True)
 
 
 def _attempt_by_name(
@@ -192,6 +194,8 @@ def _attempt_by_name(
     stored: Mapping[str, Any],
     weights: Mapping[str, Any],
     ignored: Sequence[str],
+    *,
+    skips_override: bool = False,
 ) -> Attempt:
     """The attempt that passes each weight under the network's name for it. It fails if names or shapes do not fit.
 
@@ -202,6 +206,7 @@ def _attempt_by_name(
         stored: all of its weights, including those of a wrapper's other parts.
         weights: those that belong to the network, by the network's names.
         ignored: the names of optional weights that the network does not have.
+        skips_override: whether to call PyTorch's ``load_state_dict`` instead of the network's own, as a last resort.
     """
     expected = network.state_dict()
 
@@ -223,7 +228,7 @@ def _attempt_by_name(
     loaded = {name: value for name, value in weights.items() if name in expected and not isinstance(value, Unreadable)}
     metadata = _metadata_for(expected, saved, loaded)
 
-    def load(entries: Mapping[str, Any], *, skips_override: bool = False) -> None:
+    def load(entries: Mapping[str, Any]) -> None:
         for name, value in weights.items():
             if isinstance(value, Unreadable) and name in expected and not is_extra_state(name):
                 raise value.error(path, name)
@@ -240,7 +245,7 @@ def _attempt_by_name(
         load_state_dict = partial(nn.Module.load_state_dict, network) if skips_override else network.load_state_dict
         load_state_dict(with_metadata(state, metadata))
 
-    return Attempt(load, loaded, absent=left_as_built, unused=further)
+    return Attempt(load, loaded, absent=left_as_built, unused=further, is_last_resort=skips_override)
 
 
 def _metadata_for(expected: Mapping[str, Any], saved: _SavedState, loaded: Mapping[str, Any]) -> dict[str, Any] | None:
@@ -474,8 +479,9 @@ def _doubt_repeated_conversion(path: str | Path, network: nn.Module, outcome: Ou
     changed = []
     for name in outcome.converted:
         stored = outcome.attempt.entries.get(name)
-        is_comparable = has_shape(stored) and stored.shape == state[name].shape and stored.is_floating_point()
-        if is_comparable and not stored.float().allclose(state[name].float().cpu(), atol=1e-6):
+        if not (has_shape(stored) and stored.shape == state[name].shape and stored.is_floating_point()):
+            continue
+        if not stored.float().allclose(state[name].float().cpu(), atol=1e-6):
             changed.append(name)
     if changed:
         text = f"{path}: was saved from this network, but its load hooks change {len(changed)} entries again"

@@ -104,4 +104,4 @@ def test_the_file_of_a_teacher_is_known_under_any_name(states, tmp_path):
     assert load_pretrained("psmnet", file, registry="weights.yaml", **OPTIONS).options.align_corners
     with noting_doubts() as doubts:
         load(file.rename("mine.safetensors"))
-    assert "teacher, which need align_corners=true" in str(doubts)
+    assert "teacher, which need align_corners=True" in str(doubts)
