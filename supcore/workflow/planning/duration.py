@@ -22,7 +22,7 @@ START_SECONDS = 8
 SPREAD = 1.5
 # The epsilon of the paper's main table, to which a user may restrict a stored experiment.
 _MAIN_EPSILON = 0.02
-# Timing a network delays the run by ten seconds or more. The estimate lists any further networks as unknown.
+# Timing a network delays the run by ten seconds or more. If more networks lack times, the estimate lists them.
 _MOST_TIMED = 3
 
 Wildcards = Mapping[str, str]
@@ -68,7 +68,7 @@ class Duration:
         is_new = any(not self.plan.is_stored(f"evaluations/*/{network}") for network in self._other_times)
         if self.plan.config["device"] != "cpu" or not (is_long or (has_stored_run and is_new)):
             return None
-        for network in list(self._other_times)[:_MOST_TIMED]:
+        for network in self._other_times if len(self._other_times) <= _MOST_TIMED else ():
             weights, entry = next(iter(self.plan.config["networks"][network]["weights"].items()))
             self._other_times[network] = self._timer(self.plan.built(network, weights) | {"weights": entry})
 

@@ -51,3 +51,19 @@ def test_a_network_of_the_user_is_timed_or_named(tmp_path):
     (tmp_path / "broken.py").write_text("def build(max_disparity=4):\n    raise ValueError\n")
     assert said(f"{tmp_path}/broken.py:build").endswith("plus an unknown time for mine")
     assert said("examples.foreign_network:build").endswith("depending on the CPU")
+
+
+def test_the_template_needs_no_timing_and_many_untimed_networks_are_named(tmp_path):
+    def said(config):
+        timings = []
+        plan = planned(config)
+        jobs = [("train_sup", sup) for sup in plan.all_sups if sup["source"] in plan.networks]
+        sentence = Duration(PlannedStudies(plan), lambda **_: tmp_path, timings.append).sentence(jobs, 1)
+        assert not timings
+        return sentence
+
+    config = merged(["examples/compare.yaml"])
+    assert said(config).endswith("depending on the CPU")
+    config = merged(["examples/compare.yaml"])
+    config["networks"] |= {name: {"architecture": "psmnet", "weights": "demo"} for name in "abcd"}
+    assert said(config).endswith("plus an unknown time for a, b, c, d")
