@@ -32,6 +32,14 @@ MINIATURE = {
     "scenes": "featured",
 }
 
+DETACHED = """
+
+def detached():
+    module, options = build()
+    module.forward = torch.no_grad()(module.forward)
+    return module, options
+"""
+
 
 def write_template(folder, *edits):
     """Run ``supcore init compare`` next to a user's network, and replace some text in the template."""
@@ -74,16 +82,42 @@ def test_it_makes_the_table_from_the_authors_files_and_completes_it_after_a_fail
     networks = [*AUTHORS_FILES, "ours"]
     sources = ["none", "noise", "horizontal_stripes", *networks]
     assert sorted(zip(rows["source"], rows["target"], strict=True)) == sorted(
-        (source, target) for source in sources for target in networks
+        [(source, target) for source in sources for target in networks]
+        + [(f"{network}_stripes", network) for network in networks]
     )
     assert set(rows["n_images"]) == {2}
     history = pd.read_csv(tmp_path / "results/sups/ours/own/tile16_eps0.02/seed0/history.csv")
-    assert history["step"].tolist() == [1, 2]
+    assert history[["step", "round", "start"]].to_numpy().tolist() == [[1, 1, 1], [2, 1, 1]]
     for name in ("tables/transfer.tex", "tables/transfer.md", "index.html", "leaderboard.html"):
         text = re.sub(r'src="data:[^"]*"', "", (tmp_path / "results" / name).read_text())
         assert "ours" in text
         assert not re.search(r"\bbuild\b", text)
     assert (tmp_path / "results/figures/transfer_heatmap_ground_truth.pdf").is_file()
+
+
+def test_a_network_without_gradients_keeps_its_column_and_its_stripes_but_fails_the_run(tmp_path):
+    write_template(tmp_path)
+    (tmp_path / "mine.py").write_text(MODULE + DETACHED)
+    config = read_yaml(tmp_path / "compare.yaml")
+    splits = {"train": ":2", "validation": "2:3", "test": "3:"}
+    config["datasets"] = {"kitti2015": {"layout": "pairs", "root": "resources/streets", "splits": splits}}
+    config["image_size"] = [64, 128]
+    config["networks"] = {
+        "frozen": {"architecture": "mine.py:detached", "weights": "mine.pth"},
+        "ours": {"architecture": "mine.py:build", "weights": "mine.pth"},
+    }
+    config["sups"] |= {"steps": 2, "sizes": ["tile16"]}
+    config["sups"]["sources"]["again"] = {"network": "frozen"}
+    (tmp_path / "compare.yaml").write_text(yaml.safe_dump(config))
+
+    arguments = ["run", "results/tables/transfer.csv", "--cores", "1", "--configfile", "compare.yaml"]
+    done = forked_snakemake(tmp_path, arguments, main=supcore)
+    assert done.returncode != 0
+    assert re.search(r"config key networks\.frozen: .* set target_only: true", done.stdout.strip().splitlines()[-1])
+    rows = pd.read_csv(tmp_path / "results/tables/transfer.csv")
+    sources = rows.groupby("target")["source"].apply(set)
+    assert sources["frozen"] == {"none", "noise", "horizontal_stripes", "ours", "frozen_stripes"}
+    assert sources["ours"] == {"none", "noise", "horizontal_stripes", "ours", "ours_stripes"}
 
 
 @pytest.mark.parametrize(
@@ -92,16 +126,17 @@ def test_it_makes_the_table_from_the_authors_files_and_completes_it_after_a_fail
         ("# raft_stereo:", "raft_stereo:", 4),
         ("  aanet: {weights: kitti15}\n", "", 2),
         ("epsilons: [0.02]", "epsilons: [0.02, 0.01, 0.005, 0.002]", 12),
-        ("seeds: [0]", "seeds: [0, 1, 2]", 9),
+        ("  seeds: [0]", "  seeds: [0, 1, 2]", 9),
         ("mode: as_published", "mode: corrected", 3),
         ("device: cpu", "device: cuda", 3),
+        ("# precision: auto", "precision: auto", 3),
         ("threads: 1", "threads: 4", 3),
     ],
 )
 def test_each_variant_in_its_comments_takes_one_line(tmp_path, old, new, sups):
     write_template(tmp_path, (old, new))
     plan = read_plan(read_yaml(tmp_path / "compare.yaml"))
-    assert len([sup for sup in plan.all_sups if sup["source"] != "horizontal_stripes"]) == sups
+    assert len([sup for sup in plan.all_sups if not sup["source"].endswith("_stripes")]) == sups
     assert {plan.source(network).selection for network in plan.networks} == {"best"}
     arguments = ["run", "-n", "--cores", "4", "--configfile", "compare.yaml", "--quiet", "host"]
     if "cuda" in new:

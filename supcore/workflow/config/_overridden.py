@@ -12,7 +12,7 @@ from supcore.files.package_files import SHIPPED, portable_path
 from supcore.files.yaml_files import read_yaml
 from supcore.workflow.config.removals import Keys
 from supcore.workflow.planning.plan import Plan
-from supcore.workflow.planning.sources import EACH_NETWORK, OWN_KEYS, STEP_SIZE_KEYS
+from supcore.workflow.planning.sources import EACH_NETWORK, GRADIENT_KEYS, OWN_KEYS, STEP_SIZE_KEYS
 
 # For keys of `sups`, those that replace them for some epsilons or networks.
 _MORE_SPECIFIC = {
@@ -99,8 +99,10 @@ def _overrides(plan: Plan) -> Iterator[tuple[Keys, list[Keys], str]]:
             if extent:
                 yield ("sups", key), [("sups", specific)], extent
 
-    sources = {name: entry for name, entry in sups["sources"].items() if "pattern" not in entry}
     for key in OWN_KEYS:
+        # Fixed patterns are not optimized, and a stripe search uses no settings for gradients.
+        unaffected = {"pattern", "stripes"} if key in GRADIENT_KEYS else {"pattern"}
+        sources = {name: entry for name, entry in sups["sources"].items() if unaffected.isdisjoint(entry)}
         if sources and all(entry.get(key, sups.get(key)) != sups.get(key) for entry in sources.values()):
             yield ("sups", key), [("sups", "sources", name, key) for name in sources], ""
 

@@ -266,10 +266,9 @@ def _prefer_seeds(sups: dict[str, Any], places: Places) -> list[str]:
 
 
 def _leave_out_snapshots(sups: dict[str, Any], places: Places) -> None:
-    """Ask for no snapshots of bundled sources that cannot have any."""
+    """Request no snapshots from bundled sources of published SUPs, which have none."""
     if "snapshots" not in places.own:
         return
     for name, source in sources_of(sups).items():
-        is_bundled = f"sources.{name}.stripes" in places.bundled or f"sources.{name}.released" in places.bundled
-        if is_bundled:
+        if f"sources.{name}.released" in places.bundled:
             source.setdefault("snapshots", [])

@@ -140,6 +140,9 @@ def source_settings(sups: Mapping[str, Any], own_keys: Mapping[str, Any]) -> dic
     if "seeds" in own_keys:
         settings.pop("epsilon_seeds", None)
 
+    if "stripes" in own_keys:  # a stripe search has no snapshots
+        settings.pop("snapshots", None)
+
     for key in OWN_KEYS:
         if key in own_keys:
             settings[key] = own_keys[key]

@@ -15,6 +15,23 @@ EVERY_SOURCE = {"sups": {"sources": {"each_network": {"steps": 8}}}}
         ([{"sups": {"epsilon_seeds": {0.02: [0, 1]}}}, {"sups": {"seeds": [2]}}], "at epsilon 0.02, because sups.eps"),
         ([{"sups": {"seeds": [2]}}, {"sups": {"epsilon_seeds": {0.02: [0, 1]}}}], None),
         ([{"sups": {"seeds": [2], "epsilon_seeds": {0.02: [0, 1]}}}], None),
+        ([{"sups": {"selection": "last"}}], "has no effect, because the optimizer multistart always keeps"),
+        ([{"sups": {"sources": {"each_network": {"alpha": 0.01}}}}], "sups.sources.each_network.alpha in "),
+        ([{"sups": {"selection": "last", "sources": {"aanet": {"step_rule": "spectral"}}}}], None),
+        (
+            [
+                {
+                    "sups": {
+                        "selection": "best",
+                        "checkpoint_every": 8,
+                        "batch": 2,
+                        "second_start": True,
+                        "snapshots": [8],
+                    }
+                }
+            ],
+            None,
+        ),
         ([EVERY_SOURCE, {"sups": {"steps": 4}}], "because sups.sources.each_network.steps in "),
         ([{"datasets": {"kitti2015": {"image_size": [256, 512]}}}, {"image_size": [256, 768]}], "kitti2015.image_size"),
         ([{"networks": {"aanet": {"options": {"align_corners": True}}}}], None),
