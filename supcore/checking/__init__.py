@@ -1,5 +1,5 @@
-"""Checks of what users give: they raise an error with the remedy, or report a doubt that the user can overrule.
+"""Validate user input. Checks raise an error with a remedy, or report an implausibility that the user can override.
 
-Read ``doubts`` first. ``options`` and ``schema_violations`` check settings, ``inputs`` checks tensors, and
-``correspondence`` whether two views and a disparity map fit each other.
+Start with ``doubts``, which reports failed plausibility checks. ``options`` and ``schema_violations`` validate
+settings, ``inputs`` validates tensors, and ``correspondence`` tests whether two views and a disparity map agree.
 """

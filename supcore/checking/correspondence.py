@@ -1,7 +1,7 @@
-"""What the two views of a pair say by themselves: whether a disparity map fits them, and how they lie to each other.
+"""Check from image content alone whether a disparity map fits a stereo pair, and how the two views are aligned.
 
-Ground truth and the output of a matcher are both checked by this, since both may come in other units or with another
-sign. Images are H×W×3 uint8 RGB.
+These checks apply to both ground truth and network predictions, since either may have the wrong unit or sign. Images
+are H×W×3 uint8 RGB.
 """
 
 from dataclasses import dataclass
@@ -15,29 +15,30 @@ from numpy.typing import NDArray
 Image = NDArray[np.uint8]
 Map = NDArray[np.float32]
 
-WIDEST = 640  # px; wider images are shrunk first
-_FEWEST_PIXELS = 200  # with a disparity, to say anything about a map
-_FEWEST_POINTS = 15  # matched, to say anything about two views
+WIDEST = 640  # px; wider images are downscaled first
+_FEWEST_PIXELS = 200  # minimum number of pixels with a known disparity for judging a map
+_FEWEST_POINTS = 15  # minimum number of matched keypoints for judging the alignment of two views
 _FIT = 0.8  # a map fits if its mismatch is below this
-# Another reading of a map is the right one if the mismatch with it is this small, and this share of the map's own.
+# An alternative interpretation of a map (rescaled, depth, or right view) is accepted if its mismatch is below both
+# _CLEAR_FIT and _CLEARLY_BETTER times the mismatch of the unchanged map.
 _CLEAR_FIT = 0.6
 _CLEARLY_BETTER = 0.85
-_BIAS = 1.2  # up to this factor, either way, a map is biased; beyond it, the map has another unit
-# The factors that people use: maps of smaller images, fixed point, and metric prefixes.
+_BIAS = 1.2  # a scale error up to this ratio is treated as bias; a larger one indicates a wrong unit
+# Common scale factors, which result from downscaled images, fixed-point formats and metric prefixes.
 _ROUND_FACTORS = (*range(1, 11), 16, 32, 64, 100, 128, 256, 1000, 10_000, 100_000, 1_000_000)
 
 
 # ---- a disparity map -------------------------------------------------------------------------------------------------
 @dataclass(frozen=True)
 class Fit:
-    """How well a disparity map takes the left view to the right one, and which other reading of it does so better.
+    """How well a disparity map aligns the left view with the right view, and which interpretation fits better.
 
     Attributes:
-        mismatch: the difference of the two views at matched pixels, over that at pixels a little beside the match. It
-            is 0.1 to 0.4 for true disparities of a photograph, and 1 for unrelated ones.
-        better_factor: a number, perhaps negative, by which the map must be multiplied to fit.
-        depth_product: the number that, divided by the map, gives disparities that fit. The map is then a depth.
-        is_of_right_view: whether the map fits if it belongs to the right view.
+        mismatch: the difference between the views at matched pixels, divided by the difference at pixels 5 px from the
+            match. It is 0.1 to 0.4 for the true disparities of real images, and 1 for unrelated disparities.
+        better_factor: the factor, possibly negative, by which the map must be multiplied to fit; otherwise None.
+        depth_product: if the map is a depth map, the constant c for which c / map fits as disparity; otherwise None.
+        is_of_right_view: whether the map fits when it is interpreted as the right view's disparity.
     """
 
     mismatch: float
@@ -47,18 +48,18 @@ class Fit:
 
     @property
     def fits(self) -> bool:
-        """Whether the map fits as it is."""
+        """Whether the map fits the images without rescaling or reinterpretation."""
         is_misread = self.better_factor or self.depth_product or self.is_of_right_view
         return self.mismatch < _FIT and not is_misread
 
 
 def fit_of(left: Image, right: Image, disparity: Map) -> Fit | None:
-    """How well H×W disparities fit a pair; None if the pair cannot tell, since too few are known or it shows nothing.
+    """Measure how well an H×W disparity map fits a pair; None if too few pixels are known or the pair lacks texture.
 
     Args:
         left: the left view.
         right: the right view.
-        disparity: in pixels, if it is right; 0 and what is not finite is unknown.
+        disparity: the map to check, nominally in pixels. Zero and non-finite values mean unknown.
     """
     left_texture, right_texture = (_texture(_gray(view)) for view in (left, right))
     height, width = left_texture.shape
@@ -68,14 +69,14 @@ def fit_of(left: Image, right: Image, disparity: Map) -> Fit | None:
     if len(rows) < _FEWEST_PIXELS or np.abs(left_texture[rows, columns]).mean() < 0.02:
         return None
 
-    # Some thousand pixels tell as much as all.
+    # A sample of a few thousand pixels is as informative as the whole map.
     chosen = np.random.default_rng(0).permutation(len(rows))[:4000]
     pixels = _Pixels(left_texture, right_texture, rows[chosen], columns[chosen])
     values = disparity[pixels.rows, pixels.columns].astype(np.float64)
     as_it_is = pixels.mismatch(shrinking * values)
     bound = min(_CLEAR_FIT, _CLEARLY_BETTER * as_it_is)
 
-    # The other readings, of which the best one counts if it is below the bound.
+    # Try alternative interpretations of the map. The best one is accepted if its mismatch is below `bound`.
     readings = [(bound, Fit(as_it_is, None))]
     from_the_right = _Pixels(right_texture, left_texture, pixels.rows, pixels.columns)
     readings.append((from_the_right.mismatch(-shrinking * values), Fit(as_it_is, None, is_of_right_view=True)))
@@ -83,7 +84,7 @@ def fit_of(left: Image, right: Image, disparity: Map) -> Fit | None:
     if not 1 / _BIAS <= factor <= _BIAS:
         readings.append((mismatch, Fit(as_it_is, factor)))
     product, depth_mismatch = pixels.best_factor(shrinking / values)
-    if product > 0 and depth_mismatch < _CLEARLY_BETTER * mismatch:  # a flat scene fits either way
+    if product > 0 and depth_mismatch < _CLEARLY_BETTER * mismatch:  # a flat scene fits as both depth and disparity
         readings.append((depth_mismatch, Fit(as_it_is, None, depth_product=product)))
     mismatch, fit = min(readings, key=lambda reading: reading[0])
     return fit if fit.fits or mismatch < bound or shows_something(left) else None
@@ -91,7 +92,7 @@ def fit_of(left: Image, right: Image, disparity: Map) -> Fit | None:
 
 @dataclass(frozen=True)
 class _Pixels:
-    """N pixels of one view, with the textures of this view and of the other one."""
+    """A sample of N pixels in one view, together with the texture images of both views."""
 
     texture: Map
     other_texture: Map
@@ -99,16 +100,16 @@ class _Pixels:
     columns: NDArray[np.intp]
 
     def mismatch(self, disparities: NDArray[np.float64]) -> float:
-        """The mismatch of N disparities in pixels, see :class:`Fit`."""
+        """Compute the mismatch, as defined in :class:`Fit`, of N disparities in pixels."""
         beside = self._differences(disparities + np.array([[-5], [5]]), disparities).mean()
         difference = self._differences(disparities[None], disparities)[0]
         return float(difference / beside) if 0 < beside < np.inf else 1.0
 
     def best_factor(self, values: NDArray[np.float64]) -> tuple[float, float]:
-        """The factor that makes the best disparities of N values, and their mismatch.
+        """Find the factor that best converts N values to disparities, and return it with the resulting mismatch.
 
-        Whatever the unit is, the median disparity is between 1 px and half of the width. So these medians are tried,
-        on a part of the pixels, and then finer ones around the best.
+        In any unit, the true median disparity lies between 1 px and half the image width. Candidate medians in this
+        range are tested on a subset of the pixels, and the search is then refined around the best candidate.
         """
         size = np.copysign(np.median(np.abs(values)), np.median(values))
         shape = values / size
@@ -119,16 +120,16 @@ class _Pixels:
         medians = np.maximum(coarse + np.linspace(-0.8, 0.8, 17), 0.8)
         tried = medians[:, None] * shape
         median = medians[self._differences(tried, tried).argmin()]
-        if median < 0.9:  # views that are nearly equal fit any map that is small enough
+        if median < 0.9:  # nearly identical views fit any map that is scaled close to zero
             return 1.0, 1.0
         return float(median / size), self.mismatch(median * shape)
 
     def _differences(self, tried: NDArray[np.float64], deciding: NDArray[np.float64]) -> NDArray[np.float64]:
-        """The mean difference of the textures for each of K×N disparities; infinite if most matches are outside.
+        """Return the mean texture difference for each of K maps; infinite if most matches lie outside the image.
 
         Args:
-            tried: the disparities.
-            deciding: N or K×N disparities; only pixels count that these match with one inside the other view.
+            tried: K×N disparities to evaluate.
+            deciding: N or K×N disparities. A pixel is included only if they map it inside the other view.
         """
         last = self.texture.shape[1] - 1
         inside = np.abs(self.columns - deciding - last / 2) <= last / 2
@@ -141,16 +142,16 @@ class _Pixels:
 
 
 def shows_something(image: Image) -> bool:
-    """Whether an image has more than a camera's noise, which differs from view to view."""
+    """Return whether an image has structure beyond sensor noise, which cannot be matched between views."""
     values = _gray(image).astype(np.float32)
     fine, middle, coarse = (cv2.GaussianBlur(values, (0, 0), sigma) for sigma in (1, 2, 8))
     shapes = float((middle - coarse).std())
-    # In white noise, the shapes have 0.15 of the contrast of the grain, and in photographs more than 1.
+    # The ratio of coarse contrast (`shapes`) to pixel-level contrast is 0.15 in white noise and above 1 in real images.
     return shapes > max(1.0, 0.5 * float((values - fine).std()))
 
 
 def _gray(image: Image) -> Image:
-    """An image as H×W gray levels, at most :data:`WIDEST` wide."""
+    """Convert an image to grayscale, and downscale it to a width of at most :data:`WIDEST`."""
     gray = cv2.cvtColor(np.ascontiguousarray(image), cv2.COLOR_RGB2GRAY)
     height, width = gray.shape
     if width > WIDEST:
@@ -159,7 +160,7 @@ def _gray(image: Image) -> Image:
 
 
 def _texture(gray: Image) -> Map:
-    """What differs from the surroundings, in units of their contrast, so that the exposure of a view does not count."""
+    """Band-pass filter an image and normalize it by local contrast, so that differences in exposure have no effect."""
     values = gray.astype(np.float32)
     detail = cv2.GaussianBlur(values, (0, 0), 0.8) - cv2.GaussianBlur(values, (0, 0), 4)
     contrast = cv2.GaussianBlur(np.abs(detail), (0, 0), 4)
@@ -167,7 +168,7 @@ def _texture(gray: Image) -> Map:
 
 
 def factor_text(factor: float) -> str:
-    """A factor of :class:`Fit` in words.
+    """Describe a scale factor of :class:`Fit` in words, for a message.
 
     Examples:
         >>> factor_text(1 / 16.1), factor_text(-1), factor_text(-256), factor_text(41.73)
@@ -183,7 +184,7 @@ def factor_text(factor: float) -> str:
 
 
 def number_text(number: float) -> str:
-    """A measured positive number: the round one that it is close to, or two digits of it."""
+    """Format a measured positive number as a nearby common scale factor, or else with two significant digits."""
     nearest = min(_ROUND_FACTORS, key=lambda round_number: abs(np.log(number / round_number)))
     if abs(number / nearest - 1) < 0.04:
         return str(nearest)
@@ -193,12 +194,12 @@ def number_text(number: float) -> str:
 # ---- two views -------------------------------------------------------------------------------------------------------
 @dataclass(frozen=True)
 class Matches:
-    """Points that SIFT finds in both of two images.
+    """SIFT keypoints that were matched between two images.
 
     Attributes:
-        across: for each, its column in the first image minus that in the second, in pixels: the disparity.
-        down: the same for rows. Both are in pixels of images that are at most :data:`WIDEST` wide.
-        candidates: the number of points in the image that has fewer.
+        across: for each match, the column in the first image minus the column in the second: the disparity.
+        down: the same difference for rows. Both are in pixels of images that are at most :data:`WIDEST` wide.
+        candidates: the smaller of the two images' keypoint counts.
     """
 
     across: Map
@@ -207,29 +208,29 @@ class Matches:
 
     @property
     def are_enough(self) -> bool:
-        """Whether there are enough to tell how the views lie."""
+        """Whether there are enough matches to judge the alignment of the views."""
         return len(self.across) >= _FEWEST_POINTS
 
     @property
     def are_swapped(self) -> bool:
-        """Whether most points are farther right in the second image."""
+        """Whether the views appear to be swapped: most keypoints lie farther right in the second image."""
         return self.are_enough and float(np.mean(self.across < -1)) > 0.6
 
     @property
     def vertical_offset(self) -> float:
-        """The median difference between the rows of a point, in pixels; 0 if there are too few points."""
+        """The median absolute row difference of the matches, in pixels; 0 if there are too few matches."""
         return float(np.median(np.abs(self.down))) if self.are_enough else 0.0
 
 
 @lru_cache(maxsize=64)
 def _distinct_points(gray: bytes, shape: tuple[int, ...]) -> tuple[Any, Any]:
-    """The points of an H×W uint8 image, and their descriptors. Several checks look at the same few images."""
+    """Detect SIFT keypoints and descriptors in an H×W uint8 image. Cached, since several checks use the same images."""
     sift = cv2.SIFT.create(nfeatures=600, contrastThreshold=0.02)
     return sift.detectAndCompute(np.frombuffer(gray, np.uint8).reshape(shape), None)
 
 
 def matched_points(first: Image, second: Image) -> Matches:
-    """The distinct points of two images that are clearly the same, and not far apart in height."""
+    """Match SIFT keypoints between two images, keeping unambiguous matches with a small vertical offset."""
     grays = [_gray(first), _gray(second)]
     (first_points, first_descriptors), (second_points, second_descriptors) = (
         _distinct_points(gray.tobytes(), gray.shape) for gray in grays

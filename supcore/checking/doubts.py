@@ -1,6 +1,6 @@
-"""What checks only infer, such as a wrong unit: say it, record it, and stop unless the user knows better.
+"""Report failed plausibility checks, such as a suspected wrong unit. Severe failures raise unless overridden.
 
-What is certain, such as a missing file or NaN in a result, is a :class:`~supcore.errors.SupError` instead.
+A definite problem, such as a missing file or NaN in a result, raises a :class:`~supcore.errors.SupError` instead.
 """
 
 import logging
@@ -22,17 +22,18 @@ OVERRULING = (
 
 
 class DoubtError(SupError):
-    """A check has strong evidence that a result would be wrong. :func:`noting_doubts` overrules it."""
+    """A plausibility check found strong evidence that a result would be wrong. Override with :func:`noting_doubts`."""
 
 
 @dataclass(frozen=True)
 class Doubt:
-    """A finding of a check.
+    """A failed plausibility check.
 
     Attributes:
         text: one line with what was measured, the likely cause and the remedy.
-        is_strong: whether the evidence is strong enough to stop by default.
-        topic: of a finding that many files share. A block warns only of the first doubt with this topic.
+        is_strong: whether the evidence is strong enough to raise an error by default.
+        topic: groups a finding that many files share. Within :func:`noting_doubts`, only the first failed check of each
+            topic causes a warning.
     """
 
     text: str
@@ -46,7 +47,7 @@ def _log(text: str) -> None:
 
 @dataclass(frozen=True)
 class _Block:
-    """A block of :func:`noting_doubts`."""
+    """The state of one :func:`noting_doubts` context."""
 
     despite_doubts: bool = False
     warn: Callable[[str], object] = _log
@@ -58,10 +59,10 @@ _BLOCK: ContextVar[_Block | None] = ContextVar("doubts", default=None)
 
 
 def report(*doubts: Doubt) -> None:
-    """Warn of each doubt, once in a block of :func:`noting_doubts`.
+    """Report failed plausibility checks. Within :func:`noting_doubts`, each warning is issued only once.
 
     Raises:
-        DoubtError: some are strong, and not overruled. The others have been said before.
+        DoubtError: a failure is severe (``is_strong``) and not overridden. Warnings for the others are issued first.
     """
     block = _BLOCK.get() or _Block()
     stopping = []
@@ -79,11 +80,11 @@ def report(*doubts: Doubt) -> None:
 
 @contextmanager
 def noting_doubts(despite_doubts: bool = False, warn: Callable[[str], object] | None = None) -> Iterator[list[str]]:
-    """Yield the list of the doubts that the block has warned of, to store with its result.
+    """Collect the warnings of plausibility checks that fail within the block, and yield the list of their messages.
 
     Args:
-        despite_doubts: turn every doubt of the block into a warning. Inner blocks inherit this.
-        warn: is called with each doubt. By default, it goes to the block around this one, or else to the log.
+        despite_doubts: only warn about severe failures instead of raising an error. Nested blocks inherit this setting.
+        warn: called with each message. By default, messages are passed to the enclosing block, or else logged.
 
     Examples:
         >>> with noting_doubts(despite_doubts=True, warn=print) as doubts:
@@ -108,10 +109,10 @@ def noting_doubts(despite_doubts: bool = False, warn: Callable[[str], object] | 
 
 
 def are_doubts_overruled() -> bool:
-    """Whether strong doubts only warn here. A new process must be told, since it starts outside of all blocks."""
+    """Return whether severe plausibility failures currently only warn. A new process does not inherit this setting."""
     return (_BLOCK.get() or _Block()).despite_doubts
 
 
 def noted_doubts() -> list[str]:
-    """The doubts that the innermost block of :func:`noting_doubts` has warned of so far."""
+    """Return the warnings that the innermost :func:`noting_doubts` block has collected so far."""
     return list((_BLOCK.get() or _Block()).texts)

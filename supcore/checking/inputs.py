@@ -8,14 +8,14 @@ from torch import Tensor
 from supcore.errors import SupError
 from supcore.running.device import is_exporting
 
-# The colors of ImageNet, by which most networks normalize their images.
+# The per-channel mean of ImageNet, which most networks use to normalize their images.
 IMAGENET_MEAN = (0.485, 0.456, 0.406)
 
-# Every value may be this far outside [0, 1], as after interpolation.
+# Any pixel may lie this far outside [0, 1], for example after interpolation.
 TOLERANCE = 0.1
-# Some values may be farther outside, as after noise, but not by more than this.
+# Some pixels may lie farther outside [0, 1], for example after adding noise, but at most this far.
 _FARTHEST = 2.0
-# The largest share of such values. 8-bit and normalized images have more.
+# The largest allowed fraction of pixels beyond TOLERANCE. Images in [0, 255] and normalized images exceed it.
 _MOST_OUTSIDE = 0.25
 
 
@@ -26,7 +26,7 @@ class InputError(SupError, ValueError):
 class PairCheck:
     """Checks that stereo pairs are floating-point N×3×H×W in [0, 1], with both views of one size.
 
-    On a GPU, where reading values waits for all earlier work, only the first call checks the range.
+    On a GPU, only the first call checks the range, because reading values forces a synchronization.
     """
 
     def __init__(self) -> None:
@@ -62,12 +62,12 @@ class PairCheck:
 
 
 def _may_be_in_unit_range(image: Tensor, lowest: float, highest: float) -> bool:
-    """Whether an image has the range [0, 1], perhaps with noise; never with NaN.
+    """Return whether an image plausibly has the range [0, 1], allowing for noise. An image with NaN does not.
 
     Args:
         image: an image of any shape.
-        lowest: its smallest value; NaN if it has any.
-        highest: its largest value.
+        lowest: the image's smallest value; NaN if the image contains NaN.
+        highest: the image's largest value.
     """
     if lowest >= -TOLERANCE and highest <= 1 + TOLERANCE:
         return True
@@ -78,10 +78,10 @@ def _may_be_in_unit_range(image: Tensor, lowest: float, highest: float) -> bool:
 
 
 def check_tensor(name: str, image: Any) -> None:
-    """Check that something is a floating-point tensor.
+    """Check that ``image`` is a floating-point tensor.
 
     Raises:
-        InputError: it is not; the message says how to convert it.
+        InputError: the value has another type. The message explains how to convert it.
     """
     if not isinstance(image, Tensor):
         shape = getattr(image, "shape", getattr(image, "size", None))
@@ -96,10 +96,10 @@ def check_tensor(name: str, image: Any) -> None:
 
 
 def check_maps(**maps: Tensor | None) -> None:
-    """Check that disparity maps are floating-point N×1×H×W of one size; one called ``mask`` must be boolean.
+    """Check that disparity maps are floating-point N×1×H×W tensors of one size. ``mask`` must be boolean instead.
 
     Raises:
-        InputError: they are not.
+        InputError: a map has the wrong type or shape.
     """
     given = {name: values for name, values in maps.items() if values is not None}
     for name, values in given.items():

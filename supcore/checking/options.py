@@ -1,4 +1,4 @@
-"""Check the names and types of options; messages say what to write."""
+"""Validate the names and types of options, with error messages that state the expected values."""
 
 import types
 from collections.abc import Hashable, Iterable, Mapping, Sequence
@@ -14,7 +14,7 @@ def check_options(owner: str, known: Mapping[str, Any], options: Mapping[str, An
     """Check options by name and type.
 
     Args:
-        owner: begins the message, e.g. ``network psmnet``.
+        owner: the prefix of error messages, such as ``network psmnet``.
         known: type annotation of every option.
         options: values by name; a list may replace a tuple.
 
@@ -35,9 +35,9 @@ def check_options(owner: str, known: Mapping[str, Any], options: Mapping[str, An
 
 
 def _fits(value: Any, annotation: Any) -> bool:
-    """Whether a value fits an annotation that :func:`_words` knows.
+    """Return whether a value matches a type annotation that :func:`_words` supports.
 
-    A validator of JSON cannot tell: in Python, options may be members of an Enum, numbers of NumPy, or any text.
+    A JSON schema validator is not sufficient: in Python, options may be Enum members, NumPy numbers, or any string.
     """
     kind = get_origin(annotation)
     parts = get_args(annotation)
@@ -52,14 +52,14 @@ def _fits(value: Any, annotation: Any) -> bool:
             return len(value) == len(parts) and all(map(_fits, value, parts))
         return all(_fits(item, parts[0]) for item in value)
 
-    # To Python, true and false are whole numbers, and a whole number is no float.
+    # In Python, bool is a subclass of int but int is not a float. Reject booleans, and accept integers as floats.
     if annotation in (int, float):
         return isinstance(value, Integral if annotation is int else Real) and not isinstance(value, bool)
     return isinstance(value, annotation)
 
 
 def _words(annotation: Any) -> str | None:
-    """What fits an annotation, in words. None for annotations that are not checked: their owner says what it takes."""
+    """Describe a type annotation in words. Return None for unsupported annotations, which are not checked here."""
     kind = get_origin(annotation)
     parts = get_args(annotation)
     if kind is Literal:
@@ -80,16 +80,16 @@ def _words(annotation: Any) -> str | None:
 
 
 def check_names(key: str, what: str, names: Iterable[str], known: Sequence[str]) -> None:
-    """Check that the names in a key of the configuration exist.
+    """Check that all names that a configuration key refers to exist.
 
     Args:
-        key: of the configuration.
-        what: the names are of, such as ``network``.
-        names: to check.
-        known: those that exist.
+        key: the configuration key, for the message.
+        what: the kind of object that the names refer to, such as ``network``.
+        names: the names to check.
+        known: the valid names.
 
     Raises:
-        SupError: one does not; the message lists those that do.
+        SupError: a name is unknown. The message lists the valid names.
     """
     for name in names:
         if name not in known:

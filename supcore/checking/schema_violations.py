@@ -1,6 +1,6 @@
-"""Check the content of a YAML file by a JSON schema, and say in plain words what is wrong.
+"""Validate the content of a YAML file against a JSON schema, and explain violations in plain words.
 
-Messages of the package jsonschema show the schema, which users do not know.
+The messages of the package jsonschema quote the schema, which users are not familiar with.
 """
 
 import re
@@ -15,12 +15,12 @@ from supcore.errors import known_names, sanitized, without_password
 
 _TYPES = {"array": "a list", "object": "keys with values", "integer": "a whole number", "number": "a number"}
 _TYPES |= {"boolean": "true or false", "string": "text", "null": "null"}
-_NO_TEXT = (int, float, date)  # what YAML makes of unquoted text; of yes and no, too
-_SHOWN = 150  # characters of the beginning and the end of a long message
+_NO_TEXT = (int, float, date)  # types that YAML may parse unquoted text as; int includes booleans such as yes
+_SHOWN = 150  # a long message is shortened to this many characters from each end
 
 
 def _matches(validator: Any, pattern: str, instance: Any, _: Any) -> Iterator[Any]:
-    """The keyword ``pattern``, in which ``$`` is the end of the text; in Python a newline may follow it."""
+    """Implement the schema keyword ``pattern`` so that ``$`` does not match before a trailing newline."""
     strict_pattern = re.sub(r"\$$", r"\\Z", pattern)
     if validator.is_type(instance, "string") and not re.search(strict_pattern, instance):
         yield ValidationError(f"{instance!r} does not match {pattern!r}")
@@ -30,13 +30,13 @@ SchemaValidator = validators.extend(Draft202012Validator, {"pattern": _matches})
 
 
 def first_violation(validator: Any, content: Any) -> tuple[str, str] | None:
-    """The key of the clearest error, such as ``sups.epsilons[0]``, and what is wrong; None if nothing is.
+    """Return the key of the most relevant violation, such as ``sups.epsilons[0]``, and an explanation; None if valid.
 
     The key is empty if the error is in the file as a whole.
 
     Args:
         validator: a :data:`SchemaValidator`.
-        content: of the file.
+        content: the parsed content of the file.
     """
     error = best_match(validator.iter_errors(content))
     if error is None:
@@ -48,11 +48,11 @@ def first_violation(validator: Any, content: Any) -> tuple[str, str] | None:
 
 
 def _explanation(error: ValidationError, definitions: dict[str, Any]) -> str:
-    """What is wrong and what to do.
+    """Explain a schema violation and how to fix it.
 
     Args:
-        error: of the validator.
-        definitions: the parts that several keys of the schema share.
+        error: the error that the validator reported.
+        definitions: the schema's ``$defs``, which several keys share.
     """
     keyword = error.validator
     rule = error.validator_value
@@ -87,7 +87,7 @@ def _explanation(error: ValidationError, definitions: dict[str, Any]) -> str:
 
 
 def _wrong_type(error: ValidationError) -> str:
-    """What is wrong with a value of another type, often because of how YAML reads numbers and dates."""
+    """Explain a type violation, which is often caused by how YAML parses numbers and dates."""
     value = error.instance
     types = error.validator_value if isinstance(error.validator_value, list) else [error.validator_value]
     if re.fullmatch(r"[-+]?\d+e[-+]?\d+", str(value)):
