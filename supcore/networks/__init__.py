@@ -1,9 +1,10 @@
-"""Stereo networks: N×3×H×W pairs in [0, 1] in, disparity in pixels out.
+"""Stereo networks, which map pairs of N×3×H×W images in [0, 1] to disparity in pixels.
 
-``base`` has the class of all of them, ``options`` their options, and ``registry`` their names. They come from
-``architectures/`` (the library's), ``packaged/``, ``external`` (a program), ``own/`` (a user's code) and ``exported/``
-(ONNX files); the last two go through ``probe/``. ``loading/`` builds any of them with its weights, and
-``acceleration/`` makes it faster. ``layers/`` and ``fast/`` have what architectures share.
+``base`` defines the base class, ``options`` the option classes, and ``registry`` the network names. Implementations are
+in ``architectures/`` (built in), ``packaged/`` (other packages), ``external`` (external programs), ``own/`` (a user's
+code) and ``exported/`` (ONNX files). For the last two, ``probe/`` auto-detects the input and output conventions.
+``loading/`` builds a network and loads its weights, and ``acceleration/`` speeds it up. ``layers/`` and ``fast/``
+contain components that the architectures share.
 """
 
 from typing import TYPE_CHECKING

@@ -1,12 +1,12 @@
-"""Values that a matcher writes where it has found no match."""
+"""Detect the marker value that a stereo method writes for pixels without a match."""
 
 from torch import Tensor
 
-_SMALLEST_MARKER = 255  # of the positive ones, such as 255 and 65535
+_SMALLEST_MARKER = 255  # lower bound for positive "no match" markers, such as 255 and 65535
 
 
 def find_marker(disparity: Tensor) -> float | None:
-    """The number that stands for "no match" in some maps: one that many pixels have, far from all others.
+    """Return the "no match" marker of disparity maps: a repeated value far from all others. None if there is none.
 
     Examples:
         >>> import torch
@@ -16,7 +16,7 @@ def find_marker(disparity: Tensor) -> float | None:
     lowest, highest = disparity.aminmax()
     if lowest == highest:
         return None
-    # A dense map may dip a little below zero. Markers are -1 or less, or many.
+    # A dense map may dip slightly below zero, so a negative marker must be at most -1 or cover over 1 % of the pixels.
     is_clear = lowest <= -1 or (disparity == lowest).float().mean() > 0.01
     if lowest < 0 and is_clear and (disparity == lowest).sum() > 1 and disparity[disparity > lowest].min() >= 0:
         return float(lowest)

@@ -1,4 +1,4 @@
-"""The gradients of images through code that is not ours."""
+"""Compute gradients with respect to images through third-party code."""
 
 from collections.abc import Sequence
 from typing import Any
@@ -8,14 +8,15 @@ from torch import Tensor, nn
 
 
 def image_gradients(loss: Tensor, images: Sequence[Tensor], network: nn.Module) -> list[Tensor | None]:
-    """``torch.autograd.grad`` with ``allow_unused``, also through blocks under PyTorch's reentrant ``checkpoint``.
+    """Compute the gradients of ``loss`` with respect to ``images``; None for an image that the loss does not use.
 
-    Those take part only in a backward pass to all leaves. The network's weights keep the gradients that they had.
+    Unlike ``torch.autograd.grad``, this function supports PyTorch's reentrant ``checkpoint``, which requires a backward
+    pass to all leaf tensors. The ``grad`` attributes of the network's parameters are preserved.
 
     Args:
         loss: a scalar.
-        images: leaves of its graph.
-        network: which has computed it.
+        images: leaf tensors of the loss's autograd graph.
+        network: the network that computed the loss.
     """
     is_reentrant = any(node.name() == "CheckpointFunctionBackward" for node in operations(loss))
     leaves = [*images, *network.parameters()] if is_reentrant else list(images)
@@ -31,7 +32,7 @@ def image_gradients(loss: Tensor, images: Sequence[Tensor], network: nn.Module) 
 
 
 def operations(output: Tensor) -> set[Any]:
-    """The nodes of the graph that a tensor was computed by; none if it has no gradient."""
+    """Return all nodes of a tensor's autograd graph; an empty set if the tensor has no ``grad_fn``."""
     nodes = set()
     pending: list[Any] = [output.grad_fn]
     while pending:

@@ -21,7 +21,7 @@ from supcore.networks.foreign import Foreign
 from supcore.ops.convolution_kernels import faster_precision
 from supcore.running.device import at_least_float32
 
-# The defaults of the attributes that `stated` reads as whole numbers. All others are a height and a width.
+# Defaults of the integer and boolean attributes that `stated` reads. Any other attribute is a (height, width) pair.
 _NUMBERS = {"smallest_image_side": 1, "padding_remainder": 0, "is_quantized": False}
 IMAGENET_STD = (0.229, 0.224, 0.225)
 Precision = Literal["float32", "bfloat16", "auto"]
@@ -33,62 +33,62 @@ class StereoOutput:
     """The disparity maps of one forward pass.
 
     Attributes:
-        disparity: the finest map, N×1×H×W, in pixels of the input.
-        auxiliary: the other maps that the network's loss supervises, in the order of the authors' release.
+        disparity: the final disparity map, N×1×H×W, in pixels of the input images.
+        auxiliary: the other maps that the network's loss supervises, in the same order as in the authors' code.
     """
 
     disparity: Tensor
     auxiliary: tuple[Tensor, ...] = ()
 
 
-# Without this registration, torch.export refuses the class. The name must stay, because saved programs contain it.
+# torch.export requires this registration. Do not change the serialized name: saved programs contain it.
 with warnings.catch_warnings():
     warnings.simplefilter("ignore", FutureWarning)  # PyTorch 2.4 warns about its own function
     torch.export.register_dataclass(StereoOutput, serialized_type_name="supcore.StereoOutput")
 
 
-# Raise this number when layers get other attributes. If an earlier version has saved a whole network by
-# ``torch.save(network)``, the network then gets new layers when it is opened.
+# Increase this version number when the attributes of layers change. A network that was pickled by
+# ``torch.save(network)`` with another version number has its layers rebuilt when it is loaded.
 LAYERS = 1
 
 
 class StereoNetwork(nn.Module, ABC):
-    """A stereo network: N×3×H×W images in [0, 1] in, disparity in pixels out.
+    """Base class of stereo networks, which map pairs of N×3×H×W images in [0, 1] to disparity in pixels.
 
-    Subclasses implement :meth:`estimate` on normalized, padded images and :meth:`loss`.
+    Subclasses implement :meth:`estimate`, which receives normalized and padded images, and :meth:`loss`.
 
     Attributes:
         family: how the network finds matches; None if unknown. "volume": 3-D convolutions on a cost volume.
             "PatchMatch": a random search. "correlation": 2-D convolutions on correlations. "iterative": many small
-            corrections, each by the costs around the disparity. "matching": a comparison of learned descriptors.
-            "classical": a method without learning.
+            updates, each based on the costs near the current disparity. "matching": a comparison of learned
+            descriptors. "classical": a method without learning.
         year: year of publication.
-        license: license of its code, if that comes from another package.
-        image_mean: is subtracted from the three channels of images in [0, 1].
-        image_std: divides the result. For a network that takes [-1, 1], both are 0.5. For 0 … 255, they are 0 and
-            1/255.
-        padding_unit: the sides of normalized images are padded to a multiple of this.
-        padding_remainder: and then have this many pixels more: 1 with a unit of 8 for sides of 8n + 1.
+        license: license of the network's code, if the code comes from another package.
+        image_mean: per-channel mean that is subtracted from images in [0, 1].
+        image_std: per-channel divisor that is applied after subtracting the mean. For a network that expects [-1, 1],
+            both are 0.5. For 0 … 255, the mean is 0 and the divisor is 1/255.
+        padding_unit: the height and width of normalized images are padded to a multiple of this value.
+        padding_remainder: remainder of the padded sides modulo ``padding_unit``, such as 1 for sides of 8n + 1.
         padding_mode: pad with zeros, or repeat the border.
-        padding_side: pad at the top and the right, at the bottom and the right, or equally on all sides. If a number of
-            pixels is odd, the right and the bottom get one more.
-        smallest_image_side: images with a shorter side are refused.
-        fixed_image_size: the only (H, W) that the network takes, as an exported one may. Images are resized to it, and
-            disparities back to the size and the pixels of the images. None for any size.
-        pads_full_block: add a full ``padding_unit`` to a side that is already a multiple of it. The release does so for
-            some networks when it evaluates, attacks or fine-tunes them, but not when it trains them.
-        optional_weights: prefixes of checkpoint entries that are accepted though the network lacks them.
-        renamed_weights: prefixes of entries in released files, and the prefix that the network has instead of each;
-            None for entries that the network does not need.
+        padding_side: pad at the top and the right, at the bottom and the right, or equally on all sides. If centered
+            padding is odd, the extra pixel goes to the right or the bottom.
+        smallest_image_side: minimum height and width; smaller images raise an error.
+        fixed_image_size: the only (H, W) that the network accepts, as is common for exported networks. Images are
+            resized to this size, and disparity maps are resized and rescaled back. None allows any size.
+        pads_full_block: add a full ``padding_unit`` to a side that is already a multiple of it. The SUP paper's code
+            does this for some networks in evaluation, attacks and fine-tuning, but not in training.
+        optional_weights: prefixes of checkpoint entries that are accepted although the network does not define them.
+        renamed_weights: maps prefixes of entries in pretrained checkpoints to the network's own prefixes, or to None
+            for entries that the network does not need.
         encoder_stages: submodules that both views pass through, first to last, for the study ``features``.
         target_only: the network has no gradients; perturbations can only be evaluated on it.
-        is_accelerated: ``accelerate`` has prepared it for a CPU.
-        is_quantized: it rounds its activations to few bits, as many deployed networks do.
-        takes_generator: a forward pass draws random numbers and has the option ``generator`` for their source.
+        is_accelerated: whether ``accelerate`` has optimized the network for the CPU.
+        is_quantized: whether the network rounds its activations to a few bits, as many deployed networks do.
+        takes_generator: whether the forward pass draws random numbers and accepts a ``generator`` argument.
         options: the options dataclass of the network.
         architecture: the name given to :func:`~supcore.networks.build_network`; None for a direct call of the class.
-        precision: the precision of the convolutions; ``auto`` is the faster one on its device. Matching
-            positions, disparities and losses are always float32.
+        precision: the precision of the convolutions; ``auto`` selects the faster precision on the network's device.
+            Matching positions, disparities and losses are always float32.
     """
 
     family: ClassVar[Family | None] = None
@@ -113,8 +113,8 @@ class StereoNetwork(nn.Module, ABC):
     options: Any = None
     architecture: str | None = None
     precision: Precision = "float32"
-    _has_few_channels: ClassVar[bool] = False  # so that most layers are fastest with the channels first
-    _folded_entries: tuple[str, ...] = ()  # of the state dict, which `accelerate` has folded away
+    _has_few_channels: ClassVar[bool] = False  # with few channels, most layers are fastest in channels-first format
+    _folded_entries: tuple[str, ...] = ()  # state dict keys that `accelerate` removed by folding batch norms
     _mean: Tensor
     _std: Tensor
 
@@ -124,12 +124,12 @@ class StereoNetwork(nn.Module, ABC):
         self._foreign = Foreign()
         # These buffers are not saved, since the authors' checkpoints lack them.
         for name, values in (("_mean", self.image_mean), ("_std", self.image_std)):
-            # Images are cast to the type of the mean, which must not be that of whole numbers such as (0, 0, 0).
+            # Force a floating-point dtype even for a mean such as (0, 0, 0), because images are cast to this dtype.
             channels = torch.tensor(values, dtype=torch.get_default_dtype())
             self.register_buffer(name, channels.view(1, 3, 1, 1), persistent=False)
 
     def __getstate__(self) -> dict[str, Any]:
-        # As plain values, so that a user of ``torch.load(weights_only=True)`` need not allow one more class.
+        # Store `_foreign` as a dict, so that ``torch.load(weights_only=True)`` need not allowlist its class.
         return {**self.__dict__, "_foreign": vars(self._foreign), "_layers": LAYERS}
 
     @adapted_by("saved_networks.set_earlier_state")
@@ -137,7 +137,7 @@ class StereoNetwork(nn.Module, ABC):
         layers = state.pop("_layers", None)
         super().__setstate__(state | {"_foreign": Foreign(**state["_foreign"])})
         if layers != LAYERS:
-            # The network comes from a file of an earlier version, and only this method sees the number in it.
+            # The network was pickled by another supcore version. Only this method has access to the layer version.
             from supcore.earlier.saved_networks import renew_layers
 
             renew_layers(self)
@@ -158,11 +158,11 @@ class StereoNetwork(nn.Module, ABC):
 
     @abstractmethod
     def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
-        """Disparity maps for normalized and padded images, the finest first; only the finest one if ``finest_only``."""
+        """Return disparity maps for normalized, padded images, finest first; only the finest map if ``finest_only``."""
 
     @abstractmethod
     def loss(self, output: StereoOutput, target: Tensor) -> Tensor:
-        """The training loss on N×1×H×W targets in pixels, which many attacks use; targets <= 0 do not count.
+        """Compute the training loss, which many attacks also use, on N×1×H×W targets in pixels; ignore targets <= 0.
 
         A network without gradients raises a :class:`~supcore.errors.SupError`.
         """
@@ -172,9 +172,9 @@ class StereoNetwork(nn.Module, ABC):
 
         Args:
             left: N×3×H×W, RGB in [0, 1].
-            right: the same shape.
-            extra_block: False ignores :attr:`pads_full_block`: for training crops, whose padding would change the
-                statistics of batch norm.
+            right: the right images, in the same shape and range.
+            extra_block: False ignores :attr:`pads_full_block`. Use False for training crops, where the additional
+                padding would change the batch norm statistics.
             **options: network-specific, see :meth:`estimate`.
         """
         if self.training and self._folded_entries and any(weight.requires_grad for weight in self.parameters()):
@@ -184,28 +184,28 @@ class StereoNetwork(nn.Module, ABC):
 
     @torch.no_grad()
     def predict(self, left: Tensor, right: Tensor, **options: Any) -> Tensor:
-        """The finest disparity map, N×1×H×W in pixels, without gradient, whatever values it has."""
+        """Return the finest disparity map, N×1×H×W in pixels, without gradients. Its values are not validated."""
         return self._run(left, right, extra_block=True, finest_only=True, **options)[0]
 
     def random_options(self, generator: torch.Generator | None) -> dict[str, Any]:
-        """Options of a forward pass that draws from ``generator``; empty for a network without random numbers."""
+        """Return the forward-pass arguments that make the network use ``generator``; empty if it accepts none."""
         if generator is None or not self.takes_generator:
             return {}
         return {"generator": generator}
 
     def convert_released_weights(self, stored: Mapping[str, Tensor]) -> dict[str, Tensor]:
-        """The entries of a file of weights in the network's shapes, for a release where more than names differ."""
+        """Convert a pretrained state dict to the network's format. Override this if renaming keys is not enough."""
         return dict(stored)
 
     def _run(self, left: Tensor, right: Tensor, extra_block: bool, **options: Any) -> list[Tensor]:
-        """From images in [0, 1] to all disparity maps that :meth:`estimate` returns, in pixels of these images."""
+        """Run :meth:`estimate` on images in [0, 1], and return all disparity maps in pixels of the input images."""
         self._check_pair(left, right)
         self._foreign.complete_options(self)
         height, width = left.shape[-2:]
         self.__check_size(height, width)
 
-        # Convolutions refuse images in another precision than their weights. Those of NumPy are often in double.
-        if self._mean.is_floating_point():  # in a network that was saved whole, it may have whole numbers
+        # Convolutions require inputs in the dtype of their weights, but images from NumPy are often float64.
+        if self._mean.is_floating_point():  # the mean of a pickled network may have an integer dtype
             left = left.to(self._mean.dtype)
             right = right.to(self._mean.dtype)
 
@@ -213,23 +213,23 @@ class StereoNetwork(nn.Module, ABC):
         if fixed_size is None or tuple(fixed_size) == (height, width):
             return self.__run_padded(left, right, extra_block, **options)
 
-        # To the network's only size, and back. A disparity is a distance along a row, so it changes with the width.
+        # Resize to the network's fixed input size and back. Disparities are horizontal, so they scale with the width.
         left = _resized(left, fixed_size)
         right = _resized(right, fixed_size)
         maps = self.__run_padded(left, right, extra_block, **options)
         stretch = width / fixed_size[1]
         resized = [stretch * _resized(disparity, (height, width)) for disparity in maps]
 
-        # Interpolation would blend a marker for "no match" into its neighbors, where no check finds it.
+        # Bilinear interpolation would blend a "no match" marker into its neighbors and hide it from the output checks.
         marker = None if torch.is_grad_enabled() else find_marker(maps[0])
         if marker is not None:
             nearest = F.interpolate(maps[0], (height, width), mode="nearest-exact")
             resized[0] = torch.where(nearest == marker, marker, stretch * nearest)
         return resized
 
-    # Two underscores keep a method apart from those of subclasses, which may have had its name first.
+    # The double underscore prevents name collisions with methods of existing subclasses.
     def __check_size(self, height: int, width: int) -> None:
-        """Refuse images with a side below :attr:`smallest_image_side`."""
+        """Raise an error if the height or width is below :attr:`smallest_image_side`."""
         side = stated(self, "smallest_image_side")
         if min(height, width) < side:
             raise SupError(
@@ -238,21 +238,19 @@ class StereoNetwork(nn.Module, ABC):
             )
 
     def __run_padded(self, left: Tensor, right: Tensor, extra_block: bool, **options: Any) -> list[Tensor]:
-        """The maps of :meth:`estimate` for images in [0, 1], which are normalized and padded for it."""
-        # Normalize. Dividing in place spares fresh memory, which matters to the smallest networks.
+        """Normalize and pad images in [0, 1], and return the disparity maps of :meth:`estimate`."""
+        # Dividing in place avoids an allocation, which measurably speeds up the smallest networks.
         left = (left - self._mean).div_(self._std)
         right = (right - self._mean).div_(self._std)
         return self._estimate_normalized(left, right, extra_block, **options)
 
     def _estimate_normalized(self, left: Tensor, right: Tensor, extra_block: bool, **options: Any) -> list[Tensor]:
         """Pad normalized images, call :meth:`estimate`, and crop the disparity maps to the size of the images."""
-        # Pad.
-        height, width = map(int, left.shape[-2:])  # they are tensors while a graph is traced
+        height, width = map(int, left.shape[-2:])  # the sizes are tensors during tracing
         padding = self._padding(height, width, extra_block)
         left = self._with_border(left, padding)
         right = self._with_border(right, padding)
 
-        # Estimate.
         try:
             with self._autocast(left.device):
                 maps = self._foreign.estimate(self, left, right, **options)
@@ -265,18 +263,17 @@ class StereoNetwork(nn.Module, ABC):
             ) from error
         self._check_estimate(maps, left)
 
-        # Crop.
         return [_crop(disparity, height, width, padding) for disparity in maps]
 
     def _with_border(self, image: Tensor, padding: tuple[int, int, int, int]) -> Tensor:
-        """A normalized image with its padding, see :meth:`_padding`."""
-        if not any(padding):  # F.pad would copy it
+        """Pad a normalized image by the amounts that :meth:`_padding` returns."""
+        if not any(padding):  # F.pad would copy the image
             return image
         mode = "constant" if self.padding_mode == "zeros" else self.padding_mode
         return F.pad(image, padding, mode)
 
     def _padding(self, height: int, width: int, extra_block: bool) -> tuple[int, int, int, int]:
-        """Pixels to add at the left, the right, the top and the bottom."""
+        """Return the padding in pixels as (left, right, top, bottom)."""
         vertical = self._pixels_to_add(height, extra_block)
         horizontal = self._pixels_to_add(width, extra_block)
         if self.padding_side == "top right":
@@ -288,14 +285,14 @@ class StereoNetwork(nn.Module, ABC):
         return left, horizontal - left, top, vertical - top
 
     def _pixels_to_add(self, size: int, extra_block: bool) -> int:
-        """Pixels to add to the height or the width of an image."""
+        """Return the total padding in pixels for an image height or width."""
         to_next_multiple = (stated(self, "padding_remainder") - size) % self.padding_unit
         if to_next_multiple == 0 and self.pads_full_block and extra_block:
             return self.padding_unit
         return to_next_multiple
 
     def _autocast(self, device: torch.device) -> Any:
-        """Context in which the network has its :attr:`precision`; with float32, a caller's own autocast remains."""
+        """Return the autocast context for :attr:`precision`. With float32, the caller's autocast stays in effect."""
         if self._mean.dtype in (torch.float16, torch.bfloat16):  # after network.half()
             return torch.autocast(device.type, self._mean.dtype)
         precision = precision_of(self)
@@ -329,10 +326,10 @@ class StereoNetwork(nn.Module, ABC):
 
 
 def stated(network: StereoNetwork, name: str) -> Any:
-    """A size or a flag that a network states, such as ``fixed_image_size``; the default if it states none.
+    """Return a size or flag attribute of a network, such as ``fixed_image_size``, or its default if it is not set.
 
-    Subclasses may be older than such an attribute, and use its name for something else. So a value counts only if it
-    has the documented type.
+    A subclass may predate the attribute and use the same name for another purpose. A value that does not have the
+    documented type is therefore ignored.
     """
     value = getattr(network, name)
     if name in _NUMBERS:
@@ -341,14 +338,14 @@ def stated(network: StereoNetwork, name: str) -> Any:
 
 
 def precision_of(network: StereoNetwork) -> str:
-    """The precision that a network computes in, with ``auto`` decided."""
+    """Return the precision that a network computes in, resolving ``auto``."""
     if network.precision != "auto":
         return network.precision
     return faster_precision(network.device, network.is_accelerated or network._foreign.kernels is not None)
 
 
 def folded_error(network: StereoNetwork, action: str) -> SupError:
-    """The refusal of something that needs the batch norms of an accelerated network."""
+    """Return the error for an action that needs the batch norms that ``accelerate`` has folded into convolutions."""
     return SupError(
         f"network {network.architecture}: cannot {action}, since accelerate has folded its batch norms; do that first, "
         "or accelerate a copy.deepcopy of it"
@@ -356,18 +353,18 @@ def folded_error(network: StereoNetwork, action: str) -> SupError:
 
 
 def _resized(maps: Tensor, size: tuple[int, int]) -> Tensor:
-    """N×C×H×W images or disparities at another (H, W), with the same values; where they shrink, pixels are averaged."""
+    """Resize N×C×H×W images or disparity maps to (H, W) with antialiasing, without rescaling their values."""
     resized = F.interpolate(at_least_float32(maps), tuple(size), mode="bilinear", antialias=True)
     return resized.to(maps.dtype)
 
 
 def _crop(disparity: Tensor, height: int, width: int, padding: tuple[int, int, int, int]) -> Tensor:
-    """Cut the padding off a disparity map, and return it in float32 at least.
+    """Crop the padding from a disparity map, and return the map in at least float32 precision.
 
     Args:
         disparity: N×1×h×w, the map of the padded image; h and w may be a fraction of the image's sides.
         height: the height of the image without its padding.
-        width: likewise.
+        width: the width of the image without its padding.
         padding: see :meth:`StereoNetwork._padding`.
     """
     left, _, top, bottom = padding

@@ -1,4 +1,4 @@
-"""Use a program as a network: a method from another framework or environment, or a compiled one."""
+"""Use an external program as a network, such as a compiled method or one from another framework or environment."""
 
 import os
 import shlex
@@ -24,15 +24,15 @@ from supcore.networks.options import ExternalNetworkOptions
 from supcore.networks.semi_global import fill_from_background
 
 ANSWER = "done"
-_SECONDS_TO_EXIT = 5  # after the end of its input
+_SECONDS_TO_EXIT = 5  # grace period after the program's stdin is closed
 
 
 class ExternalNetwork(StereoNetwork):
-    """A target without gradients, whose disparities a program computes.
+    """A network that runs an external program to compute disparities. It has no gradients, so it can only be a target.
 
-    The program starts with the first pair and serves all others. For each pair it reads one line with three paths,
-    separated by tabs: the left and the right image (H×W×3 float32 in [0, 1], npy), and the disparity map that it must
-    write (H×W in pixels, npy). Then it prints ``done``. It should exit when its input ends.
+    The program is started for the first pair and keeps running for all later pairs. For each pair, it reads one line
+    with three tab-separated paths from stdin: the left and the right image (H×W×3 float32 in [0, 1], npy), and the
+    disparity map that it must write (H×W in pixels, npy). It then prints ``done``. It should exit when stdin is closed.
     """
 
     target_only = True
@@ -42,10 +42,10 @@ class ExternalNetwork(StereoNetwork):
     def __init__(self, options: ExternalNetworkOptions) -> None:
         super().__init__()
         self.options = options
-        self._finalizer: weakref.finalize | None = None  # ends a running program
+        self._finalizer: weakref.finalize | None = None  # terminates the running program
 
     def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
-        """The disparity maps that the program writes, as the only element of the list."""
+        """Run the program on each pair, and return a list with one batch of disparity maps."""
         if self._finalizer is None or not self._finalizer.alive:
             self._start()
         left_images = left.detach().permute(0, 2, 3, 1).float().cpu().numpy()
@@ -56,10 +56,10 @@ class ExternalNetwork(StereoNetwork):
         return [self._in_pixels(torch.from_numpy(np.stack(maps)).unsqueeze(1)).to(left.device)]
 
     def _in_pixels(self, written: Tensor) -> Tensor:
-        """The N×1×H×W numbers of the program as disparities in pixels, by its options."""
+        """Convert the program's N×1×H×W output to disparity in pixels, according to the network's options."""
         options = self.options
         if not all(hasattr(options, name) for name in ("sign", "disparity_scale", "no_match")):
-            return written  # a subclass has options of its own
+            return written  # a subclass may use a different options class
         disparity = written * options.sign / options.disparity_scale
         if options.no_match is None:
             return disparity
@@ -71,14 +71,14 @@ class ExternalNetwork(StereoNetwork):
         raise SupError("an external network has no gradients: set target_only: true for its entry in networks")
 
     def _start(self) -> None:
-        """Start the program. When this object is deleted or this process exits, its input ends, and it should exit."""
+        """Start the program. Its stdin is closed when this object is deleted or this process exits."""
         self._name = shlex.join(self.options.command)
         folder = tempfile.TemporaryDirectory(prefix="supcore-")
         self._folder = Path(folder.name)
         try:
             with (self._folder / "stderr").open("wb") as errors:
                 self._process = subprocess.Popen(
-                    [resolve_path(word) for word in self.options.command],  # changes paths of files of the library
+                    [resolve_path(word) for word in self.options.command],  # locates files that ship with supcore
                     stdin=subprocess.PIPE,
                     stdout=subprocess.PIPE,
                     stderr=errors,
@@ -94,7 +94,7 @@ class ExternalNetwork(StereoNetwork):
         self._finalizer = weakref.finalize(self, _end_program, self._process, folder)
 
     def _disparity(self, left: NDArray[np.float32], right: NDArray[np.float32]) -> NDArray[np.float32]:
-        """The disparity map of one pair of H×W×3 images, H×W in pixels."""
+        """Run the program on one pair of H×W×3 images, and return the H×W disparity map that it writes."""
         # Write the images, and remove the disparity map of the previous pair.
         left_file = self._folder / "left.npy"
         right_file = self._folder / "right.npy"
@@ -103,7 +103,7 @@ class ExternalNetwork(StereoNetwork):
         np.save(right_file, right)
         disparity_file.unlink(missing_ok=True)
 
-        # Let the program match them, and read its result.
+        # Send the request to the program, and read the disparity map.
         try:
             problem = self._request(f"{left_file}\t{right_file}\t{disparity_file}")
             if problem is None:
@@ -127,7 +127,7 @@ class ExternalNetwork(StereoNetwork):
         raise SupError(f"{self._name}: {problem}")
 
     def _request(self, files: str) -> str | None:
-        """Send the paths of one pair and wait; returns what is wrong with the answer."""
+        """Send the paths of one pair and wait for the reply. Return a description of any problem, or None."""
         assert self._process.stdin is not None
         seconds = self.options.timeout
         try:
@@ -145,7 +145,7 @@ class ExternalNetwork(StereoNetwork):
 
 
 def _problem_of(disparity: NDArray[Any], shape: tuple[int, ...]) -> str | None:
-    """What is wrong with the disparity map for images of this height and width; None if nothing is."""
+    """Describe what is wrong with the shape or dtype of a disparity map; return None if the map is valid."""
     if disparity.shape != shape:
         return f"wrote a disparity map of shape {disparity.shape} for images of {shape[0]}×{shape[1]}; it must be H×W"
     if disparity.dtype.kind not in "fiu":
@@ -163,7 +163,7 @@ def _queue_lines(process: subprocess.Popen[str], answers: SimpleQueue[str]) -> N
 
 
 def _end_program(process: subprocess.Popen[str], folder: "tempfile.TemporaryDirectory[str]") -> None:
-    """End a program by ending its input, or by force if that takes too long; then delete its files."""
+    """Close the program's stdin, kill the program if it does not exit in time, and delete its temporary files."""
     assert process.stdin is not None
     try:
         process.stdin.close()
@@ -175,6 +175,6 @@ def _end_program(process: subprocess.Popen[str], folder: "tempfile.TemporaryDire
 
 
 def _kill(process: subprocess.Popen[str]) -> None:
-    """Kill a program with all that it has started, such as the matcher behind a shell script."""
-    with suppress(ProcessLookupError, PermissionError):  # all have ended; macOS says so by the second
+    """Kill a program and its child processes, such as a stereo method that a shell script has started."""
+    with suppress(ProcessLookupError, PermissionError):  # already exited (macOS raises PermissionError)
         os.killpg(process.pid, signal.SIGKILL)

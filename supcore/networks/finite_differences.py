@@ -1,4 +1,4 @@
-"""Does a gradient describe its function? Compare it with a finite difference."""
+"""Check a gradient by comparing it with finite differences."""
 
 from collections.abc import Callable, Sequence
 
@@ -9,16 +9,16 @@ Matcher = Callable[[Tensor, Tensor], Tensor]
 
 
 def slope_ratio(matcher: Matcher, views: Tensor, gradient: Tensor, direction: Tensor, step: float) -> float:
-    """The measured slope of the mean disparity in one direction, divided by the slope that a gradient claims.
+    """Return the finite-difference slope of the mean disparity divided by the slope that ``gradient`` predicts.
 
-    It is 1 for a true gradient and a small step, and NaN if the gradient claims no slope.
+    The ratio is 1 for a correct gradient and a small step, and NaN if the predicted slope is zero.
 
     Args:
-        matcher: from the left and the right view, 1×3×H×W each, to a disparity map.
+        matcher: a function that maps the left and the right view, 1×3×H×W each, to a disparity map.
         views: both views, 2×1×3×H×W in [0, 1].
-        gradient: of the mean disparity at these views, in their shape.
-        direction: in the same shape.
-        step: the root mean square of the change of the views, in each of the two senses.
+        gradient: the gradient of the mean disparity with respect to ``views``.
+        direction: the direction along which the slope is measured, in the shape of ``views``.
+        step: the root mean square of the change that is added to and subtracted from the views.
 
     Examples:
         >>> views = torch.ones(2, 1, 3, 4, 4)
@@ -36,7 +36,7 @@ def slope_ratio(matcher: Matcher, views: Tensor, gradient: Tensor, direction: Te
 def slope_ratios(
     matcher: Matcher, views: Tensor, gradient: Tensor, moves: Sequence[tuple[Tensor, float]]
 ) -> list[float]:
-    """The :func:`slope_ratio` for several directions, each with its step, from one call of a matcher for N pairs."""
+    """Compute :func:`slope_ratio` for several (direction, step) pairs with a single batched call of ``matcher``."""
     changes = [step * direction / direction.square().mean().sqrt() for direction, step in moves]
     claimed = torch.stack([(gradient * change).sum() for change in changes]).tolist()
     ratios = [float("nan")] * len(moves)

@@ -1,4 +1,4 @@
-"""All that the library does differently for a network from elsewhere: a user's code, or an ONNX file."""
+"""Special handling of third-party networks: a user's code or an ONNX file."""
 
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -16,25 +16,25 @@ from supcore.networks._gpu_limits import sampling_in_parts
 from supcore.networks.backward import image_gradients
 from supcore.running.device import forked_random_state
 
-# How PyTorch's layers say that a feature map has too few cells.
+# Matches the errors that PyTorch's layers raise when a feature map is too small.
 _TOO_SMALL = re.compile("too small|smaller than|Kernel size can't|more than 1 spatial|greater than 0|Padding size")
-# Not an attribute of a network, since a trial of one network also runs the networks within it.
+# A context variable instead of a network attribute, because a trial call also runs any nested networks.
 _IS_TRIAL = ContextVar("whether a trial call is running", default=False)
 
 
 @dataclass
 class Foreign:
-    """The collaborator ``_foreign`` of every network. For a network of the library, it does nothing.
+    """State and hooks for third-party code, stored in every network's ``_foreign``. Inactive for built-in networks.
 
     Attributes:
-        surroundings: the ``Surroundings`` of a user's code.
-        order: the ``AuthorsOrder`` in which a user's code gets its weights and its mode.
-        kernels: what ``accelerate`` has set to run the method ``estimate``.
-        search_options: the options of predictions that only rank perturbations.
-        saved_part: the module whose names the network's files of weights have.
-        open_ranges: if the range of values is a guess, all that it may be, each with the error in pixels on a pair of
+        surroundings: the ``Surroundings`` context (repository and device handling) in which a user's code runs.
+        order: the ``AuthorsOrder`` that controls when a user's module receives its weights and its train/eval mode.
+        kernels: the function that ``accelerate`` has installed to run ``estimate``.
+        search_options: prediction options that apply when predictions are only used to rank perturbations.
+        saved_part: the submodule whose parameter names are used in the network's weights files.
+        open_ranges: if the input range was guessed, all candidate ranges, each with its error in pixels on a pair with
             known disparity.
-        was_repeated: whether a prediction was repeated, to find state between calls and randomness.
+        was_repeated: whether the network has been checked for randomness and for state that persists between calls.
     """
 
     surroundings: Any = None
@@ -48,13 +48,14 @@ class Foreign:
     @staticmethod
     @contextmanager
     def _trial(device: torch.device, seed: int | None = None) -> Iterator[None]:
-        """The context for calls that only try a network out, which may happen within any prediction.
+        """Return a context for trial calls, which only test a network and may occur during any prediction.
 
-        Such calls do not consume the caller's random numbers. Hooks and counters must ignore them by :meth:`_is_trial`.
+        Trial calls do not advance the caller's random state. Hooks and counters must use :meth:`_is_trial` to skip
+        them.
 
         Args:
-            device: of the network.
-            seed: of the random numbers within the block; None continues the caller's.
+            device: the device of the network.
+            seed: the random seed within the block; None continues from the caller's random state.
         """
         token = _IS_TRIAL.set(True)
         try:
@@ -65,28 +66,28 @@ class Foreign:
 
     @staticmethod
     def _is_trial() -> bool:
-        """Whether the running call is a :meth:`_trial`, and therefore not part of any measurement."""
+        """Return whether the current call runs within :meth:`_trial` and must be excluded from measurements."""
         return _IS_TRIAL.get()
 
     def complete_options(self, network: Any) -> None:
-        """Find the conventions of a plain module, which need its weights. Other networks know theirs."""
+        """Auto-detect the conventions of a wrapped ``nn.Module``, which requires its weights. Skip other networks."""
         if hasattr(type(network), "_complete_options"):
             network._complete_options()
 
     @contextmanager
     def surrounded(self, network: Any) -> Iterator[None]:
-        """The context for code that is not ours."""
+        """Return the context in which third-party code runs."""
         surroundings = nullcontext() if self.surroundings is None else self.surroundings(network.device)
         with surroundings, self._within_limits(network):
             yield
 
     def _within_limits(self, network: Any) -> AbstractContextManager[None]:
-        """The context for a GPU's limits. It slows every call down, so our own networks keep to them without it."""
+        """Return a context that splits large ``grid_sample`` calls. It is slow, so built-in networks do not use it."""
         is_ours = type(network).__module__.startswith("supcore.networks.architectures.")
         return nullcontext() if is_ours else sampling_in_parts(network.device)
 
     def call(self, network: Any, function: Callable[..., Any], *views: Tensor) -> Any:
-        """Call a user's code with some images. It may name a GPU, and open files by paths within its repository."""
+        """Call a user's code on images. The code may hard-code a GPU and use paths relative to its repository."""
         if self.surroundings is None:
             with self._within_limits(network):
                 return function(*views)
@@ -95,7 +96,7 @@ class Foreign:
             return self.surroundings.repository.at_home(partial(function, *views))
 
     def estimate(self, network: Any, left: Tensor, right: Tensor, **options: Any) -> Any:
-        """``network.estimate`` for normalized and padded N×3×H×W images."""
+        """Call ``network.estimate`` on normalized and padded N×3×H×W images."""
         estimate = network.estimate if self.kernels is None else partial(self.kernels, network)
         try:
             return self.call(network, partial(estimate, **options), left, right)
@@ -108,7 +109,7 @@ class Foreign:
             ) from error
 
     def gradients(self, network: Any, loss: Tensor, images: Sequence[Tensor]) -> Sequence[Tensor | None]:
-        """The gradients of a scalar with respect to images; None for the images that it ignores."""
+        """Compute the gradients of a scalar loss with respect to images; None for images that the loss does not use."""
         if self.surroundings is None:
             return torch.autograd.grad(loss, images, allow_unused=True)
         # With gradient checkpointing, the backward pass runs the user's code again.
@@ -118,7 +119,7 @@ class Foreign:
             return torch.autograd.grad(loss, images, allow_unused=True)
 
     def move_constants(self, network: Any, move: Callable[[Tensor], Tensor]) -> None:
-        """Let the tensors that a user's layers have not registered follow the network to another device."""
+        """Move tensors that a user's layers have not registered as parameters or buffers to the network's device."""
         if self.surroundings is None:
             return
         for layer in network.modules():

@@ -1,4 +1,4 @@
-"""Use networks in evaluation mode, and leave each of their modules in the mode that it had."""
+"""Temporarily switch networks to evaluation mode."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -8,14 +8,14 @@ from torch import nn
 
 @contextmanager
 def evaluation_mode(*networks: nn.Module) -> Iterator[None]:
-    """Within the block, the networks are in evaluation mode.
+    """Put networks in evaluation mode within the block, and restore the mode of every submodule afterwards.
 
-    A network's own mode does not tell those of its parts: batch norms are often frozen during a training.
+    Modes are saved per submodule because they can differ: batch norms are often frozen during training.
     """
     modes: dict[nn.Module, bool] = {}
     for network in networks:
         modes |= {module: module.training for module in network.modules()}
-    if not any(modes.values()):  # switching would take a tenth of a step of the smallest networks
+    if not any(modes.values()):  # switching modes would cost 10 % of a step for the smallest networks
         yield
         return
     try:
@@ -24,6 +24,6 @@ def evaluation_mode(*networks: nn.Module) -> Iterator[None]:
         yield
     finally:
         for network in networks:
-            network.train(modes[network])  # which a class may have overridden to do more
+            network.train(modes[network])  # a subclass may override train() with side effects
         for module, was_training in modes.items():
             module.training = was_training

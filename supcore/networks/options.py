@@ -1,4 +1,4 @@
-"""The options of all networks. By default, each is the published network.
+"""Option classes of all networks. The defaults correspond to the published networks.
 
 This file does not import PyTorch, so that a configuration is checked quickly.
 """
@@ -8,25 +8,25 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
-# Marks an option that was added later. With its default, it is no part of what identifies a network in a checkpoint.
+# Marks an option that older checkpoints lack. At its default, it is omitted when a checkpoint identifies a network.
 ONLY_IF_SET = {"only if set": True}
 
 
 def check_positive(options: Any, *names: str) -> None:
-    """Raise a ``ValueError`` unless these options are at least 1. Every number of a tuple counts."""
+    """Raise a ``ValueError`` unless the named options are at least 1. Tuples are checked element by element."""
     _check(options, names, "positive", lambda number: number >= 1)
 
 
 def check_multiple(options: Any, unit: int, *names: str) -> None:
-    """Raise a ``ValueError`` unless these options are multiples of ``unit``, at least that.
+    """Raise a ``ValueError`` unless the named options are positive multiples of ``unit``.
 
-    Every number of a tuple counts.
+    Tuples are checked element by element.
     """
     _check(options, names, f"a multiple of {unit}", lambda number: number >= unit and number % unit == 0)
 
 
 def check_choice(options: Any, choices: Sequence[Any], *names: str) -> None:
-    """Raise a ``ValueError`` unless these options are among the choices. Every entry of a tuple counts."""
+    """Raise a ``ValueError`` unless the named options are in ``choices``. Tuples are checked element by element."""
     _check(options, names, f"one of {', '.join(map(str, choices))}", lambda entry: entry in choices)
 
 
@@ -41,14 +41,14 @@ def _check(options: Any, names: Sequence[str], requirement: str, is_valid: Calla
 
 @dataclass(frozen=True)
 class IterativeOptions:
-    """Options of a network that corrects its disparities iteratively.
+    """Options of a network that refines its disparities iteratively.
 
     Attributes:
         base_channels: width of the first layers of the context encoder, half that of the hidden states; even.
         iterations: number of iterations in a prediction or an attack.
         training_iterations: number of iterations in training.
-        recompute: repeat the iterations in the backward pass instead of saving their tensors. This is slower, but
-            needs the memory of a single iteration.
+        recompute: recompute the iterations in the backward pass instead of storing their activations. This is slower,
+            but needs only the memory of a single iteration.
         correlation_levels: number of levels of the cost pyramid.
         correlation_radius: radius of the window that is looked up around each disparity, in cells of the level.
     """
@@ -74,11 +74,11 @@ class PSMNetOptions:
         block_counts: residual blocks in the four layers of the feature extractor.
         pooling_sizes: sides of the windows that the four pyramid branches average, at a quarter of the resolution.
             Images need at least four times the largest size on each side.
-        max_disparity: number of disparities, in pixels from 0 up; a multiple of 16.
+        max_disparity: number of disparities, in pixels starting at 0; a multiple of 16.
         deformable_layers: layers of the feature extractor with deformable blocks: () for PSMNet, (3, 4) for the variant
-            with 6 deformable convolutions, (1, 2, 3, 4) for the one with 25.
-        align_corners: align corners in all up-sampling. The SUP release does not; the weights of PSMNet's authors were
-            trained with PyTorch 0.3, which does.
+            with 6 deformable convolutions, (1, 2, 3, 4) for the variant with 25.
+        align_corners: align corners in all up-sampling. The SUP paper's code does not align them, but PSMNet's authors
+            trained their weights with PyTorch 0.3, which does.
     """
 
     base_channels: int = 32
@@ -105,7 +105,7 @@ class GwcNetOptions:
         groups: number of groups of the group-wise correlation; a divisor of ten times ``base_channels``.
         concatenated_channels: number of features of each view that are concatenated to the correlations, 12 in
             GwcNet-gc.
-        max_disparity: number of disparities, in pixels from 0 up; a multiple of 16.
+        max_disparity: number of disparities, in pixels starting at 0; a multiple of 16.
     """
 
     base_channels: int = 32
@@ -132,24 +132,24 @@ class DeepPrunerOptions:
         block_counts: residual blocks in the four layers of the feature extractor.
         pooling_sizes: sides of the windows that the one to four pyramid branches average, at the matching resolution.
             Padded images need at least ``matching_scale`` times the largest size on each side.
-        max_disparity: number of disparities, in pixels from 0 up; a multiple of ``matching_scale``.
-        matching_scale: 4 to match at a quarter of the resolution. With 8, as in the fast version, it is an eighth, and
-            there is a second refinement.
+        max_disparity: number of disparities, in pixels starting at 0; a multiple of ``matching_scale``.
+        matching_scale: 4 matches at a quarter of the resolution. 8, as in the fast version, matches at an eighth and
+            adds a second refinement stage.
         deformable_layers: layers of the feature extractor with deformable blocks; (1, 2, 3, 4) for the variant with
             25 deformable convolutions.
-        intervals: number of samples of the first search, by PatchMatch.
+        intervals: number of disparity samples in the first PatchMatch search.
         range_samples: number of samples of the second search, within the predicted range.
         patch_match_iterations: number of iterations. Each propagates samples along rows, then along columns.
         post_crp_sampler: how the second search samples: "patch_match", as published for all weights, or "uniform",
             which DeepPruner's authors used with their KITTI weights.
         align_corners: align corners in all up-sampling.
-        extra_padding_block: pad by a full block where the size is already a multiple, as published; not in training.
-        identity_smoothing: initialize the smoothing of disparities to change nothing. With random weights, as
-            published, about half of these single-channel filters have a negative sum. Then the ReLU behind them is
-            always zero, and the branch cannot learn.
-        noise_seed: seed of PatchMatch's initial positions, unless a call gives ``noise`` or ``generator``.
-        redraw: draw new positions for every pair, depending on its content. Perturbed images then start from other
-            positions than the clean ones, as in the release, which never sets a seed.
+        extra_padding_block: add a full block of padding to a side that needs no padding, as published; not in training.
+        identity_smoothing: initialize the disparity smoothing filters to the identity. With the published random
+            initialization, about half of these single-channel filters have a negative sum. The following ReLU then
+            always outputs zero, and the branch cannot learn.
+        noise_seed: seed of PatchMatch's initial positions, unless a call passes ``noise`` or ``generator``.
+        redraw: draw new initial positions for every pair, seeded by its content. Perturbed and clean images then start
+            from different positions, as in the SUP paper's code, which never sets a seed.
     """
 
     base_channels: int = 32
@@ -184,13 +184,13 @@ class MatchingOptions:
     """Options that AANet and AANet+ share; the defaults are the published networks.
 
     Attributes:
-        max_disparity: number of disparities, in pixels from 0 up; a multiple of 24, or of 12 without deformable
+        max_disparity: number of disparities, in pixels starting at 0; a multiple of 24, or of 12 without deformable
             modules.
         aggregation_modules: number of modules that aggregate the correlation volumes.
-        deformable_modules: number of these modules, counted from the end, that use deformable convolutions.
+        deformable_modules: number of aggregation modules, counted from the end, that use deformable convolutions.
         deformable_features: use deformable convolutions in the feature extractor.
-        align_corners: align corners when the refinement warps the right image. The SUP release does not; AANet's
-            weights were trained with PyTorch 1.2, which does by default.
+        align_corners: align corners when the refinement warps the right image. The SUP paper's code does not align
+            them, but AANet's weights were trained with PyTorch 1.2, which does by default.
     """
 
     max_disparity: int = 192
@@ -203,7 +203,7 @@ class MatchingOptions:
         check_positive(self, "aggregation_modules")
         if not 0 <= self.deformable_modules <= self.aggregation_modules:
             raise ValueError(f"deformable_modules must be from 0 to aggregation_modules, got {self.deformable_modules}")
-        # Candidates are halved twice from a third of the range, and deformable convolutions have two groups.
+        # The cost volume has max_disparity / 3 candidates, halved twice; deformable convolutions need two equal groups.
         check_multiple(self, 24 if self.deformable_modules else 12, "max_disparity")
 
 
@@ -216,7 +216,7 @@ class AANetOptions(MatchingOptions):
         block_counts: bottleneck blocks in the three stages of the feature extractor.
         pyramid_channels: width of the feature pyramid.
         refinement_channels: width of the refinement; even.
-        extra_padding_block: pad by 12 px where the size is already a multiple of 12, as the SUP release does.
+        extra_padding_block: pad by 12 px where the size is already a multiple of 12, as the SUP paper's code does.
     """
 
     base_channels: int = 32
@@ -236,7 +236,7 @@ class AANetPlusOptions(MatchingOptions):
     """Architecture of an AANet+; the defaults are the published network.
 
     Attributes:
-        hourglass_channels: widths of the hourglasses at full resolution and at the four halved ones; even.
+        hourglass_channels: widths of the hourglasses at full resolution and after each of four halvings; even.
     """
 
     hourglass_channels: tuple[int, int, int, int, int] = (32, 48, 64, 96, 128)
@@ -254,10 +254,10 @@ class RAFTStereoOptions(IterativeOptions):
         halvings: how often the resolution is halved before matching, 2 or 3.
         gru_levels: number of resolutions of the hidden states; 2 or 3.
         context_norm: norm of the context encoder, "batch", which is frozen, or "instance".
-        shared_backbone: compute the features to match and the context by one encoder.
+        shared_backbone: use a single encoder for the matching features and the context features.
         slow_fast: update the coarser states more often than the finest one.
-        detach_flow: stop gradients at the disparity between iterations, as published. Without that, they are the true
-            gradients of the prediction, which is the same.
+        detach_flow: detach the disparity between iterations, as published. False yields the exact gradient of the
+            prediction; the prediction itself is unchanged.
     """
 
     halvings: int = 2
@@ -278,10 +278,10 @@ class IGEVStereoOptions(IterativeOptions):
     """Architecture of an IGEV-Stereo; the defaults are the published network.
 
     Attributes:
-        max_disparity: number of disparities in the cost volume, in pixels from 0 up; a multiple of 32. The iterations
-            may exceed it.
-        detach_flow: stop gradients at the disparity between iterations, as published. Without that, they are the true
-            gradients of the prediction, which is the same.
+        max_disparity: number of disparities in the cost volume, in pixels starting at 0; a multiple of 32. The
+            iterations may exceed this range.
+        detach_flow: detach the disparity between iterations, as published. False yields the exact gradient of the
+            prediction; the prediction itself is unchanged.
     """
 
     correlation_levels: int = 2
@@ -300,13 +300,13 @@ class MCCNNOptions:
     Attributes:
         base_channels: width of all layers and length of a descriptor.
         max_disparity: number of compared disparities, from 0 px up.
-        temperature: the temperature of the softmax on the cosines. The smaller it is, the more the best match counts.
-        window: side of the square over which the cosines of one disparity are averaged first; odd, 1 for none. The
-            paper adapts the shape of the window to the image.
-        semi_global: predict by semi-global matching on the cosines, without windows. Gradients are still those of the
-            soft-argmin.
+        temperature: temperature of the softmax on the cosine similarities. Lower values favor the best match more.
+        window: side of the square window over which the similarities are averaged before the softmax; odd, 1 for no
+            averaging. The MC-CNN paper instead adapts the shape of the window to the image.
+        semi_global: predict by semi-global matching on the cosine similarities, without window averaging. Gradients
+            still come from the soft-argmin.
         small_penalty: penalty of semi-global matching for a change of disparity by 1 px along a path, in units of
-            cosine.
+            cosine similarity.
         large_penalty: penalty for larger changes.
     """
 
@@ -335,9 +335,9 @@ class AnyNetOptions:
     """Architecture of an AnyNet; the defaults are the published network.
 
     Attributes:
-        max_disparity: range of the first stage, in pixels from 0 up; a multiple of 16. The others may exceed it.
-        align_corners: align corners when the right features are warped. The weights were trained with PyTorch 1.0,
-            which does. The authors' code leaves it at the default, and with today's PyTorch has twice the error.
+        max_disparity: disparity range of the first stage, in pixels; a multiple of 16. Later stages may exceed it.
+        align_corners: align corners when the right features are warped, as did PyTorch 1.0, which the weights were
+            trained with. The authors' code uses the default, which doubles the error in current PyTorch.
         propagation: end with the spatial propagation network, the fourth stage.
     """
 
@@ -354,9 +354,9 @@ class RTStereoNetOptions:
     """Architecture of an RTStereoNet; the defaults are the published network.
 
     Attributes:
-        max_disparity: range of the first stage, in pixels from 0 up; a multiple of 16. The others may exceed it.
-        align_corners: align corners when the right features are warped. The authors' code leaves it at the default;
-            which PyTorch they trained with is unknown.
+        max_disparity: disparity range of the first stage, in pixels; a multiple of 16. Later stages may exceed it.
+        align_corners: align corners when the right features are warped. The authors' code uses PyTorch's default, and
+            the PyTorch version that they trained with is unknown.
     """
 
     max_disparity: int = 192
@@ -371,7 +371,7 @@ class NVTinyOptions:
     """Architecture of an NVTiny; the default is the published network, which was made for images of 161×513.
 
     Attributes:
-        max_disparity: number of disparities, in pixels from 0 up; a multiple of 8.
+        max_disparity: number of disparities, in pixels starting at 0; a multiple of 8.
     """
 
     max_disparity: int = 48
@@ -385,9 +385,9 @@ class NVResNet2DOptions:
     """Architecture of NVIDIA's ResNet-18 2D; the defaults are the published network, made for images of 257×513.
 
     Attributes:
-        max_disparity: range of the correlation, in pixels from 0 up; even.
-        disparity_factor: pixels of disparity for an output of 1. The authors' program takes the width of its images,
-            513, with which the disparities of the released weights are too small.
+        max_disparity: range of the correlation, in pixels starting at 0; even.
+        disparity_factor: disparity in pixels that corresponds to an output of 1. The authors' program uses its image
+            width, 513, but the pretrained weights then predict disparities that are too small.
     """
 
     max_disparity: int = 96
@@ -404,9 +404,9 @@ class RAFTSmallOptions:
     """Options of the small model of RAFT.
 
     Attributes:
-        iterations: number of corrections of the flow.
-        detach_flow: stop gradients at the flow between iterations, as published. Without that, they are the true
-            derivative of the same predictions.
+        iterations: number of flow updates.
+        detach_flow: detach the flow between iterations, as published. False yields the exact gradient of the
+            prediction; the prediction itself is unchanged.
     """
 
     iterations: int = 12
@@ -421,12 +421,12 @@ class ExternalNetworkOptions:
     """Options of :class:`ExternalNetwork`.
 
     Attributes:
-        command: the program and its arguments. Editing a file among them makes the workflow run its jobs again.
-        timeout: seconds that it may take for one pair, the first one including the program's start.
-        disparity_scale: the value of 1 px in its maps, such as 16 for OpenCV's matchers.
-        sign: -1 if it writes flow, which is the negative of disparity.
-        no_match: the value that it writes where it finds no match, such as -16, or NaN. Such pixels get the disparity
-            of the background beside them, as in KITTI's benchmark.
+        command: the program and its arguments. If a file in this list is edited, the workflow reruns the affected jobs.
+        timeout: time limit in seconds for one pair. For the first pair, it includes the program's startup.
+        disparity_scale: the output value that corresponds to 1 px, such as 16 for OpenCV's stereo methods.
+        sign: -1 if the program writes optical flow, which is the negative of disparity.
+        no_match: the value that the program writes for pixels without a match, such as -16 or NaN. These pixels are
+            filled with the disparity of the adjacent background, as in the KITTI benchmark.
     """
 
     command: tuple[str, ...]
@@ -450,28 +450,28 @@ OnnxValues = Literal["imagenet", "0..255", "0..1", "-1..1", "0..255-mean", "per_
 
 @dataclass(frozen=True)
 class OnnxNetworkOptions:
-    """Options of an ONNX file. A convention that is None is found by pairs of known disparity.
+    """Options of an ONNX file. Conventions that are None are auto-detected on pairs with known disparity.
 
     Attributes:
-        path: the file.
-        packing: where the two views are: in ``inputs`` of their own, or in one input, along its ``channels`` or its
-            ``batch``, one ``beside`` the other or one ``above`` the other.
-        values: the range of the images. ``0..255-mean`` is without ImageNet's mean, and ``per_image`` gives each image
-            a mean of 0 and a deviation of 1.
+        path: the path of the ONNX file.
+        packing: how the two views are passed: as separate ``inputs``, or as one input that is concatenated along the
+            ``channels``, the ``batch``, the width (``beside``) or the height (``above``).
+        values: the input range. ``0..255-mean`` subtracts the ImageNet mean, and ``per_image`` normalizes each image to
+            a mean of 0 and a standard deviation of 1.
         right_first: whether the right view comes first.
-        bgr: whether the colors are in OpenCV's order.
-        output: the number of the output with the left view's disparities, from 0.
-        channel: the number of the map in this output, from 0.
-        transposed: whether this map is W×H.
-        is_depth: whether it has depth. The disparity is then ``factor`` / depth.
-        factor: makes pixels of the file's views of it: -1 for flow, or 1/256 for fixed point.
-        image_size: the only (H, W) to give to a file whose signature leaves its sides open.
-        sha256: refuse the file unless it has this hash.
-        memory: gigabytes that the file may take when it is first tried.
-        timeout: seconds that it may take for that.
-        no_match: the value that it has where it finds no match, or NaN. Such pixels get the background's disparity.
-        reference_width: ``factor`` holds for views of this width, and grows in proportion to the width. For shares of
-            the width, both are 1. By default, ``factor`` holds at every width.
+        bgr: whether the color channels are in OpenCV's BGR order.
+        output: zero-based index of the output that contains the left view's disparities.
+        channel: zero-based index of the disparity map within that output.
+        transposed: whether the map is W×H instead of H×W.
+        is_depth: whether the map contains depth. The disparity is then ``factor`` / depth.
+        factor: converts the map to pixels at the file's input size, such as -1 for flow or 1/256 for fixed point.
+        image_size: a fixed input size (H, W) for a file whose signature has a dynamic height and width.
+        sha256: reject the file unless it has this hash.
+        memory: memory limit in gigabytes for the first trial run of the file.
+        timeout: time limit in seconds for that trial run.
+        no_match: the output value for pixels without a match, or NaN. These pixels receive the background's disparity.
+        reference_width: the input width at which ``factor`` applies; the factor is scaled in proportion to the width.
+            If the output is a fraction of the width, set both to 1. By default, ``factor`` applies at every width.
     """
 
     path: str
@@ -503,7 +503,7 @@ class OnnxNetworkOptions:
 
     @property
     def are_complete(self) -> bool:
-        """Whether the user has said all that decides a result, so that the file is taken however well it fits."""
+        """Whether the user has set all essential conventions, so that the file is accepted even if it fits poorly."""
         return None not in (self.values, self.right_first, self.output, self.factor)
 
 
@@ -532,7 +532,7 @@ class FoundationStereoOptions:
         n_gru_layers: number of resolutions of the hidden states.
         corr_levels: number of levels of the cost pyramid.
         corr_radius: radius of the window that is looked up around each disparity.
-        low_memory: look costs up in smaller parts.
+        low_memory: look up costs in smaller chunks to save memory.
         mixed_precision: on a GPU, compute in float16 where that is safe.
     """
 
@@ -588,7 +588,7 @@ class S2M2Options:
     Attributes:
         feature_channels: width of the features.
         num_transformer: number of transformers.
-        dim_expansion: how many times wider the features are inside a transformer.
+        dim_expansion: factor by which the feature width is expanded inside a transformer.
         use_positivity: allow no negative disparities.
         refine_iter: number of iterations of the refinement.
     """
@@ -606,12 +606,12 @@ class UniMatchOptions:
 
     Attributes:
         feature_channels: width of the features.
-        num_scales: number of resolutions to match at. The lists below have an entry for each.
+        num_scales: number of resolutions to match at. Each ``*_list`` option has one entry per resolution.
         upsample_factor: width of the image / width at the finest resolution.
         num_head: number of heads of the attention.
-        ffn_dim_expansion: how many times wider the features are inside the transformer's layers.
+        ffn_dim_expansion: factor by which the feature width is expanded in the transformer's feed-forward layers.
         num_transformer_layers: number of layers of the transformer.
-        attn_splits_list: number of windows along a side of the image. Attention stays within them.
+        attn_splits_list: number of attention windows along each side of the image.
         corr_radius_list: radius of the search for matches, in pixels of the resolution; -1 for the whole row.
         prop_radius_list: radius of the attention that fills occlusions; -1 for the whole image.
         num_reg_refine: number of iterations of the refinement.

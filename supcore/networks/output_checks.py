@@ -1,4 +1,4 @@
-"""Is what a matcher predicts for clean pairs a disparity in pixels? It is checked where a number is made from it."""
+"""Check that a network's predictions for clean pairs are disparities in pixels, before metrics are computed."""
 
 from typing import TYPE_CHECKING
 
@@ -15,11 +15,11 @@ from supcore.networks.registry import NETWORKS, ZOO_NETWORKS, is_onnx_file
 if TYPE_CHECKING:
     from supcore.networks.base import StereoNetwork
 
-FITTED_PREDICTIONS = 3  # of a matcher from outside the library are compared with the views, until one of them tells
+FITTED_PREDICTIONS = 3  # maximum number of a third-party network's predictions that are checked against the images
 _AHEAD_OF_PLANE = 0.9
-# On single pairs with small disparities, a released network has been off by a factor of 3. So one pair shows a wrong
-# unit from a factor of 4. Two pairs that agree show it from a factor of 2, if that is more than D1 forgives. Factors
-# are measured, and may come out a little lower.
+# On single pairs with small disparities, a pretrained network has been off by a factor of 3. One pair therefore
+# indicates a wrong unit only at a factor of 4 or more. For two pairs that agree, a factor of 2 suffices if the error
+# also exceeds the D1 threshold. The limits are slightly lower because the measured factors are imprecise.
 _WRONG_UNIT = 3.8
 _LARGE_FACTOR = 1.9
 _FORGIVEN = 3  # px
@@ -30,24 +30,24 @@ _REMEDY = (
 
 
 def is_of_library(network: "StereoNetwork") -> bool:
-    """Whether a network is one of the library's, whose outputs have the right unit and no markers."""
+    """Return whether supcore provides the network, so that its output is in pixels and has no "no match" markers."""
     return network.architecture in (*NETWORKS, *ZOO_NETWORKS)
 
 
 def network_name(network: "StereoNetwork") -> str:
-    """The network in messages, such as ``network psmnet``."""
+    """Return the name of a network for use in messages, such as ``network psmnet``."""
     return f"network {network.architecture or type(network).__name__}"
 
 
 def _filling(name: str) -> str:
-    """What to do about the pixels without a match of the matcher with this name."""
+    """Return advice on handling pixels without a match, depending on the kind of network."""
     if is_onnx_file(name):
         return "set the option no_match to their value"
     return "fill them with supcore.networks.fill_from_background; for an external program, set the option no_match"
 
 
 def check_finite(name: str, disparity: Tensor) -> None:
-    """Raise if a matcher's prediction for clean pairs has NaN or an infinite value."""
+    """Raise an error if a network's prediction for clean pairs contains NaN or infinite values."""
     if not disparity.isfinite().all():
         raise SupError(
             f"{name}: predicts disparities that are not finite (NaN or infinite); check its weights. If they mark "
@@ -57,29 +57,29 @@ def check_finite(name: str, disparity: Tensor) -> None:
 
 
 class OutputCheck:
-    """Checks the predictions of one matcher for clean pairs.
+    """Plausibility checks for one network's predictions on clean pairs.
 
     Attributes:
-        attempts_left: how many more of them may be compared with their views.
+        attempts_left: the number of predictions that may still be checked against their input images.
     """
 
     def __init__(self) -> None:
         self.attempts_left = FITTED_PREDICTIONS
         self._has_marker = False
-        self._factors: list[float] = []  # that earlier pairs needed
+        self._factors: list[float] = []  # scale factors that earlier predictions needed to fit their images
 
     def __call__(self, name: str, left: Tensor, right: Tensor, disparity: Tensor, *, is_foreign: bool) -> None:
-        """Check the prediction for a batch, and report doubts about its unit and about markers for "no match".
+        """Check the prediction for a batch, and report a wrong unit or "no match" markers.
 
         Args:
-            name: the matcher in messages.
+            name: the name of the network in messages.
             left: N×3×H×W in [0, 1].
-            right: the same shape.
+            right: the right images, in the same shape and range.
             disparity: N×1×H×W.
-            is_foreign: whether the matcher is from outside the library.
+            is_foreign: whether the network comes from outside supcore.
 
         Raises:
-            SupError: values are not finite, or a doubt is strong.
+            SupError: the prediction is not finite, or a plausibility check fails severely.
         """
         check_finite(name, disparity)
         if not is_foreign:
@@ -91,16 +91,16 @@ class OutputCheck:
             known = disparity if marker is None else torch.where(disparity == marker, 0, disparity)
             doubts = self._doubts_about_unit(name, left[0], right[0], known[0, 0])
 
-        # In another unit, the end of a search range, such as 31 · 16, looks like a marker.
+        # If the unit is wrong, the upper end of the search range, such as 31 · 16, can be mistaken for a marker.
         if marker is not None and not self._has_marker and not (doubts and marker > 0):
             self._has_marker = True
             text = f"{name}: predicts {marker:g} for pixels with no disparity, and these pixels count as wrong; "
             text += _filling(name)
-            doubts.append(Doubt(text, is_strong=marker > 0 and is_first))  # a large one ruins the mean error
+            doubts.append(Doubt(text, is_strong=marker > 0 and is_first))  # large markers distort the EPE
         report(*doubts)
 
     def _doubts_about_unit(self, name: str, left: Tensor, right: Tensor, disparity: Tensor) -> list[Doubt]:
-        """A doubt if the H×W map of a pair fits its views only when it is read in another way."""
+        """Return failed checks if an H×W map fits its images only after rescaling, as depth, or for the right view."""
         self.attempts_left -= 1
         views = _as_image(left), _as_image(right)
         values = disparity.float().cpu().numpy()
@@ -128,7 +128,7 @@ class OutputCheck:
         return doubts
 
     def _doubts_about_factor(self, name: str, factor: float, median: float) -> list[Doubt]:
-        """What follows if the map of a pair, whose values have this median, fits with a factor only."""
+        """Return a failed check if the scale factor that a map needs is negative, large, or seen on an earlier pair."""
         size = max(abs(factor), 1 / abs(factor))
         is_confirmed = any(abs(factor / earlier - 1) < 0.15 for earlier in self._factors)
         self._factors.append(factor)
@@ -142,14 +142,14 @@ class OutputCheck:
 
 
 def _beats_a_plane(left: Image, right: Image, disparity: Map) -> bool:
-    """Whether an H×W map fits better than its median alone. Any nearly constant map fits a flat scene."""
+    """Return whether an H×W map fits the images better than its constant median, which suffices for a flat scene."""
     of_map = fit_of(left, right, disparity)
     of_plane = fit_of(left, right, np.full_like(disparity, np.nanmedian(disparity[disparity != 0])))
     return of_map is not None and of_plane is not None and of_map.mismatch < _AHEAD_OF_PLANE * of_plane.mismatch
 
 
 def check_any_positive(name: str, any_positive: bool) -> None:
-    """Doubt a matcher that predicts no positive disparity on any clean pair, since its errors would mean nothing."""
+    """Report a failed check if no clean prediction has a positive disparity, since metrics would be meaningless."""
     if not any_positive:
         text = (
             f"{name}: predicts no positive disparity; check its weights, and return x in the left view minus x in the "
@@ -159,6 +159,6 @@ def check_any_positive(name: str, any_positive: bool) -> None:
 
 
 def _as_image(view: Tensor) -> Image:
-    """3×H×W in [0, 1] as H×W×3 uint8."""
+    """Convert a 3×H×W image in [0, 1] to an H×W×3 uint8 array."""
     levels = (255 * view.detach().float()).round().clamp(0, 255)
     return np.ascontiguousarray(levels.to(torch.uint8).permute(1, 2, 0).cpu().numpy())

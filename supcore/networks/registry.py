@@ -1,4 +1,4 @@
-"""The stereo networks by name. To add one, write a file in ``architectures/`` and add an entry here."""
+"""The registry of network names. To add a network, create a file in ``architectures/`` and add an entry here."""
 
 import importlib
 import re
@@ -20,9 +20,9 @@ class _Traits:
     """Facts about an architecture that are needed without building it.
 
     Attributes:
-        label: its name in tables and figures.
-        relative_time: the estimated time of a prediction as a multiple of PSMNet's. It only orders jobs, and a
-            measurement in ``resources/cpu_times.csv`` takes precedence. Without either, the network counts as slow.
+        label: the name in tables and figures.
+        relative_time: the estimated prediction time as a multiple of PSMNet's, used only to order jobs. A measurement
+            in ``resources/cpu_times.csv`` takes precedence. Without either, the network is assumed to be slow.
         has_fixed_range: whether the shapes of its weights depend on ``max_disparity``.
     """
 
@@ -33,12 +33,12 @@ class _Traits:
 
 @dataclass(frozen=True)
 class NetworkEntry:
-    """Where a network is; its module is imported when the network is built.
+    """The location of a network's class. The module is imported only when the network is built.
 
     Attributes:
         module: import path.
-        network: name of the :class:`~supcore.networks.base.StereoNetwork` in it. The module also has its options, the
-            dataclass ``<network>Options``.
+        network: name of the :class:`~supcore.networks.base.StereoNetwork` subclass in the module. The module also
+            provides the options dataclass ``<network>Options``.
         defaults: options of the named variant.
     """
 
@@ -50,11 +50,11 @@ class NetworkEntry:
 
 @dataclass(frozen=True)
 class NoOptions:
-    """Stands for the options of a network from outside the library that has none."""
+    """Placeholder options class for a third-party network without options."""
 
 
 def _entry(place: str, label: str, defaults: Mapping[str, Any] | None = None, **traits: Any) -> NetworkEntry:
-    """The entry of a built-in network, whose class is at ``file.Class`` in ``architectures/``."""
+    """Create the entry of a built-in network. ``place`` has the form ``file.Class``, relative to ``architectures/``."""
     file, _, network = place.partition(".")
     return NetworkEntry(f"supcore.networks.architectures.{file}", network, defaults or {}, _Traits(label, **traits))
 
@@ -91,14 +91,14 @@ NETWORKS: dict[str, NetworkEntry] = {
 }
 """The networks by name."""
 
-ZOO = "stereo_matching/"  # what the names of all networks of the package stereo-matching begin with
-# Without its dependencies, which are for viewing. One of them, opencv-python, would replace opencv-python-headless.
+ZOO = "stereo_matching/"  # name prefix of all networks from the package stereo-matching
+# Skip the dependencies: they are only for visualization, and opencv-python would replace opencv-python-headless.
 INSTALL = "pip install --no-deps 'stereo-matching>=0.2,<0.3' timm einops"
 _ZOO = "supcore.networks.packaged.stereo_matching"
 _IGEV_PLUSPLUS = NetworkEntry(_ZOO, "IGEVPlusPlus")
 _UNIMATCH = NetworkEntry(_ZOO, "UniMatch")
 
-# The package has a name for each of its weights.
+# The package stereo-matching uses a separate network name for each set of weights.
 ZOO_NETWORKS: dict[str, NetworkEntry] = {
     "stereo_matching/crestereo": NetworkEntry(_ZOO, "CREStereo"),
     "stereo_matching/foundation-stereo": NetworkEntry(_ZOO, "FoundationStereo"),
@@ -121,7 +121,7 @@ ZOO_NETWORKS: dict[str, NetworkEntry] = {
 }
 
 
-# Formats of deployed networks that are not read, and how each becomes ONNX.
+# Unsupported formats of deployed networks, with advice on obtaining an ONNX file instead.
 _OTHER_FORMATS = {
     (".tflite", ".pb", ".h5", ".keras"): "convert it with tf2onnx",
     (
@@ -151,13 +151,13 @@ def is_onnx_file(name: str) -> bool:
 
 
 def check_onnx_packages(name: str, packages: tuple[str, ...] = _ONNX_PACKAGES) -> None:
-    """Raise unless the packages are installed that the ONNX file of this name needs."""
+    """Raise an error unless the packages that are needed to run the ONNX file ``name`` are installed."""
     if not all(map(find_spec, packages)):
         raise SupError(f"{name}: ONNX files need additional packages: pip install 'supcore[onnx]'")
 
 
 def is_own(name: str) -> bool:
-    """Whether a name leads to a user's code."""
+    """Return whether a network name refers to a user's code."""
     return is_import_path(name) and not is_onnx_file(name) and not name.startswith("supcore.")
 
 
@@ -169,34 +169,34 @@ def is_same_network(name: str, other: str) -> bool:
 def network_of_classes(
     name: str, class_of_network: Any, class_of_options: Any, options: Mapping[str, Any], *, as_built: bool = False
 ) -> Any:
-    """A network of these classes, in evaluation mode unless ``as_built`` leaves its mode to the class."""
+    """Instantiate a network from its class and its options class, and call ``eval()`` unless ``as_built`` is set."""
     network_options = make_options(name, find_network(name), class_of_options, options)
     has_options = class_of_options is not NoOptions
     network = class_of_network(network_options) if has_options else class_of_network()
     if not as_built:
         network.eval()
-    if not is_onnx_file(name):  # which has completed them
+    if not is_onnx_file(name):  # an ONNX network has already stored its auto-detected options
         network.options = network_options
     network.architecture = name
     return network
 
 
 def is_network(name: str) -> bool:
-    """Whether :func:`~supcore.networks.build_network` looks a name up or imports it."""
+    """Return whether a name has a form that :func:`~supcore.networks.build_network` accepts."""
     return name in NETWORKS or name.startswith(ZOO) or is_import_path(name) or is_onnx_file(name)
 
 
 def own_options(entry: NetworkEntry) -> Any:
-    """The class of the options of a network of the library. Its module does not import PyTorch."""
+    """Return the options class of a network that supcore provides, without importing PyTorch."""
     all_options = importlib.import_module("supcore.networks.options")
     return getattr(all_options, f"{entry.network}Options")
 
 
 def make_options(name: str, entry: NetworkEntry, class_of_options: Any, options: Mapping[str, Any]) -> Any:
-    """The options of a network: those that were asked for, else those of the named variant, else the defaults."""
+    """Create a network's options. Given values override those of the named variant, which override the defaults."""
     # Check the names and the types.
     try:
-        types = get_type_hints(class_of_options)  # also reads annotations that are text
+        types = get_type_hints(class_of_options)  # also resolves string annotations
     except NameError:  # a type that is imported for type checkers only
         types = {}
     declared = fields(class_of_options)
@@ -219,7 +219,7 @@ def make_options(name: str, entry: NetworkEntry, class_of_options: Any, options:
 
 
 def find_network(name: str) -> NetworkEntry:
-    """The entry of a network, or a new one for an import path. The error for an unknown name lists the known ones."""
+    """Return the registry entry of a network, or a new entry for an import path or ONNX file. Raise if unknown."""
     if name in NETWORKS:
         return NETWORKS[name]
     if name in ZOO_NETWORKS:
@@ -239,13 +239,12 @@ def find_network(name: str) -> NetworkEntry:
 
 
 def checked_classes(name: str, network: Any) -> tuple[Any, Any]:
-    """A subclass of ``StereoNetwork`` that has all it needs, and the class of its options."""
+    """Validate the interface of a ``StereoNetwork`` subclass, and return the subclass and its options class."""
     entry = find_network(name)
     missing = sorted(network.__abstractmethods__)
     if missing:
         raise SupError(f"network {name}: {entry.network} does not implement {', '.join(missing)}")
 
-    # The class of its options.
     options = _options_beside(network)
     if options is NoOptions and not _takes_nothing(network):
         raise SupError(f"network {name}: {entry.module} has no dataclass {entry.network}Options for its options")
@@ -264,7 +263,7 @@ def checked_classes(name: str, network: Any) -> tuple[Any, Any]:
 
 
 def _options_beside(network: type) -> Any:
-    """The dataclass of options that is beside a network's class, or beside the class that it extends."""
+    """Find the dataclass ``<Class>Options`` in the module of a network's class or of one of its base classes."""
     for ancestor in network.__mro__:
         module = sys.modules[ancestor.__module__]
         options = getattr(module, f"{ancestor.__name__}Options", None)

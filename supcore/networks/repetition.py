@@ -1,4 +1,4 @@
-"""Make a prediction repeatable, and doubt a network whose predictions do not repeat by themselves."""
+"""Make predictions reproducible, and warn about networks whose predictions are not deterministic."""
 
 import torch
 from torch import Tensor
@@ -9,21 +9,21 @@ from supcore.networks.modes import evaluation_mode
 from supcore.networks.output_checks import is_of_library, network_name
 from supcore.running.device import forked_random_state
 
-_MOST_CHANGE = 0.005  # px on average; a GPU may add numbers in any order
+_MOST_CHANGE = 0.005  # tolerated mean difference in px; the summation order on a GPU may vary
 
 
 def repeatable_prediction(
     network: StereoNetwork, left: Tensor, right: Tensor, seed: int = 0, *, as_evaluated: bool = False, **options: bool
 ) -> Tensor:
-    """N×1×H×W disparities in pixels, in evaluation mode. The random numbers of the caller stay as they are.
+    """Predict N×1×H×W disparities in pixels, in evaluation mode and with a fixed seed. The caller's RNG state is kept.
 
     Args:
         network: the network.
         left: N×3×H×W in [0, 1].
-        right: the same shape.
-        seed: of the random numbers of PyTorch, NumPy and Python, and of the generator of a network that takes one.
-        as_evaluated: give the network no generator, so that it draws from its own fixed seed.
-        **options: of the prediction.
+        right: the right images, in the same shape and range.
+        seed: the seed for PyTorch, NumPy and Python, and for the network's generator if it accepts one.
+        as_evaluated: pass no generator, so that the network uses its own fixed seed, as in evaluation.
+        **options: passed to ``network.predict``.
     """
     generator = None if as_evaluated else torch.Generator().manual_seed(seed)
     with evaluation_mode(network), forked_random_state(network.device, seed):
@@ -31,12 +31,12 @@ def repeatable_prediction(
 
 
 def doubt_repetition(network: StereoNetwork, left: Tensor, right: Tensor) -> None:
-    """Warn, once, if a network from outside the library draws random numbers or remembers earlier pairs.
+    """Warn once if a third-party network draws random numbers or keeps state between calls.
 
     Args:
         network: the network.
-        left: N×3×H×W in [0, 1], of which the first pair is predicted several times.
-        right: the same shape.
+        left: N×3×H×W in [0, 1]. Only the first pair is used; it is predicted several times.
+        right: the right images, in the same shape and range.
     """
     if is_of_library(network) or network._foreign.was_repeated:
         return

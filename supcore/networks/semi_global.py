@@ -1,4 +1,4 @@
-"""Semi-global matching (Hirschmüller, PAMI 2008), and filling the gaps that a matcher leaves."""
+"""Semi-global matching (Hirschmüller, PAMI 2008), and filling of pixels without a match."""
 
 from collections.abc import Iterable, Sequence
 
@@ -9,13 +9,13 @@ from torch import Tensor
 
 @torch.no_grad()
 def semi_global_disparity(costs: Tensor, small: float, large: float) -> Tensor:
-    """The disparity of every pixel by semi-global matching, with subpixel precision.
+    """Compute the disparity of every pixel by semi-global matching, with subpixel precision.
 
-    Costs are summed along eight paths to every pixel, with penalties for changes of disparity. Matches that the right
-    view does not confirm are replaced by the background.
+    Costs are summed along eight paths to every pixel, with penalties for changes of disparity. Pixels that fail the
+    left-right consistency check are filled with the disparity of the background.
 
     Args:
-        costs: N×H×W×D, of left column x and right column x - d; smaller is better.
+        costs: N×H×W×D costs of matching left column x with right column x - d; smaller is better.
         small: penalty for a change of disparity by 1 between neighbors on a path.
         large: penalty for larger changes.
 
@@ -53,7 +53,7 @@ def _walk(
 ) -> None:
     """Add the costs of paths that cross the lines, which are rows or columns, to ``sums``.
 
-    At every step to the next line, each path also moves along it by its number of pixels in ``slants``.
+    At each step to the next line, a path shifts sideways by its entry in ``slants``, in pixels.
     """
     carried = lines.new_zeros(len(slants), *lines.shape[1:])
     for line in order:
@@ -64,7 +64,7 @@ def _walk(
 
 
 def _cheapest_change(paths: Tensor, small: float, large: float) -> Tensor:
-    """The least cost to reach each disparity from the pixel before, ...×D, minus the least of all."""
+    """Return the minimum cost of reaching each disparity from the previous pixel, ...×D, minus the overall minimum."""
     least = paths.amin(dim=-1, keepdim=True)
     best = torch.minimum(paths, least + large)
     best[..., 1:] = torch.minimum(best[..., 1:], paths[..., :-1] + small)
@@ -73,7 +73,7 @@ def _cheapest_change(paths: Tensor, small: float, large: float) -> Tensor:
 
 
 def _moved(carried: Tensor, slant: int) -> Tensor:
-    """Shift N×L×D along L. New paths begin in the free places."""
+    """Shift an N×L×D tensor by ``slant`` along L. Vacated positions are set to zero, which starts new paths."""
     length = carried.shape[1]
     before = max(slant, 0)
     behind = max(-slant, 0)
@@ -82,7 +82,7 @@ def _moved(carried: Tensor, slant: int) -> Tensor:
 
 
 def lowest(costs: Tensor) -> Tensor:
-    """The position of the lowest of ...×D costs. A parabola through this cost and its neighbors gives the fraction."""
+    """Return the subpixel argmin of ...×D costs, by fitting a parabola to the minimum and its two neighbors."""
     least, index = costs.min(dim=-1, keepdim=True)
     last = costs.shape[-1] - 1
     before = costs.gather(-1, (index - 1).clamp(0, last))
@@ -94,7 +94,7 @@ def lowest(costs: Tensor) -> Tensor:
 
 
 def seen_from_the_right(costs: Tensor) -> Tensor:
-    """N×H×W×D costs of right column x and left column x + d, inf outside."""
+    """Re-index N×H×W×D costs for the right view (right column x, left column x + d); inf outside the image."""
     width, disparities = costs.shape[2:]
     columns = torch.arange(width, device=costs.device).unsqueeze(1) + torch.arange(disparities, device=costs.device)
     moved = costs.gather(2, columns.clamp(max=width - 1).expand_as(costs))
@@ -102,7 +102,7 @@ def seen_from_the_right(costs: Tensor) -> Tensor:
 
 
 def agrees(left: Tensor, right: Tensor) -> Tensor:
-    """Whether the N×H×W disparities of both views differ by at most a pixel where they match."""
+    """Return the left-right consistency mask of N×H×W maps: whether matching pixels differ by at most 1 px."""
     # The column of each left pixel's match in the right view, and the disparity there.
     columns = torch.arange(left.shape[2], device=left.device) - left.round().long()
     matched = right.gather(2, columns.clamp(min=0))
@@ -112,18 +112,18 @@ def agrees(left: Tensor, right: Tensor) -> Tensor:
 def fill_from_background(disparity: Tensor) -> Tensor:
     """Fill NaN in ...×H×W maps as KITTI's development kit fills sparse submissions.
 
-    A gap takes the smaller of its two neighbors in the row, since occluded pixels belong to the background. Empty rows
-    are filled in the same way from above and below. An empty map becomes 0.
+    A gap receives the smaller of its two neighbors in the row, since occluded pixels belong to the background. Empty
+    rows are filled in the same way from above and below. An empty map becomes 0.
     """
     for axis in (-1, -2):  # along the rows, then along the columns
         from_before = _carried_on(disparity, axis)
         from_behind = _carried_on(disparity.flip(axis), axis).flip(axis)
-        disparity = torch.fmin(from_before, from_behind)  # the smaller number; NaN only if both are
+        disparity = torch.fmin(from_before, from_behind)  # fmin returns NaN only if both values are NaN
     return disparity.nan_to_num(nan=0.0)
 
 
 def _carried_on(values: Tensor, axis: int) -> Tensor:
-    """Replace every NaN by the last number before it along the axis, if any."""
+    """Replace every NaN by the last preceding value along the axis that is not NaN, if there is one."""
     positions = torch.arange(values.shape[axis], device=values.device)
     if axis == -2:
         positions = positions.unsqueeze(-1)

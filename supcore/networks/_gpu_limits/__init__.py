@@ -1,8 +1,8 @@
-"""Keep a network's calls of ``grid_sample`` within the limits of a GPU. PyTorch stays as it is.
+"""Split a network's ``grid_sample`` calls to respect the batch size limit on GPUs, without patching PyTorch.
 
-RAFT and its descendants give ``grid_sample`` one batch entry for each cell of each pair. PyTorch hands that to cuDNN,
-which refuses more than 65,535 entries (issue 88380 of PyTorch). One large pair can have more, so smaller batches are no
-remedy.
+RAFT and its descendants pass ``grid_sample`` one batch entry per feature-map cell of each pair. PyTorch forwards the
+call to cuDNN, which rejects more than 65,535 entries (PyTorch issue 88380). A single large pair can exceed this limit,
+so smaller batches do not help.
 """
 
 from collections.abc import Callable
@@ -19,18 +19,18 @@ MOST_ENTRIES = 2**16 - 1
 
 
 def sampling_in_parts(device: torch.device) -> AbstractContextManager[Any]:
-    """Context in which ``grid_sample`` takes batches of any size on a GPU. On other devices, it does nothing."""
+    """Return a context in which ``grid_sample`` accepts any batch size on a GPU. It has no effect on other devices."""
     return SamplingInParts() if device.type == "cuda" and not is_exporting() else nullcontext()
 
 
 class SamplingInParts(TorchFunctionMode):
-    """Context in which ``grid_sample`` gets at most :data:`MOST_ENTRIES` at once. No value or gradient changes."""
+    """Run ``grid_sample`` in chunks of at most :data:`MOST_ENTRIES` entries. Values and gradients are unchanged."""
 
     def __torch_function__(
         self, func: Callable[..., Any], types: Any, args: tuple[Any, ...] = (), kwargs: dict[str, Any] | None = None
     ) -> Any:
         kwargs = kwargs or {}
-        # A mode is off within the functions that it is asked about. But a backward pass repeats checkpointed blocks.
+        # PyTorch disables a mode inside intercepted calls. Re-enable it, because backward reruns checkpointed blocks.
         if func is torch.autograd.backward and hasattr(torch.overrides, "redispatch_function"):
             with self:
                 return torch.overrides.redispatch_function(func, types, args, kwargs)

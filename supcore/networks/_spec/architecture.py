@@ -1,4 +1,4 @@
-"""What the name of a network means: its kind, and the facts that follow from the name alone."""
+"""Interpret a network name: the kind of network, and the properties that follow from the name alone."""
 
 from dataclasses import dataclass
 from pathlib import PurePath
@@ -13,7 +13,7 @@ from supcore.running.stage_versions import VERSIONS
 
 @dataclass(frozen=True)
 class Architecture:
-    """The name of a network, as ``--network`` accepts it. An unknown name is of no kind.
+    """A network name as ``--network`` accepts it. For an unknown name, all ``is_*`` properties are False.
 
     Examples:
         >>> Architecture("aanet").label, Architecture("nets/mine.py:build").runs_user_code
@@ -24,7 +24,7 @@ class Architecture:
 
     @classmethod
     def of(cls, network: Any) -> "Architecture":
-        """The architecture of a built network. A module that was not built by name has an unknown one."""
+        """Return the architecture of a built network. Its name is empty if the network was not built by name."""
         return cls(getattr(network, "architecture", None) or "")
 
     @classmethod
@@ -38,7 +38,7 @@ class Architecture:
     # ---- the kind ----------------------------------------------------------------------------------------------------
     @property
     def is_known(self) -> bool:
-        """Whether the name is of any kind that can be built."""
+        """Whether the name refers to any kind of network that supcore can build."""
         return registry.is_network(self.name)
 
     @property
@@ -83,7 +83,7 @@ class Architecture:
 
     @property
     def code_name(self) -> str:
-        """The printed name of an import path: the class, or for a function, its last folder, its file and its name.
+        """The display name of an import path: the class name, or ``folder/file.py:function`` for a function.
 
         Examples:
             >>> Architecture("my.module:Net").code_name, Architecture("code/GwcNet/mine.py:build").code_name
@@ -118,9 +118,9 @@ class Architecture:
 
     # ---- the code ----------------------------------------------------------------------------------------------------
     def code_version(self, onnx_content: str | None = None) -> str | None:
-        """A text that changes whenever the code of the network changes; None for a built-in network.
+        """Return a string that changes whenever the network's code changes; None for a built-in network.
 
-        This text is a part of fingerprints, so its format must not change.
+        This string is part of fingerprints, so its format must not change.
 
         Args:
             onnx_content: the hash of an ONNX file, unless that file is an input of the job.
@@ -135,6 +135,6 @@ class Architecture:
         content = onnx_content if self.is_onnx else planned_code(self.name)
         parts = [content] if content else []
         version = VERSIONS["onnx" if self.is_onnx else "modules"]
-        if version > 1:  # results and checkpoints of the first version do not name it
+        if version > 1:  # results and checkpoints of version 1 do not record a version
             parts.append(f"version {version}")
         return ", ".join(parts) or None

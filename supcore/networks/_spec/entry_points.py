@@ -1,4 +1,4 @@
-"""The interface through which the user has reached the library. Advice must use the notation of that interface."""
+"""Track whether the user works through Python, a command or a configuration, so that advice uses the right syntax."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -12,7 +12,7 @@ _CURRENT: ContextVar[EntryPoint] = ContextVar("entry point", default="python")
 
 @contextmanager
 def entered_by(entry_point: EntryPoint) -> Iterator[None]:
-    """Within the block, :func:`advice` addresses the users of this entry point."""
+    """Make :func:`advice` select the text for ``entry_point`` within the block."""
     token = _CURRENT.set(entry_point)
     try:
         yield
@@ -21,12 +21,12 @@ def entered_by(entry_point: EntryPoint) -> Iterator[None]:
 
 
 def advice(*, python: str, command: str, configuration: str) -> str:
-    """Select the text for the current entry point. Outside of commands and jobs, that is Python."""
+    """Return the text for the current entry point. Outside of commands and workflow jobs, the entry point is Python."""
     return {"python": python, "command": command, "configuration": configuration}[_CURRENT.get()]
 
 
 def overriding_advice() -> str:
-    """The advice on how to replace a network option that supcore has guessed."""
+    """Return advice on how to override a network option that supcore has guessed."""
     remedy = advice(
         python="pass the option as a keyword argument",
         command="use --option",

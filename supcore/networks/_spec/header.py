@@ -1,4 +1,4 @@
-"""Read what a weights file states about its network, without PyTorch and without the package safetensors."""
+"""Read the network metadata in the header of a weights file, without importing PyTorch or safetensors."""
 
 import json
 import math
@@ -29,7 +29,7 @@ def read_entries(stream: BinaryIO) -> tuple[dict[str, Any], dict[str, Any]] | No
 
 
 def read_header(path: Path) -> dict[str, Any]:
-    """The metadata that supcore wrote into a file; empty if there is none. Loading the file reports any damage."""
+    """Return the metadata that supcore wrote into a file, or an empty dict. Damage is reported later, by loading."""
     try:
         if not path.is_file():  # opening a pipe would block
             return {}
@@ -41,9 +41,10 @@ def read_header(path: Path) -> dict[str, Any]:
 
 
 def earlier_open_ranges(copies: Iterable[Path], open_ranges: Mapping[str, float]) -> Mapping[str, float]:
-    """The ``open_ranges`` in the header of an earlier conversion if they differ only by rounding, else the given ones.
+    """Return the ``open_ranges`` of an earlier converted file if they equal the given ones up to rounding.
 
-    The last digits of these errors depend on the processor, and must not change the hash of equal weights.
+    Otherwise, return the given ones. ``open_ranges`` maps candidate input ranges to their errors. The last digits of
+    these errors depend on the CPU, and must not change the file hash of identical weights.
     """
     for copy in copies:
         earlier = read_header(copy).get("open_ranges", {})

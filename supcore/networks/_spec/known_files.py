@@ -1,4 +1,4 @@
-"""Recognize released weights in a file that is given by its path. Without their options, they predict differently."""
+"""Recognize pretrained weights in a file that is given by path. These weights need specific network options."""
 
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
@@ -12,19 +12,19 @@ from supcore.networks._spec.architecture import Architecture
 if TYPE_CHECKING:
     from supcore.download.registry import Origin, Registry, WeightsEntry
 
-_UNPACKED = ".checkpoint"  # the suffix of the files that supcore extracts from releases
+_UNPACKED = ".checkpoint"  # suffix of the files that supcore extracts from downloaded weights
 
 HasTensors = Callable[["WeightsEntry", Path], bool]
 
 
 @dataclass(frozen=True)
 class KnownFile:
-    """A file that contains released weights.
+    """A file that contains known pretrained weights.
 
     Attributes:
-        entry: their entry in the registry.
+        entry: the registry entry of the weights.
         is_unpacked: whether supcore wrote the file for this entry. Otherwise, it is a user's own copy.
-        is_certain: False if the file only has the name under which the weights were published.
+        is_certain: False if the file was recognized only by the name under which the weights were published.
     """
 
     entry: "WeightsEntry"
@@ -39,7 +39,7 @@ class KnownFile:
 
 
 def unpacked_name(architecture: Architecture, weights: str) -> str:
-    """The name of the file that the library writes for released weights."""
+    """Return the file name under which supcore stores pretrained weights."""
     if architecture.is_onnx:
         return f"{Path(architecture.name).stem}_{weights}.onnx"
     return f"{architecture.name}_{weights}{_UNPACKED}"
@@ -53,17 +53,17 @@ def recognize(
     by_name: bool = True,
     has_tensors: HasTensors | None = None,
 ) -> KnownFile | None:
-    """Find the released weights in a checkpoint; None if it is unknown.
+    """Identify the pretrained weights in a checkpoint; return None if they are unknown.
 
     Args:
         path: an existing file.
-        architecture: the network that it is loaded into.
-        registry: the released weights.
-        by_name: whether to trust a file name that supcore uses for a release whose hash is unknown. The name under
-            which such a release was published is always recognized, but as uncertain.
-        has_tensors: tells whether a file has the tensors of an entry, which requires PyTorch. None skips this test.
+        architecture: the network that the file is loaded into.
+        registry: the registry of pretrained weights.
+        by_name: whether to trust supcore's own file name for weights whose hash is unknown. The name under which these
+            weights were published is always recognized, but the match is marked as uncertain.
+        has_tensors: a function that tests whether a file contains an entry's tensors (needs PyTorch); None to skip.
     """
-    # The checkpoint of fine-tuned or distilled weights is that of their original or of their teacher.
+    # Skip fine-tuned and distilled weights: their entries refer to the checkpoint of the original or the teacher.
     entries = registry.weights.get(architecture.name, {})
     releases = {name: entry for name, entry in entries.items() if not entry.difference and not entry.student}
     if not releases:
@@ -77,7 +77,7 @@ def recognize(
         if digest.startswith(_hashes(entry)) or (has_its_name and not entry.sha256):
             return KnownFile(entry, is_unpacked)
 
-    # The library rewrites a teacher as safetensors, so only its tensors identify it.
+    # supcore rewrites a teacher's checkpoint as safetensors, so only the tensors can identify it, not the file hash.
     for entry in releases.values():
         if entry.tensors and has_tensors and has_tensors(entry, path):
             return KnownFile(entry, is_unpacked)
@@ -85,7 +85,7 @@ def recognize(
 
 
 def recognize_onnx(path: Path, registry: "Registry") -> KnownFile | None:
-    """Find the released weights in an ONNX file; None if it is unknown."""
+    """Identify the pretrained weights in an ONNX file; return None if they are unknown."""
     if not path.is_file():
         return None
     for network, entries in registry.weights.items():
@@ -104,8 +104,8 @@ def recognize_onnx(path: Path, registry: "Registry") -> KnownFile | None:
 
 
 def _by_published_name(path: Path, entries: Iterable["WeightsEntry"]) -> KnownFile | None:
-    """Find the released weights whose hash is unknown, and that were published under the name of a file."""
-    # The name of a download from the Hugging Face Hub joins the parts of its address with two hyphens.
+    """Identify pretrained weights without a known hash by the file name under which they were published."""
+    # In the name of a download from the Hugging Face Hub, two hyphens replace each slash of the address.
     ending = f"/{path.absolute().as_posix().replace('--', '/')}"
     for entry in entries:
         for origin in () if entry.sha256 else entry.origins:
@@ -115,7 +115,7 @@ def _by_published_name(path: Path, entries: Iterable["WeightsEntry"]) -> KnownFi
 
 
 def _published_names(origin: "Origin") -> list[str]:
-    """The names that a user's copy of a checkpoint may have; none if its hash identifies it."""
+    """Return the file names that a user's copy of a checkpoint may have; empty if the checkpoint's hash is known."""
     if origin.member:
         return [PurePosixPath(origin.member).name]
     file = origin.file
@@ -128,6 +128,6 @@ def _published_names(origin: "Origin") -> list[str]:
 
 
 def _hashes(entry: "WeightsEntry") -> tuple[str, ...]:
-    """The known SHA-256 of a checkpoint, and those of its downloads that are not archives."""
+    """Return the known SHA-256 hashes of a checkpoint and of its downloads, excluding archives."""
     hashes = [entry.sha256, *(origin.file.sha256 for origin in entry.origins if not origin.member)]
     return tuple(filter(None, hashes))

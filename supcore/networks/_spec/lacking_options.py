@@ -1,4 +1,4 @@
-"""Compare the options of a built network with those that its weights need. It is too late to apply them."""
+"""Compare the options of an already built network with the options that its weights need, and warn of differences."""
 
 import json
 from collections.abc import Collection, Mapping
@@ -24,18 +24,18 @@ from supcore.networks.registry import NETWORKS
 
 
 def lacking_options(network: StereoNetwork, needed: Mapping[str, Any], chosen: Collection[str]) -> dict[str, Any]:
-    """The needed options that have other values in a network.
+    """Return the options that the weights need but that have a different value in the network.
 
     Args:
         network: a built network.
         needed: the options that its weights need.
-        chosen: the names of the options that the user has set. They are not listed.
+        chosen: the names of the options that the user has set. They are excluded from the result.
     """
-    if "factor" in chosen:  # the stored width belongs to the stored factor
+    if "factor" in chosen:  # the stored reference_width is only valid with the stored factor
         chosen = [*chosen, "reference_width"]
     needed_arguments = with_arguments({"arguments": needed.get("arguments")})
     arguments = with_arguments({"arguments": getattr(network.options, "arguments", None)})
-    # At its first use, a user's module takes the conventions that are still open from the header of its weights.
+    # On first use, a user's module reads any undetermined conventions from the header of its weights file.
     has_open_conventions = isinstance(network, ModuleNetwork) and not network._is_complete
 
     lacking = {}
@@ -56,8 +56,8 @@ def warn_of_lacking_options(network: nn.Module, path: Path, *, exempt: Architect
     """Warn if a file needs options that the network, or a network within it, was not built with.
 
     Args:
-        network: has received the weights in the file.
-        path: a file that states its options, or that contains released weights. Other files cause no warning.
+        network: the network into which the file was loaded.
+        path: the weights file. Only files that store their options or contain pretrained weights cause a warning.
         exempt: an architecture whose options the caller has compared already.
     """
     for part in network.modules():
@@ -75,7 +75,7 @@ def warn_of_lacking_options(network: nn.Module, path: Path, *, exempt: Architect
 
 
 def has_tensors(entry: WeightsEntry, path: Path) -> bool:
-    """Whether a file is a safetensors copy of the weights that an entry identifies by their tensors."""
+    """Return whether a file is a safetensors file with the tensors that a registry entry specifies."""
     try:
         return is_safetensors(path) and bool(checked_tensors(entry, path))
     except SupError:
@@ -83,7 +83,7 @@ def has_tensors(entry: WeightsEntry, path: Path) -> bool:
 
 
 def _architectures_of(network: StereoNetwork) -> list[Architecture]:
-    """The architectures whose files may apply: the network's own, and the built-in ones whose class it has."""
+    """Return the network's own architecture and the built-in architectures whose class it is an instance of."""
     own = Architecture.of(network)
     if own.is_built_in:
         return [own]
@@ -93,7 +93,7 @@ def _architectures_of(network: StereoNetwork) -> list[Architecture]:
 
 
 def _needed_options(architecture: Architecture, path: Path) -> tuple[str, Mapping[str, Any]]:
-    """What is known about a file, as a part of a message, and the options that an architecture needs for it."""
+    """Return a message fragment that describes a weights file, and the options that the architecture needs for it."""
     name, saved = stated_network(architecture.name, path)
     if not architecture.is_same_as(name):
         return "", {}
@@ -107,10 +107,10 @@ def _needed_options(architecture: Architecture, path: Path) -> tuple[str, Mappin
 
 @cache
 def _releases() -> Releases:
-    """The library's registry, which is read only once."""
+    """Return the default weights registry, which is read only once."""
     return Releases()
 
 
 def _as_stored(value: Any) -> Any:
-    """A value as a header would contain it, so that a tuple equals a list."""
+    """Round-trip a value through JSON, as in a file header, so that tuples compare equal to lists."""
     return json.loads(json.dumps(value, default=str))

@@ -1,4 +1,4 @@
-"""Load the network of a description: obtain its weights, build it, and check that the two fit."""
+"""Load the network of a ``NetworkSpec``: obtain the weights, build the network, and check that they match."""
 
 import atexit
 import logging
@@ -38,10 +38,10 @@ Device = str | torch.device | None
 
 
 def load(spec: NetworkSpec, device: Device = None, downloads: Path = Path()) -> StereoNetwork:
-    """Build a network in evaluation mode, load its weights, and report the warnings of its description.
+    """Build a network in evaluation mode, load its weights, and report the warnings in ``spec``.
 
     Args:
-        spec: the description.
+        spec: the description of the network.
         device: where to put the network. By default, it stays where it is built.
         downloads: the folder for weights that have no path yet.
 
@@ -69,7 +69,7 @@ def load(spec: NetworkSpec, device: Device = None, downloads: Path = Path()) -> 
             _load_file(network, spec, path)
     elif weights.source is Source.INCLUDED:
         _check_included(network, spec, device)
-    if spec.corrections and not spec.is_planned:  # a configuration states its mode
+    if spec.corrections and not spec.is_planned:  # a configuration sets its `mode` explicitly
         argument = advice(python="as_published=True", command="--as-published", configuration="as_published=True")
         _warn_once(f"{spec.corrections}; for that, pass {argument}")
     return network
@@ -79,19 +79,19 @@ def build(spec: NetworkSpec, device: Device, *, awaits_weights: bool = False) ->
     """Build a network with its initial weights.
 
     Args:
-        spec: the description.
+        spec: the description of the network.
         device: see :func:`load`.
         awaits_weights: whether weights are loaded next. A user's code receives them before its first ``eval()``.
     """
-    if spec.is_planned:  # a job is a process of its own, which does not search the working directory
+    if spec.is_planned:  # a workflow job runs in its own process, without the working directory on sys.path
         make_own_code_importable()
-    # A user's code may call the library itself, with arguments that no command or configuration can change.
+    # If a user's code calls supcore itself, commands and configurations cannot change its arguments: advise on Python.
     entry_point = entered_by("python") if spec.architecture.runs_user_code else nullcontext()
     with building_on(device or building_device(), awaits_weights=awaits_weights), entry_point:
         network: StereoNetwork = build_network(spec.architecture.name, **spec.options)
         if device is not None:
             network.to(device)
-    # The options that come with these weights are no choice for weights that are loaded later.
+    # Options that are implied by these weights are not user choices, so they must not apply to weights loaded later.
     published = spec.needed if spec.as_published else {}
     record_chosen_options(network, {**published, **spec.common, **spec.given})
     if spec.precision is not None:
@@ -100,9 +100,9 @@ def build(spec: NetworkSpec, device: Device, *, awaits_weights: bool = False) ->
 
 
 def overlooked_options(network: StereoNetwork, spec: NetworkSpec) -> dict[str, Any]:
-    """The options that the header of the loaded weights states, but that the network lacks.
+    """Return the options in the header of the loaded weights that the network was not built with.
 
-    Options that the description sets are the user's choice, and are not listed.
+    Options that ``spec`` sets are the user's choice, and are excluded.
     """
     origin = origin_of(network)
     if origin.options is None or not spec.architecture.is_same_as(origin.architecture):
@@ -119,12 +119,12 @@ def _check_file(path: Path) -> None:
 
 @contextmanager
 def _checkpoint(spec: NetworkSpec, downloads: Path) -> Iterator[Path]:
-    """Yield the file of the weights. Released weights are downloaded and unpacked if they have no path yet."""
+    """Yield the path of the weights file. Pretrained weights without a path are downloaded and unpacked first."""
     if spec.weights.path is not None:
         yield spec.weights.path
         return
     entry = spec.releases.entry(spec.architecture, spec.weights)
-    content = "pretrained" if entry.difference else spec.weights.name  # users trust the names of these files
+    content = "pretrained" if entry.difference else spec.weights.name  # name the file after its content
     with checkpoint_place(downloads, unpacked_name(spec.architecture, content)) as path:
         yield obtain_weights(entry, path, downloads)
 
@@ -142,12 +142,12 @@ def _load_file(network: StereoNetwork, spec: NetworkSpec, path: Path) -> None:
     if difference:
         add_difference(network, path, difference.path, difference.sha256, difference.original_share)
 
-    # A given input range is no guess. A conversion keeps the record, since the bytes of its result must not change.
+    # A user-specified input range is not a guess. Conversion jobs keep `open_ranges` so that their output is stable.
     is_conversion = spec.is_planned and weights.source is not Source.RESULT
     if "values" in spec.given and not is_conversion:
         record_origin(network, origin_of(network), open_ranges={})
 
-    # In these two cases, the options were chosen before the header could be read.
+    # For conversion jobs and pretrained weights, the options were chosen before the file header could be read.
     if not (is_conversion or is_release):
         return
     if spec.architecture.runs_user_code:
@@ -160,7 +160,8 @@ def _load_file(network: StereoNetwork, spec: NetworkSpec, path: Path) -> None:
 def _check_included(network: StereoNetwork, spec: NetworkSpec, device: Device) -> None:
     """Raise an error if a network without a weights file has random parameters.
 
-    Code that loads its own weights builds the same values twice, and random initialization does not.
+    The network is built a second time: code that loads its own weights yields equal values, and random initialization
+    does not.
     """
     state = network.state_dict()
     if not state:
@@ -178,7 +179,7 @@ def _check_included(network: StereoNetwork, spec: NetworkSpec, device: Device) -
 
 
 def _load_released_onnx(spec: NetworkSpec, device: Device, downloads: Path) -> StereoNetwork:
-    """Build a network from a released ONNX file, which is downloaded if it has no path yet."""
+    """Build a network from a pretrained ONNX file, which is downloaded if it has no path yet."""
     entry = spec.releases.entry(spec.architecture, spec.weights)
     with ExitStack() as stack:
         path = spec.weights.path
@@ -186,7 +187,7 @@ def _load_released_onnx(spec: NetworkSpec, device: Device, downloads: Path) -> S
             path = stack.enter_context(checkpoint_place(downloads, unpacked_name(spec.architecture, spec.weights.name)))
             obtain_checkpoint(entry, path, downloads=downloads)
             if not path.is_relative_to(downloads):
-                # The path is an option, which checkpoints record, so a permanent one is better than a temporary one.
+                # Checkpoints store this path as an option, so prefer a permanent path to a temporary one.
                 path = find_copy(entry, downloads / "checkpoints") or find_copy(entry, downloads) or path
         network = build(replace(spec, saved={"path": str(path)}), device)
         atexit.register(stack.pop_all().close)  # the network reads its file again for gradients

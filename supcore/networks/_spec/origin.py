@@ -1,4 +1,4 @@
-"""What a network records about its origin: the file that its weights came from, and the options that were chosen."""
+"""Metadata stored on a loaded network: the header of its weights file, and the options that the user has set."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, fields, replace
@@ -15,7 +15,7 @@ _CHOSEN = "_chosen_options"
 
 @dataclass(frozen=True)
 class WeightsOrigin:
-    """What the header of a weights file states. An attribute is None or empty if the header does not state it.
+    """The metadata in the header of a weights file. Attributes that the header lacks are None or empty.
 
     Attributes:
         architecture: name of the network that the weights were saved from.
@@ -25,7 +25,7 @@ class WeightsOrigin:
         seen_pairs: hashes of the stereo pairs that the weights were fine-tuned on.
         original_hash: hash of the weights before fine-tuning.
         original_share: fraction of the original weights in a blend, in [0, 1). A file may contain any value here.
-        shipped: whether these are defended weights that supcore ships.
+        shipped: whether the file contains defended weights that ship with supcore.
         command: the command that wrote the file.
     """
 
@@ -50,7 +50,7 @@ class WeightsOrigin:
         return cls(**entries)
 
     def inherited_header(self) -> dict[str, Any]:
-        """The header entries that remain true if the weights are trained further."""
+        """Return the header entries that remain valid after additional training of the weights."""
         entries = {"seen_pairs": self.seen_pairs, "original_hash": self.original_hash}
         return {name: value for name, value in entries.items() if value is not None}
 
@@ -60,13 +60,13 @@ _TYPES = {"options": Mapping, "forward_arguments": Mapping, "open_ranges": Mappi
 
 @adapted_by("networks.find_earlier_origin")
 def origin_of(network: "nn.Module") -> WeightsOrigin:
-    """The origin of the weights that were last loaded into a module; an empty record if none were loaded."""
+    """Return the origin of the weights that were last loaded into a module; all defaults if none were loaded."""
     return WeightsOrigin(**vars(network).get(_ATTRIBUTE, {}))
 
 
 def record_origin(network: "nn.Module", origin: WeightsOrigin, **changes: Any) -> None:
     """Store an origin on a module, with ``changes`` to its attributes."""
-    # Plain values keep a module that is saved whole readable without this class.
+    # Store a plain dict, so that a pickled module can be loaded without this class.
     vars(network)[_ATTRIBUTE] = dict(vars(replace(origin, **changes)))
 
 

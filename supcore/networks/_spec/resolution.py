@@ -1,6 +1,6 @@
 """The description of a network: its architecture, its weights, its options and its warnings.
 
-:func:`resolve` collects what is known without opening the weights, and :func:`examined` adds what their file reveals.
+:func:`resolve` collects what is known without opening the weights file, and :func:`examined` adds the file's metadata.
 """
 
 import json
@@ -31,20 +31,20 @@ class NetworkSpec:
     """Everything that is needed to load a network.
 
     Attributes:
-        architecture: what to build.
-        weights: what to load into it.
-        saved: the options that the weights file states.
+        architecture: the network to build.
+        weights: the weights to load.
+        saved: the options that are stored in the weights file.
         common: the options that a configuration sets for all weights of the network.
-        needed: the options of released weights, or of the weights that a training run starts from.
+        needed: the options that pretrained weights need, or those of the weights that a training run starts from.
         given: the options that the user has given for these weights.
-        precision: of the convolutions; None leaves the network's default.
-        releases: the registry in which released weights are looked up.
-        as_published: whether released weights run as in the paper's code, even where that code is wrong.
-        is_planned: whether the options are a part of fingerprints. Options that a file reveals later then cause a
-            warning, because applying them would invalidate finished results.
+        precision: the precision of the convolutions; None keeps the network's default.
+        releases: the registry in which pretrained weights are looked up.
+        as_published: whether pretrained weights run as in the paper's code, even where that code is wrong.
+        is_planned: whether the options are part of workflow fingerprints. Options that are found in the weights file
+            later then only cause a warning, because applying them would invalidate finished results.
         label: the network's name in a configuration, for messages.
         doubts: the warnings to report when the network is loaded.
-        corrections: the options in which corrected released weights differ from the paper's code, as a message.
+        corrections: a message that lists the options of pretrained weights that differ from the paper's code.
     """
 
     architecture: Architecture
@@ -63,11 +63,11 @@ class NetworkSpec:
 
     @property
     def options(self) -> dict[str, Any]:
-        """The arguments of :func:`~supcore.networks.build_network`. This is the only order of precedence."""
+        """The arguments for :func:`~supcore.networks.build_network`. Their precedence is defined only here."""
         return {**self.saved, **self.common, **self.needed, **self.given}
 
     def doubt_options(self, path: Path, finding: str, options: Options, *, is_strong: bool = False) -> Doubt:
-        """The warning that a file needs options that the network lacks, in the notation of the user's interface."""
+        """Return a warning that a file needs options that the network lacks, in the syntax of the user's interface."""
         texts = {name: json.dumps(value, sort_keys=True) for name, value in options.items()}
         as_yaml = ", ".join(f"{name}: {text}" for name, text in texts.items())
         as_words = ", ".join(f"{name}={text}" for name, text in texts.items())
@@ -81,18 +81,18 @@ class NetworkSpec:
 
 
 def as_keywords(options: Options) -> str:
-    """Options as the keyword arguments of a call in Python."""
+    """Format options as Python keyword arguments."""
     return ", ".join(f"{sanitized(name)}={value!r}" for name, value in options.items())
 
 
 def resolve(architecture: Architecture, weights: Weights, given: Options, **details: Any) -> NetworkSpec:
-    """Describe a network. No weights are opened or downloaded.
+    """Create the :class:`NetworkSpec` of a network, without opening or downloading weights.
 
     Args:
-        architecture: what to build.
-        weights: what to load into it.
+        architecture: the network to build.
+        weights: the weights to load.
         given: the user's options.
-        **details: further attributes of the :class:`NetworkSpec`.
+        **details: additional attributes of the :class:`NetworkSpec`.
 
     Raises:
         SupError: the registry does not list the weights.
@@ -104,12 +104,12 @@ def resolve(architecture: Architecture, weights: Weights, given: Options, **deta
 
 
 def planned_spec(description: Options, weights: Weights, **details: Any) -> NetworkSpec:
-    """Describe the network of a job.
+    """Create the :class:`NetworkSpec` for a workflow job.
 
     Args:
         description: the param ``network`` of a rule, with ``architecture``, ``options`` and ``precision``.
-        weights: what to load into the network.
-        **details: further attributes of the :class:`NetworkSpec`.
+        weights: the weights to load.
+        **details: additional attributes of the :class:`NetworkSpec`.
     """
     architecture = Architecture(description["architecture"])
     options = description["options"]
@@ -118,13 +118,13 @@ def planned_spec(description: Options, weights: Weights, **details: Any) -> Netw
 
 
 def configured_spec(description: Options, config: Options, network: str, weights: str) -> NetworkSpec:
-    """Describe a network with the weights that a configuration names, before the workflow has converted them.
+    """Create the :class:`NetworkSpec` for weights in a configuration, before the workflow has converted them.
 
     Args:
         description: see :func:`planned_spec`.
         config: the completed configuration.
-        network: the name of the network in it.
-        weights: the name of the weights in it.
+        network: the name of the network in the configuration.
+        weights: the name of the weights in the configuration.
     """
     return planned_spec(
         description,
@@ -136,10 +136,10 @@ def configured_spec(description: Options, config: Options, network: str, weights
 
 
 def examined(spec: NetworkSpec, has_tensors: HasTensors | None = None) -> NetworkSpec:
-    """Add the options and the warnings that follow from a user's file.
+    """Inspect a user's weights file, and return ``spec`` with the resulting options and warnings.
 
     Args:
-        spec: a description whose file, if it has one, exists.
+        spec: the description of the network. Its weights file, if any, must exist.
         has_tensors: see :func:`~supcore.networks._spec.known_files.recognize`.
 
     Raises:
@@ -161,7 +161,7 @@ def examined(spec: NetworkSpec, has_tensors: HasTensors | None = None) -> Networ
 
 
 def plannable_options(architecture: Architecture, header: Options) -> dict[str, Any]:
-    """The options in the header of a weights file that a plan applies.
+    """Return the options in the header of a weights file that the workflow applies when it plans its jobs.
 
     These are the options of a built-in network that differ from its defaults. Fingerprints contain no others.
     """
@@ -173,15 +173,15 @@ def plannable_options(architecture: Architecture, header: Options) -> dict[str, 
 
 @adapted_by("networks.read_earlier_network")
 def stated_network(name: str, path: Path) -> tuple[str, Any]:
-    """The name and the options of the network that a file is for; ``name`` if the file does not state one."""
+    """Return the network name and the options that are stored for a weights file. The name defaults to ``name``."""
     header = read_header(path)
-    # Early files have their options only in the metadata file next to them.
+    # Files in an older format store their options only in the metadata file next to them.
     options = header["options"] if "options" in header else network_options(path)
     return str(header.get("architecture", name)), options
 
 
 def _with_saved_options(spec: NetworkSpec, path: Path) -> tuple[NetworkSpec, Options]:
-    """Apply the options that a file states, or warn of them. Returns these options, too."""
+    """Apply the options stored in a file, or warn about them in a workflow job. Return the new spec and the options."""
     architecture = spec.architecture
     name, saved = stated_network(architecture.name, path)
     if not architecture.is_same_as(name):
@@ -193,13 +193,13 @@ def _with_saved_options(spec: NetworkSpec, path: Path) -> tuple[NetworkSpec, Opt
         problem = f"{path}: contains weights of {sanitized(name)}, not of {architecture.name}; check the network's name"
         if not spec.is_planned:
             raise SupError(problem)
-        return _with_doubt(spec, Doubt(problem)), {}  # configurations have always accepted weights that fit
+        return _with_doubt(spec, Doubt(problem)), {}  # the workflow accepts any weights that fit the network
 
-    if "factor" in spec.options:  # the stored width belongs to the stored factor
+    if "factor" in spec.options:  # the stored reference_width is only valid with the stored factor
         saved = {option: value for option, value in saved.items() if option != "reference_width"}
     if not spec.is_planned:
         return replace(spec, saved=saved), saved
-    if "options" not in read_header(path):  # the loader compares those of a header with the built network
+    if "options" not in read_header(path):  # header options are checked later, against the built network
         spec = _doubting(spec, path, SAVED_WITH, saved)
     return spec, saved
 
@@ -214,7 +214,7 @@ def _with_known_file(spec: NetworkSpec, path: Path, known: KnownFile | None) -> 
 
 
 def _as_release(spec: NetworkSpec, known: KnownFile) -> NetworkSpec:
-    """Apply the options of released weights."""
+    """Apply the registered options of pretrained weights."""
     entry = known.entry
     corrected = [f"{option}={value}" for option, value in entry.corrected.items() if option not in spec.given]
     corrections = ""
@@ -242,6 +242,6 @@ def _defaults(architecture: Architecture) -> dict[str, Any]:
 
 
 def _differing(options: Options, others: Options) -> dict[str, Any]:
-    """The options that have another value in ``others``. As in a file, a list equals a tuple."""
+    """Return the options whose value differs in ``others``. Lists and tuples compare equal, as they do in JSON."""
     as_saved = json.loads(json.dumps(dict(others), default=str))
     return {name: value for name, value in options.items() if value != as_saved.get(name, value)}

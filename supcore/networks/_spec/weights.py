@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 REGISTRY = "config/weights.yaml"
 DEMO = "demo"
 DEMO_FOLDER = "resources/demo_weights"
-# The setting in the metadata file of converted weights that marks a verified load. It is not a part of the fingerprint.
+# Metadata key that marks converted weights as having loaded correctly. It is not part of the fingerprint.
 VERIFIED = "verified"
 
 
@@ -26,7 +26,7 @@ class Source(Enum):
     """The kinds of weights."""
 
     INCLUDED = auto()  # the network has no parameters, or loads them itself
-    INITIAL = auto()  # whatever the network is built with, even random values
+    INITIAL = auto()  # the values that the network is initialized with, even random ones
     FILE = auto()
     HUB = auto()  # a file on the Hugging Face Hub
     RELEASE = auto()  # an entry of the weights registry
@@ -38,11 +38,11 @@ class Weights:
     """The weights of a network.
 
     Attributes:
-        source: their kind.
+        source: the kind of weights.
         name: the name in the registry, the address on the Hub, or ``demo``; otherwise empty.
-        path: their file; None if there is none, or it has not been downloaded yet.
+        path: the weights file; None if there is no file, or if it has not been downloaded yet.
         key: the entry of the file that contains the weights, see :func:`~supcore.networks.load_weights`.
-        prefix: what to put before the names in the file, likewise.
+        prefix: a prefix to add to the parameter names in the file, see :func:`~supcore.networks.load_weights`.
     """
 
     source: Source
@@ -60,7 +60,7 @@ class Releases:
 
     @cached_property
     def registry(self) -> "Registry":
-        """The content of the file."""
+        """The parsed registry file."""
         from supcore.download.registry import load_registry
 
         return load_registry(self._path or shipped_file(REGISTRY))
@@ -70,10 +70,10 @@ class Releases:
         return list(self.registry.weights.get(architecture.name, {}))
 
     def entry(self, architecture: Architecture, weights: Weights) -> "WeightsEntry":
-        """The entry of released weights.
+        """Return the registry entry of pretrained weights.
 
         Raises:
-            SupError: they are not listed.
+            SupError: the registry does not list the weights.
         """
         return self.registry.entry(architecture.name, weights.name)
 
@@ -82,7 +82,7 @@ def named_weights(architecture: Architecture, word: str | Path | None, releases:
     """Interpret the value of ``--weights``. A file need not exist yet, and nothing is downloaded.
 
     Raises:
-        SupError: the network cannot have such weights.
+        SupError: the value is not valid for this network.
     """
     if word is None:
         return Weights(Source.INCLUDED)
@@ -101,7 +101,7 @@ def named_weights(architecture: Architecture, word: str | Path | None, releases:
     if name == DEMO:
         return Weights(Source.FILE, name, _demo_file(architecture))
 
-    # No name of released weights has a suffix or a folder. Such a name takes precedence over a file of that name.
+    # Names of pretrained weights contain no suffix or folder. They take precedence over a file with the same name.
     path = Path(name)
     if path.suffix or len(path.parts) > 1 or (path.is_file() and name not in releases.names(architecture)):
         return Weights(Source.FILE, path=path)

@@ -1,7 +1,7 @@
 """The public functions that build a network and load its weights.
 
 ``building`` builds a network, ``state_dicts`` finds the weights in a file, and ``checkpoints`` loads and saves them.
-``pretrained`` provides ``load_pretrained``, which combines these steps by way of ``supcore.networks._spec``.
+``pretrained`` provides ``load_pretrained``, which combines these steps through ``supcore.networks._spec``.
 
 Private helpers search the content of a file (``_checkpoint_search``), check its entries (``_entries``), convert their
 types (``_conversions``), pass them to the hooks of ``load_state_dict`` (``_load_hooks``), verify the result of every

@@ -12,17 +12,17 @@ from typing import Any
 from supcore.errors import SupError
 from supcore.networks.loading._entries import is_extra_state, is_placeholder, is_tensor
 
-# The entries of a file that usually contain the weights; "model" is that of GwcNet's files.
+# Keys under which checkpoints usually store their weights. GwcNet's files use "model".
 USUAL_KEYS = ("state_dict", "model")
 
-_MOST_LEVELS = 32  # of containers around a state dict
+_MOST_LEVELS = 32  # maximum nesting depth of the containers around a state dict
 _MOST_MODULE_LEVELS = 128
-_LONGEST_KEY = 256  # characters that are kept for the name of a place
-# A shared submodule appears once for each path to it, so the size of a file does not limit its modules' state dicts.
-_MOST_CHARACTERS = 2**25  # in the names of all pickled modules
-_CHARACTERS_PER_ENTRY = 64  # charged in addition to each name
+_LONGEST_KEY = 256  # longer dictionary keys are truncated to this many characters
+# A shared submodule is listed once per path that leads to it, so a small file can yield a huge state dict.
+_MOST_CHARACTERS = 2**25  # limit on the total length of the entry names of all pickled modules
+_CHARACTERS_PER_ENTRY = 64  # overhead that each entry adds to the character count
 _MODULE_PARTS = ("_parameters", "_buffers", "_modules")
-# torch.compile and torch.fx save a module as the first argument of these.
+# Pickles from torch.compile and torch.fx store the module as the first argument of these callables.
 _MODULE_WRAPPERS = (".OptimizedModule", ".reduce_graph_module")
 
 
@@ -31,9 +31,9 @@ class Candidate:
     """A mapping in a file that may be the weights of a network.
 
     Attributes:
-        place: the keys, indices and attribute names that lead to it.
-        entries: its values by name, which are not checked yet.
-        metadata: the ``_metadata`` of a state dict, not checked either.
+        place: the keys, indices and attribute names that lead to the mapping.
+        entries: the values by name, not yet validated.
+        metadata: the ``_metadata`` of a state dict, not yet validated.
         is_module: whether the entries are the parameters and persistent buffers of a pickled module.
         is_mixed: whether other values, such as an epoch, are stored between the tensors.
     """
@@ -46,16 +46,16 @@ class Candidate:
 
     @property
     def name(self) -> str:
-        """The place, as the argument ``key`` specifies it."""
+        """The location in the file as a dotted path, in the format of the argument ``key``."""
         return ".".join(self.place)
 
 
 def find_candidates(path: str | Path, content: Any, key: str | None) -> list[Candidate]:
-    """All candidates in the content of a file. Of several at one place, only the first is listed.
+    """Return all candidate state dicts in the content of a file, at most one per location.
 
     Args:
         path: the file, for messages.
-        content: from ``read_torch``, with placeholders.
+        content: the result of ``read_torch``, with placeholders for unknown objects.
         key: the entry that the user has chosen. It is searched even if another entry refers to the same object.
 
     Raises:
@@ -81,7 +81,7 @@ def find_candidates(path: str | Path, content: Any, key: str | None) -> list[Can
 
 
 def _candidate(place: tuple[str, ...], value: Any, metadata: Any, modules: "_Modules") -> Candidate | None:
-    """The candidate that a value itself is, if any."""
+    """Return a value as a :class:`Candidate` if it is a state dict or a pickled module; otherwise None."""
     if _module_attributes(value) is not None:
         entries = modules.state_dict(value)
         return Candidate(place, entries, is_module=True) if any(map(is_tensor, entries.values())) else None
@@ -104,7 +104,7 @@ def _is_unknown(name: str, entry: Any) -> bool:
 
 
 def _children(place: tuple[str, ...], value: Any) -> Iterator[tuple[tuple[str, ...], Any, Any]]:
-    """The containers within a value, each with its place and the ``_metadata`` that is stored next to it."""
+    """Yield the containers within a value, each with its location and the ``_metadata`` that is stored next to it."""
     if is_placeholder(value):
         # The items and attributes of an object are addressed like those of a dictionary.
         metadata = None
@@ -133,12 +133,12 @@ def _is_optimizer_part(name: Any, value: Any) -> bool:
         return True
     if not isinstance(value, dict) or any(map(is_tensor, value.values())):
         return False
-    # The moments are grouped by parameter. Variants of PyTorch's optimizers have further groups, such as `slow_state`.
+    # Optimizer state is grouped by parameter. Third-party optimizers add other groups, such as `slow_state`.
     return name == "state" or not any(isinstance(key, str) for key in value)
 
 
 def key_as_text(key: Any) -> str:
-    """A key of a dictionary as a part of a place. Only text and integers can be chosen by the user."""
+    """Convert a dictionary key to a path component. Keys other than strings and integers become ``?``."""
     if isinstance(key, str):
         return key[:_LONGEST_KEY]
     return str(key) if isinstance(key, int) else "?"
@@ -146,7 +146,7 @@ def key_as_text(key: Any) -> str:
 
 # ---- pickled modules -------------------------------------------------------------------------------------------------
 def _module_attributes(value: Any) -> dict[str, Any] | None:
-    """The attributes of a pickled module, or of the module inside a wrapper; None for any other value."""
+    """Return the attributes of a pickled module, or of the module inside a wrapper; None for any other value."""
     if not is_placeholder(value):
         return None
     parts = value.contents[-3:]  # arguments, items and state
@@ -162,21 +162,21 @@ def _module_attributes(value: Any) -> dict[str, Any] | None:
 
 
 class _Modules:
-    """Collects the state dicts of the pickled modules in one file, within a common limit."""
+    """Collects the state dicts of the pickled modules in one file, subject to a shared size limit."""
 
     def __init__(self, path: str | Path) -> None:
         self._path = path
         self._characters_left = _MOST_CHARACTERS
 
     def state_dict(self, module: Any) -> dict[str, Any]:
-        """The parameters and persistent buffers of a module, with the names that ``state_dict()`` would use."""
+        """Return the parameters and persistent buffers of a module, under the names that ``state_dict()`` would use."""
         entries: dict[str, Any] = {}
         self._collect(module, "", (), entries)
         return entries
 
     def _collect(self, module: Any, prefix: str, parents: tuple[Any, ...], entries: dict[str, Any]) -> None:
         attributes = _module_attributes(module)
-        if attributes is None:  # a layer with its own way of pickling, such as a quantized one
+        if attributes is None:  # a layer with custom pickling, such as a quantized layer
             entries[prefix.removesuffix(".")] = module
             return
         if len(parents) > _MOST_MODULE_LEVELS:
@@ -195,10 +195,10 @@ class _Modules:
                 self._collect(child, f"{full_name}.", parents, entries)
 
     def _non_persistent_buffers(self, attributes: dict[str, Any]) -> set[Any]:
-        names = attributes.get("_non_persistent_buffers_set", set())  # PyTorch before 1.6 has none
+        names = attributes.get("_non_persistent_buffers_set", set())  # this attribute is missing before PyTorch 1.6
         if isinstance(names, set):
             return names
-        # dill saves a set as a call of its own function, with a list of the members.
+        # dill pickles a set as a call to a dill function whose argument is the list of members.
         arguments = names.contents[0] if is_placeholder(names) and names.contents else None
         if not (isinstance(arguments, tuple) and arguments and isinstance(arguments[0], list)):
             return set()

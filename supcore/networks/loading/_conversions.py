@@ -11,8 +11,8 @@ from supcore.checking.doubts import Doubt, report
 from supcore.errors import SupError, sanitized
 from supcore.networks.loading._entries import has_shape
 
-# Entries whose names end like this count batches. Files from before PyTorch 0.4.1 lack them, and evaluation does not
-# use them.
+# Name suffix of the batch counters of batch norms. Files from before PyTorch 0.4.1 lack these counters, and evaluation
+# does not use them.
 BATCH_COUNTER = "num_batches_tracked"
 
 
@@ -28,12 +28,12 @@ def check_types(
 
     Args:
         path: the file, for messages.
-        weights: by the network's names.
-        expected: the network's state dict, with all of these names.
-        parameters: the names of its parameters.
+        weights: the tensors in the file, under the network's names.
+        expected: the network's state dict, which contains every name in ``weights``.
+        parameters: the names of the network's parameters.
 
     Raises:
-        SupError: values for an entry of integers are not finite.
+        SupError: the file contains NaN or infinite values for an integer entry.
     """
     not_finite = []
     changed = []
@@ -70,7 +70,7 @@ def check_types(
 def check_finite(path: str | Path, weights: Mapping[str, Any], buffers: Mapping[str, Tensor]) -> None:
     """Raise an error if weights are infinite or NaN in the precision of the network.
 
-    A buffer may be infinite where the network's own is, as a mask of attention.
+    A buffer may be infinite where the network's initial buffer is also infinite, as in an attention mask.
     """
     broken = []
     for name, value in weights.items():
@@ -85,7 +85,7 @@ def check_finite(path: str | Path, weights: Mapping[str, Any], buffers: Mapping[
 
 
 def _is_finite(value: Tensor) -> Tensor:
-    """``value.isfinite()``, which PyTorch does not implement for every type of 8 bits."""
+    """Compute ``value.isfinite()``, including for the float8 dtypes for which PyTorch does not implement it."""
     is_float8 = value.is_floating_point() and value.element_size() == 1
     return (value.float() if is_float8 else value).isfinite()
 

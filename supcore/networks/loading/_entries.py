@@ -1,4 +1,4 @@
-"""Which values of a state dict in a file can be given to a network."""
+"""Determine which values of a saved state dict can be loaded into a network."""
 
 import math
 import sys
@@ -13,20 +13,20 @@ from torch import Tensor
 
 from supcore.errors import SupError, sanitized
 
-# Packed and quantized types are missing here, because PyTorch cannot convert them.
+# Packed and quantized dtypes are excluded, because PyTorch cannot convert them.
 _NUMBER_TYPES = ("float64", "float32", "float16", "bfloat16", "float8_", "complex", "bool")
 _INTEGER_TYPES = {"int8", "int16", "int32", "int64", "uint8", "uint16", "uint32", "uint64"}
 _PLAIN_TYPES = (type(None), int, float, complex, str, bytes, bytearray, np.generic, torch.dtype, torch.device)
 _LAZY_TYPES = (torch.nn.UninitializedParameter, torch.nn.UninitializedBuffer)
-_MOST_PLAIN_PARTS = 250_000  # in all entries of a state dict that are not tensors
-# Of all tensors that repeat their elements, as the results of `expand` do, and of all values within containers, which
-# may refer to one long text many times.
+_MOST_PLAIN_PARTS = 250_000  # limit on the total number of elements in a state dict's non-tensor entries
+# Limit on the total size of copies, for data that is much larger in memory than in the file: tensors created by
+# `expand`, and values within containers, which may refer to one long string many times.
 _MOST_EXPANDED_BYTES = 2**28
 
 
 @dataclass(frozen=True, eq=False)
 class Unreadable:
-    """Replaces an entry that cannot be loaded. That is an error only if the network needs the entry.
+    """Placeholder for an entry that cannot be loaded. It causes an error only if the network needs the entry.
 
     Attributes:
         what: the entry's kind, as in "a tensor of an unusual kind (sparse)".
@@ -35,12 +35,12 @@ class Unreadable:
     what: str
 
     def error(self, path: str | Path, name: str) -> SupError:
-        """The error for the entry with this name."""
+        """Return the error that reports the entry ``name`` as unreadable."""
         return SupError(f"{path}: refused, {sanitized(name)} is {self.what}; save the weights as dense tensors")
 
 
 def is_placeholder(value: Any) -> bool:
-    """Whether the reader has put this value in place of an unknown object; see ``supcore/files/_placeholders.py``."""
+    """Return whether a value is a placeholder for an unknown pickled object; see ``files/_placeholders.py``."""
     return hasattr(type(value), "is_placeholder")
 
 
@@ -50,12 +50,12 @@ def is_tensor(value: Any) -> bool:
 
 
 def has_shape(value: Any) -> TypeGuard[Tensor]:
-    """Whether an entry of a state dict is a tensor, and not one that a lazy module has yet to initialize."""
+    """Return whether a state dict entry is a tensor, excluding the uninitialized tensors of lazy modules."""
     return isinstance(value, Tensor) and not isinstance(value, _LAZY_TYPES)
 
 
 def memory_of(value: Any) -> tuple[Any, ...] | None:
-    """A key that two entries of a state dict have in common if they are the same tensor; None without memory."""
+    """Return a key that is equal for state dict entries that are the same tensor; None if a value has no storage."""
     if has_shape(value) and value.layout == torch.strided and value.data_ptr():
         return value.device, value.data_ptr(), value.dtype, value.shape, value.stride()
     return None
@@ -67,7 +67,7 @@ def is_extra_state(name: str) -> bool:
 
 
 def checked_entries(entries: Mapping[str, Any]) -> dict[str, Any]:
-    """The entries as detached tensors, plain values, or :class:`Unreadable`. No placeholder remains in them."""
+    """Return the entries as detached tensors, plain values, or :class:`Unreadable`, without pickle placeholders."""
     check = _Check()
     checked: dict[str, Any] = {}
     for name, value in entries.items():
@@ -80,33 +80,33 @@ def checked_entries(entries: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def checked_metadata(metadata: Any) -> dict[str, Any] | None:
-    """The ``_metadata`` of a state dict, without the modules for which it is not plain; None if there is none."""
+    """Return a state dict's ``_metadata``, keeping only modules with plain values; None if there is no metadata."""
     if not isinstance(metadata, dict):
         return None
     check = _Check()
     checked = {}
     for name, values in metadata.items():
         if isinstance(name, str) and isinstance(values, dict) and not check.problem(values):
-            # `load_state_dict(assign=True)` leaves this switch behind. It would replace the network's tensors.
+            # Drop this leftover of `load_state_dict(assign=True)`, which would make loading replace the tensors.
             checked[name] = {key: value for key, value in values.items() if key != "assign_to_params_buffers"}
     return checked
 
 
 class _Check:
-    """Checks the values of one state dict, within common limits on their size."""
+    """Validates the values of one state dict, subject to shared size limits."""
 
     def __init__(self) -> None:
         self._parts_left = _MOST_PLAIN_PARTS
         self._bytes_left = _MOST_EXPANDED_BYTES
 
     def problem(self, value: Any) -> str:
-        """What prevents a value, or any value within it, from being loaded; empty if nothing does."""
+        """Describe why a value, or any value nested in it, cannot be loaded; return an empty string if it can."""
         waiting = [value]
         while waiting:
             part = waiting.pop()
             if isinstance(part, dict | list | tuple | set):
                 self._parts_left -= len(part)
-                if self._parts_left < 0:  # also if it contains itself
+                if self._parts_left < 0:  # also stops at a container that contains itself
                     return "too large a value"
                 waiting += part
                 if isinstance(part, dict):
@@ -120,7 +120,7 @@ class _Check:
         return ""
 
     def _reserve(self, size: int) -> bool:
-        """Count some bytes, unless they exceed the limit."""
+        """Subtract ``size`` bytes from the remaining budget; return False if the budget is too small."""
         if size > self._bytes_left:
             return False
         self._bytes_left -= size
@@ -147,7 +147,7 @@ class _Check:
 
 
 def _size_of(value: Any) -> int:
-    """The bytes that a copy of a tensor or of a plain value needs."""
+    """Return the number of bytes that a copy of a tensor or of a plain value needs."""
     if not isinstance(value, Tensor):
         return sys.getsizeof(value)
     # A reduction over an empty tensor can take as long as if its empty dimensions had one element.

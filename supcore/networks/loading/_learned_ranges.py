@@ -1,6 +1,6 @@
-"""Which weights match only up to some disparity, whatever range their network searches?
+"""The disparity range that certain weights have learned, which can be smaller than their network's search range.
 
-They are known by the hash of their values, so that every file of them counts, and no file has to change.
+Weights are identified by the hash of their values, so any file that contains them is recognized without metadata.
 """
 
 from collections.abc import Mapping
@@ -10,27 +10,27 @@ from torch import nn
 
 from supcore.running.resume import network_identity
 
-# In pixels, by network and by the hash that results have as `weights_hash` without acceleration. Measured on
-# frames of KITTI whose right view was moved, also with a larger `max_disparity`: beyond, most pixels are wrong. For
-# nvresnet2d, a larger one multiplies the error within the range, too.
+# Learned range in pixels, by network and by `weights_hash` (before acceleration). Measured on KITTI frames with a
+# shifted right view: beyond this range, most pixels are wrong, even with a larger `max_disparity`. For nvresnet2d, a
+# larger `max_disparity` also multiplies the error within the range.
 _RANGES: dict[str, dict[str, int]] = {
-    "aanet": {"2df75b6c4836d010": 96},  # distilled
-    "deeppruner": {"a1dc74097e41f164": 32, "a9500de2e843840a": 144},  # demo, distilled
-    "nvresnet2d": {"d9010c891f867f44": 96, "156e81e3fbadc05f": 96, "8cdd170f0ebaaadb": 96},  # all three
-    "psmnet": {"273ec234e44c86d8": 48},  # demo
-    "psmnet_deform25": {"1e7165964170cef8": 48},  # demo
-    "psmnet_deform25_patchmatch": {"39258d00b084f5c8": 32, "a18ca31a662c5c45": 144},  # demo, distilled
-    "raft_small": {"8f599e2f7e1da789": 144, "c1867ea989d9a2dc": 168},  # defended, balanced
-    "raft_stereo": {"7b54a91db277a74b": 32},  # demo
+    "aanet": {"2df75b6c4836d010": 96},  # the distilled weights
+    "deeppruner": {"a1dc74097e41f164": 32, "a9500de2e843840a": 144},  # demo and distilled weights
+    "nvresnet2d": {"d9010c891f867f44": 96, "156e81e3fbadc05f": 96, "8cdd170f0ebaaadb": 96},  # all three sets of weights
+    "psmnet": {"273ec234e44c86d8": 48},  # the demo weights
+    "psmnet_deform25": {"1e7165964170cef8": 48},  # the demo weights
+    "psmnet_deform25_patchmatch": {"39258d00b084f5c8": 32, "a18ca31a662c5c45": 144},  # demo and distilled weights
+    "raft_small": {"8f599e2f7e1da789": 144, "c1867ea989d9a2dc": 168},  # defended and balanced weights
+    "raft_stereo": {"7b54a91db277a74b": 32},  # the demo weights
 }
 
 
 def note_learned_range(network: nn.Module, header: Mapping[str, Any]) -> None:
-    """Record the range of weights that have just been loaded, for the checks; None if it is unknown.
+    """Store the learned disparity range of newly loaded weights on the network, for the plausibility checks.
 
     Args:
-        network: with these weights. Acceleration changes their hash later.
-        header: of their file. Fine-tuned weights count as their original, unless they are listed themselves.
+        network: the network with the loaded weights, before acceleration changes their hash.
+        header: the header of the weights file. Fine-tuned weights that are not listed use their original's range.
     """
     ranges = _RANGES.get(str(getattr(network, "architecture", None)))
     if ranges is None:

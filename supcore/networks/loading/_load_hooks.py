@@ -1,7 +1,7 @@
 """Pass the entries of a file, under their stored names, to a network that has its own code for loading.
 
-Hooks of ``load_state_dict`` rename the entries of older versions, as that of ``weight_norm`` does, or resize buffers.
-What they accept cannot be predicted, so this module only lists the possible attempts. ``_verification`` runs them.
+Hooks of ``load_state_dict`` may rename the entries of older versions, as ``weight_norm`` does, or resize buffers. Which
+entries they accept cannot be predicted, so this module only lists possible attempts; ``_verification`` runs them.
 """
 
 from collections import Counter, OrderedDict
@@ -17,8 +17,8 @@ from supcore.networks.loading._entries import Unreadable
 from supcore.networks.loading._verification import Attempt
 from supcore.networks.loading.state_dicts import _below, _metadata_below, _SavedState
 
-_MOST_WRAPPERS = 4  # around the network that a file was saved from, as in `module._orig_mod.model.`
-# These accept no more than the checks of names and shapes do.
+_MOST_WRAPPERS = 4  # maximum number of wrapper prefixes in a file's names, as in `module._orig_mod.model.`
+# The loading code of these classes accepts nothing beyond matching names and shapes, so it does not count as a hook.
 _KNOWN_LOADERS = (nn.Module, nn.BatchNorm2d, nn.InstanceNorm2d, StereoNetwork)
 
 
@@ -36,7 +36,7 @@ def has_load_hooks(network: nn.Module) -> bool:
 
 
 def hook_attempts(network: nn.Module, saved: _SavedState, prefix: str) -> Iterator[Attempt]:
-    """Yield the calls of ``load_state_dict`` with and without the wrappers in the file and in the network.
+    """Yield ``load_state_dict`` attempts, with and without the wrapper prefixes of the file and of the network.
 
     Args:
         network: the network to load into.
@@ -57,10 +57,10 @@ def hook_attempts(network: nn.Module, saved: _SavedState, prefix: str) -> Iterat
 
 
 def with_metadata(state: Mapping[str, Any], metadata: Mapping[str, Any] | None) -> dict[str, Any]:
-    """A copy of a state dict, from which ``load_state_dict`` gives each module its metadata."""
+    """Return a copy of a state dict with ``_metadata`` attached, which ``load_state_dict`` passes to each module."""
     copied = OrderedDict(state)
     if metadata is not None:
-        vars(copied)["_metadata"] = deepcopy(metadata)  # `assign=True` writes to it
+        vars(copied)["_metadata"] = deepcopy(metadata)  # `assign=True` modifies the metadata
     return copied
 
 
@@ -72,7 +72,7 @@ def _load_module(
 
 
 def _inner_modules(network: nn.Module, prefix: str) -> Iterator[tuple[str, nn.Module]]:
-    """The modules that a file may have been saved from, each with its prefix: those that contain all weights."""
+    """Yield (prefix, module) for the module named by ``prefix``, or else for each module that contains all weights."""
     names = list(network.state_dict())
     for name, module in network.named_modules():
         own_prefix = f"{name}." if name else ""
@@ -84,7 +84,7 @@ def _inner_modules(network: nn.Module, prefix: str) -> Iterator[tuple[str, nn.Mo
 
 
 def _wrapper_prefixes(weights: Mapping[str, Any]) -> Iterator[str]:
-    """The empty prefix, and ever longer ones that more than half of the names begin with."""
+    """Yield the empty prefix, then increasingly long prefixes that more than half of the names share."""
     prefix = ""
     yield prefix
     for _ in range(_MOST_WRAPPERS):

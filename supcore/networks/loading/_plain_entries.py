@@ -11,13 +11,13 @@ from torch import Tensor
 
 from supcore.errors import SupError
 
-_FORMAT = 9  # of files with such entries; all others keep their bytes
+_FORMAT = 9  # format version of files with non-tensor entries; other files are written unchanged
 _KEY = "plain_entries"
 _SEQUENCES = {"list": list, "tuple": tuple, "set": set}
 
 
 def header_for(state: Mapping[str, Any]) -> dict[str, Any]:
-    """The part of a header that stores these entries. Objects of other classes are left out, as loading reports."""
+    """Return header fields that store the non-tensor entries. Unsupported objects are omitted; loading warns."""
     encoded = {}
     for name, value in state.items():
         if not isinstance(value, Tensor):
@@ -27,7 +27,7 @@ def header_for(state: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def entries_in(path: str | Path, header: Mapping[str, Any]) -> dict[str, Any]:
-    """The entries that :func:`header_for` has stored."""
+    """Decode the non-tensor entries that :func:`header_for` has stored in a header."""
     try:
         return {name: _decoded(value) for name, value in header.get(_KEY, {}).items()}
     except (AttributeError, LookupError, OverflowError, RuntimeError, TypeError, ValueError) as error:
@@ -35,7 +35,7 @@ def entries_in(path: str | Path, header: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _encoded(value: Any) -> Any:
-    """A value that JSON can represent as it is, or else a list that begins with the value's kind."""
+    """Encode a value for JSON: scalars as they are, and other values as a list that starts with a type tag."""
     if isinstance(value, np.generic):
         value = value.item()
     if value is None or isinstance(value, int | float | str):
@@ -49,7 +49,7 @@ def _encoded(value: Any) -> Any:
     if isinstance(value, dict):
         return ["dict", *([_encoded(key), _encoded(item)] for key, item in value.items())]
     if isinstance(value, set):
-        return ["set", *sorted(map(_encoded, value), key=repr)]  # equal weights must give equal bytes
+        return ["set", *sorted(map(_encoded, value), key=repr)]  # sorted, so that equal weights yield equal files
     if isinstance(value, list | tuple):
         return ["list" if isinstance(value, list) else "tuple", *map(_encoded, value)]
     raise TypeError(type(value).__name__)

@@ -1,8 +1,8 @@
 """Load a state dict, and verify from the network's values which of its entries were loaded.
 
-A call of ``load_state_dict`` that raises no error proves nothing, because hooks and overrides can skip any entry. An
-entry that equals the file's entry of the same name was loaded. Any other entry was either converted by a hook or not
-loaded. To distinguish these cases, the load is repeated with other values in the file and with other initial values.
+A successful call of ``load_state_dict`` is no proof, because hooks and overrides can skip any entry. An entry that
+equals the file's entry of the same name was loaded. Any other entry was either converted by a hook or not loaded. To
+distinguish these cases, the load is repeated with modified file values and with modified initial values.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -29,7 +29,7 @@ class Attempt:
     Attributes:
         load: passes entries to a ``load_state_dict`` method. It may raise any exception.
         entries: the argument of ``load``. The names include the prefix of the module that receives them.
-        prefix: that prefix; empty if the network itself receives the entries.
+        prefix: the prefix of the receiving module; empty if the network itself receives the entries.
         absent: the network's entries that the file is known to lack.
         unused: the file's entries that are known to be left out.
         is_last_resort: whether the attempt is made only if all earlier attempts fail.
@@ -63,7 +63,7 @@ class Outcome:
 
     @property
     def gaps(self) -> tuple[int, int]:
-        """The numbers of unloaded and of unused entries. The attempt with the lowest pair is the best one."""
+        """The numbers of unloaded and of unused entries. The attempt with the smallest tuple is the best."""
         return len(self.unloaded), len(self.unused)
 
 
@@ -114,15 +114,15 @@ class Snapshot:
 
 
 def load_best(path: str | Path, before: Snapshot, attempts: Iterable[Attempt]) -> Outcome:
-    """Load a file with the attempt that leaves the fewest gaps. Among equal attempts, the first one is used.
+    """Load a file with the attempt that leaves the fewest entries unloaded or unused. Ties go to the first attempt.
 
     Args:
         path: the file, for messages.
-        before: the snapshot of the network, which has not changed since.
+        before: a snapshot of the network in its current state.
         attempts: at least one attempt, in order of preference.
 
     Raises:
-        SupError: no attempt loads any entry. The error is that of the first attempt.
+        SupError: no attempt loads any entry. The first attempt's error is raised.
     """
     best = None
     errors = []
@@ -159,7 +159,7 @@ def holds(entry: Any, value: Any) -> bool:
 
 
 def _run(path: str | Path, attempt: Attempt, entries: Mapping[str, Any]) -> None:
-    """Load entries, and report any failure as an error of one line."""
+    """Load entries, and convert any exception to a ``SupError`` with a one-line message."""
     try:
         attempt.load(entries)
     except SupError:
@@ -173,7 +173,7 @@ class _Verification:
     """Runs one attempt, and determines its outcome.
 
     Attributes:
-        has_run_trials: whether the network no longer contains the result of the attempt.
+        has_run_trials: whether additional trial loads have overwritten the attempt's result in the network.
     """
 
     def __init__(self, path: str | Path, before: Snapshot, attempt: Attempt) -> None:
@@ -182,7 +182,7 @@ class _Verification:
         self._network = before.network
         self._attempt = attempt
         self._device = next((each.device for each in self._network.parameters()), torch.device("cpu"))
-        self._differing: dict[str, Tensor] = {}  # the resulting entries that the file lacks under the same name
+        self._differing: dict[str, Tensor] = {}  # entries whose value after loading differs from the file's
         self.has_run_trials = False
 
     def outcome(self) -> Outcome:
@@ -197,16 +197,16 @@ class _Verification:
         state = self._network.state_dict()
         outcome = Outcome(attempt, unused=list(attempt.unused))
 
-        # Compare by name.
+        # Compare each entry of the network with the file's entry of the same name.
         names = [name for name, value in state.items() if isinstance(value, Tensor) and not _is_unverified(name)]
         unloaded = set(attempt.absent)
         for name in names:
-            if not _is_dense(state[name]):  # such as the weight of a lazy module that has received nothing
+            if not _is_dense(state[name]):  # such as the weight of a lazy module that is still uninitialized
                 unloaded.add(name)
             elif name not in unloaded and not holds(state[name], attempt.entries.get(name)):
                 self._differing[name] = state[name].detach().to("cpu", copy=True)
 
-        # Find out where the other values come from.
+        # Determine whether the differing entries were converted by a hook or were not loaded.
         if self._differing:
             unloaded.update(self._trace_differing(outcome))
         outcome.unloaded = [name for name in names if name in unloaded]
@@ -249,10 +249,10 @@ class _Verification:
         return unloaded
 
     def _ignored(self, further: Sequence[str], converted: Sequence[str]) -> list[str]:
-        """Of the file's entries that the network lacks, return those that are dropped without any effect."""
+        """Return the entries in ``further``, which only the file contains, that have no effect on the network."""
         entries = self._attempt.entries
         if self._trial({**entries, self._attempt.prefix + _UNKNOWN_NAME: torch.zeros(1)}) is None:
-            return []  # the load is strict, so a hook has handled precisely these names
+            return []  # the load rejects unknown names, so a hook must have handled the additional entries
 
         # Renamed entries are recognized by their values. The others have no effect if the result is equal without them.
         results = {name: self._differing[name] for name in converted}
@@ -270,8 +270,8 @@ class _Verification:
         """Repeat the load, and return the new values of the differing entries; None if the load fails.
 
         Args:
-            entries: replace those of the attempt.
-            varies_start: whether to change the initial values of the differing entries, and the random numbers.
+            entries: the entries to load instead of the attempt's entries.
+            varies_start: whether to change the initial values of the differing entries, and the random seed.
         """
         self.has_run_trials = True
         self._before.restore()
@@ -281,18 +281,18 @@ class _Verification:
                     for value in self._differing_entries().values():
                         value.detach().copy_(_varied(value))
                 self._attempt.load(entries)
-        except Exception:  # the user's hooks may raise anything for values that they do not expect
+        except Exception:  # the user's hooks may raise any exception for unexpected values
             return None
         return {name: value.detach().to("cpu", copy=True) for name, value in self._differing_entries().items()}
 
     def _differing_entries(self) -> dict[str, Tensor]:
-        """The network's current tensors for the differing entries."""
+        """Return the network's current tensors for the entries that differed from the file after loading."""
         state = self._network.state_dict()
         return {name: state[name] for name in self._differing if _is_dense(state.get(name))}
 
 
 def _is_unverified(name: str) -> bool:
-    """Whether an entry is exempt. Batch counters affect no prediction, and extra states can have any meaning."""
+    """Return whether verification skips an entry: a batch counter (unused in prediction) or an opaque extra state."""
     return name.endswith(BATCH_COUNTER) or is_extra_state(name)
 
 
@@ -302,14 +302,14 @@ def _is_dense(value: Any) -> TypeGuard[Tensor]:
 
 
 def _varied(value: Tensor) -> Tensor:
-    """A tensor of the same type and shape in which every finite element is different."""
+    """Return a tensor of the same dtype and shape in which every finite element has a different value."""
     if not value.is_floating_point():
         return (value == 0).to(value.dtype)
     return (2 * value.float().abs() + 1).to(value.dtype)
 
 
 def _equal_elements(first: Tensor, second: Tensor | None) -> Tensor:
-    """Compare two tensors element by element, on the CPU. NaN equals NaN, and tensors of other shapes differ."""
+    """Compare two tensors elementwise on the CPU. NaN equals NaN; tensors of different shape or dtype are unequal."""
     if second is None or first.shape != second.shape or first.dtype != second.dtype:
         return torch.tensor(False, device="cpu")
     first = first.cpu()
@@ -318,7 +318,7 @@ def _equal_elements(first: Tensor, second: Tensor | None) -> Tensor:
 
 
 def _are_equal(first: Tensor, second: Tensor | None) -> bool:
-    """Whether all :func:`_equal_elements` are true. ``torch.equal`` decides the usual case much faster."""
+    """Return whether two tensors are equal as in :func:`_equal_elements`, with ``torch.equal`` as a fast path."""
     if second is not None and first.dtype == second.dtype and first.cpu().equal(second.cpu()):
         return True
     return bool(_equal_elements(first, second).all())

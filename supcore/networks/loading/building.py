@@ -1,4 +1,4 @@
-"""Build a network by its name. PyTorch is imported only then, so that a configuration is checked quickly."""
+"""Build a network by name. PyTorch is imported lazily, so that a configuration can be checked quickly."""
 
 import importlib
 from collections.abc import Mapping
@@ -29,7 +29,7 @@ def build_network(name: str, **options: Any) -> Any:
     Args:
         name: a key of :data:`~supcore.networks.NETWORKS`; ``"stereo_matching/s2m2-l"`` for a network of the package
             ``stereo-matching``; ``"path/file.py:build"`` or ``"package.module:build"`` for your own function or class
-            that gives a module; or the path of an ONNX file, which has its weights.
+            that returns a module; or the path of an ONNX file, which contains its weights.
         **options: fields of the network's options dataclass; the defaults are the published network.
 
     Returns:
@@ -55,7 +55,7 @@ def build_network(name: str, **options: Any) -> Any:
 
 
 def network_class(name: str) -> Any:
-    """The class of a network, by a name as for :func:`build_network`."""
+    """Return the class of a network. ``name`` is interpreted as in :func:`build_network`."""
     if is_own(name):
         from supcore.networks.own.builders import own_class_and_options
 
@@ -65,7 +65,7 @@ def network_class(name: str) -> Any:
 
 
 def option_names(name: str) -> list[str]:
-    """The names of the options of a network, by a name as for :func:`build_network`."""
+    """Return the option names of a network. ``name`` is interpreted as in :func:`build_network`."""
     if is_own(name):
         from supcore.networks.own.builders import own_class_and_options
 
@@ -75,9 +75,9 @@ def option_names(name: str) -> list[str]:
 
 
 def check_network_options(name: str, options: Mapping[str, Any]) -> None:
-    """Check the options of a network of the library, without importing PyTorch.
+    """Validate the options of a network without importing PyTorch.
 
-    Of a user's network, only the names are checked, as far as its source tells.
+    For a user's network, only the option names are checked, and only if they can be read from its source code.
     """
     from supcore.networks.own.declared_options import declared_options, forward_arguments
 
@@ -93,10 +93,9 @@ def check_network_options(name: str, options: Mapping[str, Any]) -> None:
 
 
 def _classes(name: str, entry: NetworkEntry) -> tuple[Any, Any]:
-    """The network's class and that of its options."""
+    """Import and return the network's class and its options class."""
     from supcore.networks.base import StereoNetwork  # imports PyTorch
 
-    # The network's class.
     module = _import_module(name, entry.module)
     network = getattr(module, entry.network, None)
     if not (isinstance(network, type) and issubclass(network, StereoNetwork)):

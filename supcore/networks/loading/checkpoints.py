@@ -1,4 +1,4 @@
-"""Save the weights of a network, and load those of a file into it."""
+"""Save a network's weights to a file, and load weights from a file into a network."""
 
 import json
 import re
@@ -43,12 +43,12 @@ _PYTORCH_WRAPPERS = re.compile(r"(?<![^.])(module|_orig_mod)\.")
 def save_weights(network: nn.Module, path: str | Path, metadata: Mapping[str, Any] | None = None) -> None:
     """Write parameters and buffers as safetensors, atomically.
 
-    For a network by :func:`~supcore.networks.build_network`, the file's header has its name and options, from which
-    :func:`~supcore.networks.load_pretrained` builds it again. ``metadata`` is added to the header. Weights that were
-    loaded from a fine-tuning keep its record of their original and of the pairs that they have seen.
+    If the network was built by :func:`~supcore.networks.build_network`, the header stores its name and options, so that
+    :func:`~supcore.networks.load_pretrained` can rebuild it. ``metadata`` is added to the header. For weights that were
+    loaded from a fine-tuned file, the header keeps the hashes of the original weights and of the training pairs.
 
     Raises:
-        SupError: weights are not finite. A file of this name stays as it is.
+        SupError: the weights are not finite. An existing file at ``path`` is left unchanged.
     """
     if isinstance(network, StereoNetwork) and network._folded_entries:
         raise folded_error(network, "be saved")
@@ -56,7 +56,7 @@ def save_weights(network: nn.Module, path: str | Path, metadata: Mapping[str, An
     for name, value in network.state_dict().items():
         if not isinstance(value, Tensor):
             continue
-        # A buffer may be infinite on purpose, as a mask of attention is.
+        # A buffer may be infinite on purpose, as in an attention mask.
         if value.isnan().any() or (name in parameters and value.isinf().any()):
             raise SupError(f"{path}: not written, because {name} is not finite; train with a lower learning rate")
     foreign = getattr(network, "_foreign", Foreign())
@@ -78,7 +78,7 @@ def save_weights(network: nn.Module, path: str | Path, metadata: Mapping[str, An
 
 
 def _storable(options: Any) -> dict[str, Any]:
-    """The options that JSON can hold. Others, such as a path or a class, have to be the default or be given again."""
+    """Return the JSON-serializable options. Others, such as a path or a class, must be passed again when loading."""
     storable = {}
     for name, value in asdict(options).items():
         with suppress(TypeError):
@@ -90,14 +90,15 @@ def _storable(options: Any) -> dict[str, Any]:
 def load_weights(
     network: nn.Module, path: str | Path, *, key: str | None = None, prefix: str = "", _checks_options: bool = True
 ) -> list[str]:
-    """Load weights into a network, from safetensors or a file as its authors released it: ``.tar``, ``.pth``, ``.bin``.
+    """Load weights into a network from a safetensors file or a PyTorch checkpoint (``.tar``, ``.pth``, ``.bin``).
 
     The file may be a state dict, a training checkpoint or a pickled module. Other objects in it are ignored, and none
     of its code runs. Dense, finite weights are accepted if ``load_state_dict(strict=True)`` accepts them, and so are
-    further entries that the network declares optional (``optional_weights``).
+    additional entries that the network declares optional (``optional_weights``).
     A tensor that has several names in the network needs only one of them in the file.
-    For a user's own network, the file may have further entries, or cover only a part; a warning names the difference.
-    Such a network gets its weights in the mode that it was built in, and its ``eval()`` is called afterwards.
+    For a user's own network, the file may contain additional entries or cover only part of the network; a warning lists
+    the differences. Such a network receives its weights in the mode that it was built in, and its ``eval()`` is called
+    afterwards.
 
     The result is verified. An entry that the network's hooks or its own ``load_state_dict`` skip is reported like an
     entry that the file lacks. If loading fails, the network keeps its previous weights.
@@ -110,14 +111,14 @@ def load_weights(
     Args:
         network: the network to load into.
         path: the path of the file.
-        key: the entry of a PyTorch file that has the weights, with dots between nested entries. By default
-            ``state_dict`` or ``model``, else the only entry whose weights fit the network. It may also be the
-            beginning of their names, such as ``ema``.
-        prefix: put before every name in the file: ``"net."`` for weights of the module ``self.net``. By default, names
-            are matched without what a wrapper puts before them, such as ``_orig_mod.`` or ``model.``.
+        key: the entry of a PyTorch file that contains the weights, with dots between nested entries. The default is
+            ``state_dict`` or ``model``, or else the only entry whose weights fit the network. The key may also be a
+            prefix of the parameter names, such as ``ema``.
+        prefix: added to every name in the file, such as ``"net."`` for the weights of the submodule ``self.net``. By
+            default, wrapper prefixes such as ``_orig_mod.`` or ``model.`` are ignored when names are matched.
 
     Returns:
-        The optional entries of the file that the network does not have.
+        The names of the optional entries in the file that the network does not define.
 
     Examples:
         >>> from supcore.networks import build_network
@@ -129,7 +130,7 @@ def load_weights(
     order = getattr(network, "_foreign", Foreign()).order
     with nullcontext() if order is None else order.as_built(network):
         ignored = _load(network, path, key, prefix)
-    if _checks_options:  # `load_pretrained` applies the options, or reports them in its own words
+    if _checks_options:  # `load_pretrained` disables this check, because it applies or reports the options itself
         warn_of_lacking_options(network, Path(path))
     return ignored
 
@@ -137,7 +138,7 @@ def load_weights(
 def _load(network: nn.Module, path: str | Path, key: str | None, prefix: str) -> list[str]:
     expected = network.state_dict()
 
-    # The weights in the file, by the names that the network has for them.
+    # Read the weights, and map their names to the network's names.
     saved = _read_saved_state(path, key, expected)
     header = read_tensors(path, only_header=True)[1] if is_safetensors(path) else {}
     if BASE in header:
@@ -151,7 +152,7 @@ def _load(network: nn.Module, path: str | Path, key: str | None, prefix: str) ->
     if isinstance(network, StereoNetwork) and weights.keys() & set(network._folded_entries):
         raise folded_error(network, "load these weights")
 
-    # Load them, and check the result.
+    # Load the weights, and verify the result.
     expected = network.state_dict()
     optional = tuple(getattr(network, "optional_weights", ()))
     ignored = [name for name in weights if name not in expected and name.startswith(optional)]
@@ -177,12 +178,12 @@ def _load(network: nn.Module, path: str | Path, key: str | None, prefix: str) ->
 def _attempts(
     network: nn.Module, by_name: Callable[..., Attempt], saved: _SavedState, prefix: str
 ) -> Iterator[Attempt]:
-    """The ways to load a file, in order of preference. A later one is used only if it leaves fewer gaps."""
+    """Yield the ways to load a file, best first. A later attempt is used only if it matches more entries."""
     yield by_name()
     if not has_load_hooks(network):
         return
     yield from hook_attempts(network, saved, prefix)
-    # An override may expect the names in the authors' files, which differ from those that `save_weights` writes.
+    # An overridden `load_state_dict` may expect the authors' names, which differ from those that `save_weights` writes.
     if saved.is_current:
         yield by_name(skips_override=True)
 
@@ -197,14 +198,14 @@ def _attempt_by_name(
     *,
     skips_override: bool = False,
 ) -> Attempt:
-    """The attempt that passes each weight under the network's name for it. It fails if names or shapes do not fit.
+    """Create the attempt that loads each weight under the network's own name. It fails if names or shapes differ.
 
     Args:
         path: the file, for messages.
         network: the network to load into.
         saved: the state dict in the file.
-        stored: all of its weights, including those of a wrapper's other parts.
-        weights: those that belong to the network, by the network's names.
+        stored: all weights in the file, including the weights of a wrapper's other submodules.
+        weights: the weights that belong to the network, under the network's names.
         ignored: the names of optional weights that the network does not have.
         skips_override: whether to call PyTorch's ``load_state_dict`` instead of the network's own, as a last resort.
     """
@@ -215,9 +216,9 @@ def _attempt_by_name(
     if expected and is_own(getattr(network, "architecture", None) or ""):
         further = [name for name in weights if name not in expected and name not in ignored]
         taken = set(map(id, weights.values()))
-        further += [name for name, value in stored.items() if id(value) not in taken]  # of a wrapper's other parts
+        further += [name for name, value in stored.items() if id(value) not in taken]  # a wrapper's other submodules
     left_as_built = []
-    # Where entries are missing on both sides, the names differ, and the file does not merely cover a part.
+    # Allow a partial load only if the file has no additional entries: those would indicate mismatched names.
     if getattr(network, "_foreign", Foreign()).order is not None and weights and not further:
         absent = [name for name in expected if name not in weights and not _is_dispensable(name)]
         left_as_built = [name for name in absent if has_shape(expected[name])]  # a lazy module has no values yet
@@ -237,7 +238,7 @@ def _attempt_by_name(
 
         # Entries that the file lacks keep their values.
         state = network.state_dict()
-        if has_load_hooks(network):  # which may change their tensors in place
+        if has_load_hooks(network):  # hooks may modify the tensors in place
             entries = deepcopy(entries)
         for name, value in entries.items():
             is_tensor = isinstance(value, Tensor) and isinstance(state[name], Tensor)
@@ -249,7 +250,7 @@ def _attempt_by_name(
 
 
 def _metadata_for(expected: Mapping[str, Any], saved: _SavedState, loaded: Mapping[str, Any]) -> dict[str, Any] | None:
-    """The versions of the modules that saved the loaded entries, by the network's names. Hooks convert older ones."""
+    """Return the saved module versions under the network's names. Load hooks use them to convert older entries."""
     metadata = dict(getattr(expected, "_metadata", {}))
     if saved.is_current:
         return metadata
@@ -257,7 +258,7 @@ def _metadata_for(expected: Mapping[str, Any], saved: _SavedState, loaded: Mappi
         return None
     names_in_file = {id(value): name for name, value in saved.weights.items() if isinstance(value, Tensor)}
     for name, value in loaded.items():
-        # The two names differ only at their beginnings, so they are shortened from their ends.
+        # The two names differ only in their prefixes, so walk up both module paths together.
         name_in_file = names_in_file.get(id(value), "")
         while name and name_in_file:
             name = name.rpartition(".")[0]
@@ -268,7 +269,7 @@ def _metadata_for(expected: Mapping[str, Any], saved: _SavedState, loaded: Mappi
 
 # ---- names -----------------------------------------------------------------------------------------------------------
 def _in_short(names: Sequence[str]) -> str:
-    """Some entries, or the modules that they belong to."""
+    """Format entry names for a message, abbreviating a long list to the names of the modules."""
     if len(names) > 5:
         names = list(dict.fromkeys(".".join(name.split(".")[:2]) for name in names))
     return ", ".join(map(sanitized, names[:5])) + (", …" if len(names) > 5 else "")
@@ -280,8 +281,8 @@ def _is_dispensable(name: str) -> bool:
 
 
 def _with_todays_names(path: str | Path, network: nn.Module, weights: dict[str, Any], prefix: str) -> dict[str, Any]:
-    """The weights of a file without the prefix of DataParallel, after the network's own conversions."""
-    # A submodule may really be called `module`, and then the prefix is a part of its names.
+    """Map the names in a file to the network's: strip DataParallel's prefix, and apply the network's conversions."""
+    # Keep the prefix `module.` if the network really has a submodule of that name.
     expected = network.state_dict()
     needed = {name for name in expected if not _is_dispensable(name)}
     has_such_module = any("module" in name.split(".") for name in needed)
@@ -296,7 +297,7 @@ def _with_todays_names(path: str | Path, network: nn.Module, weights: dict[str, 
 
 
 def _renamed(path: str | Path, stored: dict[str, Tensor], changes: Mapping[str, str | None]) -> dict[str, Tensor]:
-    """The weights by today's names; for ``changes`` see ``renamed_weights`` of a network."""
+    """Rename the weights according to ``changes``, which has the format of ``StereoNetwork.renamed_weights``."""
     renamed: dict[str, Tensor] = {}
     earlier_names: dict[str, str] = {}
     for name, value in stored.items():
@@ -312,7 +313,7 @@ def _renamed(path: str | Path, stored: dict[str, Tensor], changes: Mapping[str, 
 
 
 def _todays_name(name: str, changes: Mapping[str, str | None]) -> str | None:
-    """The name that the network has for an entry of a file; None if the network has no such entry."""
+    """Return the network's name for an entry of a file; None if the network does not need the entry."""
     for old_prefix, new_prefix in changes.items():
         if name.startswith(old_prefix):
             return None if new_prefix is None else new_prefix + name.removeprefix(old_prefix)
@@ -322,12 +323,12 @@ def _todays_name(name: str, changes: Mapping[str, str | None]) -> str | None:
 def _matched(
     path: str | Path, stored: dict[str, Tensor], expected: Mapping[str, Tensor], prefix: str
 ) -> dict[str, Tensor]:
-    """The weights with the prefix that makes their names those of the network; see :func:`load_weights`."""
+    """Add or remove prefixes so that the stored names match the network's names; see :func:`load_weights`."""
     matched = _with_prefix(path, stored, expected, prefix)
     if prefix or all(name in matched or _is_dispensable(name) for name in expected):
         return matched
 
-    # DataParallel and torch.compile put their names before those of any part, in the file or in the network.
+    # DataParallel and torch.compile can insert their prefixes at any level, in the file or in the network.
     bare_stored = {_PYTORCH_WRAPPERS.sub("", name): value for name, value in stored.items()}
     full_names = {_PYTORCH_WRAPPERS.sub("", name): name for name in expected}
     if len(bare_stored) < len(stored) or len(full_names) < len(expected):
@@ -339,32 +340,32 @@ def _matched(
 def _with_prefix(
     path: str | Path, stored: dict[str, Tensor], expected: Mapping[str, Tensor], prefix: str
 ) -> dict[str, Tensor]:
-    """The weights with the given prefix, or else with that of the network in place of their own."""
+    """Add ``prefix`` to the stored names. If it is empty, replace the file's wrapper prefix with the network's."""
     if not prefix:
         stored = _without_wrapper(path, stored, expected)
         prefix = _prefix_of_module(stored, expected)
         parts = {name.partition(".")[0] for name in expected}
         if not prefix and len(parts) == 1 and not stored.keys() & expected.keys():
-            # The user's wrapper has one name for the network, and the file another, or further entries.
+            # The user's wrapper and the file use different names for the inner network, or the file has extra entries.
             prefix = f"{parts.pop()}."
             inner = {name.removeprefix(prefix): value for name, value in expected.items()}
             stored = _without_wrapper(path, stored, inner)
     elif not any(prefix + name in expected for name in stored):
-        # The prefix may be the name of a module, without the dot behind it.
+        # The prefix may be a module name without the trailing dot.
         prefix = f"{prefix.removesuffix('.')}."
     return {prefix + name: value for name, value in stored.items()}
 
 
 def _without_wrapper(path: str | Path, stored: dict[str, Tensor], expected: Mapping[str, Tensor]) -> dict[str, Tensor]:
-    """The weights of a network that was saved inside a wrapper, without the wrapper's name before their own names.
+    """Strip the wrapper's prefix from the weights of a network that was saved inside a wrapper.
 
-    Entries of the wrapper's other parts are left out. Weights without a wrapper stay as they are.
+    Entries of the wrapper's other submodules are dropped. Weights without a wrapper are returned unchanged.
     """
     needed = [names for names in _names_of_tensors(expected) if not _is_dispensable(names[0])]
     if not needed or stored.keys() & expected.keys():
         return stored
 
-    # The text before a name of the first tensor is the wrapper's name, if it also stands before one of every other.
+    # A prefix of the first tensor's name is the wrapper's prefix if all other tensors are also stored under it.
     candidates = []
     for first in needed[0]:
         candidates += [name.removesuffix(first) for name in stored if name.endswith(f".{first}")]
@@ -385,7 +386,7 @@ def _without_wrapper(path: str | Path, stored: dict[str, Tensor], expected: Mapp
 
 
 def _prefix_of_module(stored: Mapping[str, Tensor], expected: Mapping[str, Tensor]) -> str:
-    """The name, with a dot, of the network's module that all weights in a file belong to; "" for the network itself."""
+    """Return the prefix, with its dot, of the submodule that all stored weights belong to; "" for the whole network."""
     if not stored or stored.keys() & expected.keys():
         return ""
     first = next(iter(stored))
@@ -398,7 +399,7 @@ def _prefix_of_module(stored: Mapping[str, Tensor], expected: Mapping[str, Tenso
 
 
 def _names_of_tensors(state: Mapping[str, Any]) -> list[list[str]]:
-    """For each tensor of a state dict, its names. A layer that a network holds in two places gives two."""
+    """Group the names in a state dict by tensor. A shared tensor has several names."""
     names: dict[object, list[str]] = {}
     for name, value in state.items():
         names.setdefault(memory_of(value) or name, []).append(name)
@@ -406,7 +407,7 @@ def _names_of_tensors(state: Mapping[str, Any]) -> list[list[str]]:
 
 
 def _under_other_names(weights: Mapping[str, Tensor], expected: Mapping[str, Tensor]) -> dict[str, Tensor]:
-    """The entries that a file lacks only because it has each shared tensor once, as Hugging Face's tools save it."""
+    """Return the missing aliases of shared tensors. Hugging Face's tools save a shared tensor under only one name."""
     others = {}
     for names in _names_of_tensors(expected):
         present = [name for name in names if name in weights]
@@ -418,7 +419,7 @@ def _under_other_names(weights: Mapping[str, Tensor], expected: Mapping[str, Ten
 
 # ---- checks ----------------------------------------------------------------------------------------------------------
 def _mismatch(weights: Mapping[str, Any], expected: Mapping[str, Any], ignored: Sequence[str]) -> str:
-    """How a file's names and shapes differ from a network's, apart from the ignored entries; empty if they do not."""
+    """Describe how a file's names or shapes differ from a network's, apart from ``ignored``; empty if they match."""
     absent = [name for name in expected if name not in weights]
     present = [name for name in expected if name in weights and not is_extra_state(name)]
     allowed = {*expected, *ignored}
@@ -440,7 +441,7 @@ def _mismatch_error(path: str | Path, mismatch: str) -> SupError:
 
 
 def _has_shape_of(value: Any, expected: Any) -> bool:
-    """Whether ``load_state_dict`` accepts the shape of a value. A lazy module takes any."""
+    """Return whether ``load_state_dict`` accepts the shape of a value. A lazy module accepts any shape."""
     if not has_shape(value) or not has_shape(expected):
         return True
     is_old_scalar = expected.shape == () and value.shape == (1,)  # as saved before PyTorch 0.4
@@ -462,7 +463,7 @@ def _check_values(path: str | Path, before: Snapshot, outcome: Outcome) -> None:
     stored = {name: entries[name] for name in loaded if has_shape(entries.get(name))}
     check_types(path, stored, loaded, parameters)
 
-    # A tensor with several names receives the last of its values.
+    # If the file has different values for the names of one shared tensor, only the last value is kept.
     overwritten = []
     for names in _names_of_tensors(loaded):
         differing = [name for name in names if name in stored and not holds(loaded[name], stored[name])]
@@ -495,7 +496,7 @@ def _report_gaps(path: str | Path, before: Snapshot, outcome: Outcome) -> None:
     state = network.state_dict()
     random = _random_parameters(before, outcome)
     if random:
-        # Only a user's network may receive a part of its weights, and only from a file that otherwise fits.
+        # A partial load is allowed only for a user's network, and only if the file otherwise fits.
         unloaded = {name: state[name] for name in outcome.unloaded}
         reshaped = {name: entries[name] for name in unloaded if not _has_shape_of(entries.get(name), state[name])}
         is_lazy = not all(map(has_shape, unloaded.values()))
@@ -527,7 +528,7 @@ def _report_gaps(path: str | Path, before: Snapshot, outcome: Outcome) -> None:
 
 
 def _random_parameters(before: Snapshot, outcome: Outcome) -> list[str]:
-    """The unloaded parameters that may be random. Those of a user's network are compared with a second build."""
+    """Return the unloaded parameters that may be random. A user's network is built a second time to identify them."""
     network: Any = before.network
     parameters = dict(network.named_parameters(remove_duplicate=False))
     names = [name for name in outcome.unloaded if name in parameters]

@@ -1,7 +1,7 @@
 """Fine-tuned weights that are stored as their difference from a pretrained checkpoint.
 
-Such a file holds only what the fine-tuning has computed, in float16. Adding it in float32 gives the same bits on every
-processor.
+A difference file contains only the weight changes from fine-tuning, in float16. Adding them in float32 yields
+bit-identical weights on every CPU.
 """
 
 from collections.abc import Mapping
@@ -20,25 +20,25 @@ from supcore.networks.loading._learned_ranges import note_learned_range
 from supcore.running.resume import network_identity
 
 _FORMAT = 6
-BASE = "difference_from"  # the key of the header that has the SHA-256 of the pretrained checkpoint
+BASE = "difference_from"  # header key for the SHA-256 of the pretrained checkpoint
 
 
 def origin_header(original: nn.Module, original_share: float) -> dict[str, Any]:
-    """What the header of fine-tuned weights says of the weights before: their hash, and their share in [0, 1)."""
+    """Return the header entries that describe the original weights: their hash, and their blend fraction in [0, 1)."""
     return {"original_hash": network_identity(original)["weights"][:16], "original_share": original_share}
 
 
 def save_difference(
     tuned: nn.Module, pretrained: nn.Module, checkpoint_hash: str, path: Path, metadata: Mapping[str, Any]
 ) -> None:
-    """Write what a fine-tuning has changed in the floating-point weights of a network.
+    """Write the difference between the floating-point weights of a fine-tuned network and of its original.
 
     Args:
-        tuned: the network after the fine-tuning.
-        pretrained: the network before it.
+        tuned: the network after fine-tuning.
+        pretrained: the network before fine-tuning.
         checkpoint_hash: SHA-256 of the file that ``pretrained`` was loaded from.
         path: a safetensors file.
-        metadata: further entries for its header.
+        metadata: additional entries for the file's header.
     """
     before = pretrained.state_dict()
     differences = {}
@@ -54,11 +54,11 @@ def add_difference(
     """Turn the pretrained weights of a network into the fine-tuned weights.
 
     Args:
-        network: has just been loaded from ``checkpoint``.
+        network: a network that has just been loaded from ``checkpoint``.
         checkpoint: the file of the pretrained weights.
         path: a file that :func:`save_difference` has written.
-        expected_hash: its SHA-256, or the beginning of it. A damaged file would load, and give wrong errors.
-        original_share: of the pretrained weights in the result, in [0, 1).
+        expected_hash: the SHA-256 of that file, or a prefix of it. Without this check, a damaged file would load.
+        original_share: the fraction of the pretrained weights in the result, in [0, 1).
 
     Raises:
         SupError: the file is damaged, or belongs to another checkpoint.
@@ -73,7 +73,7 @@ def add_difference(
     with torch.no_grad():
         for name, weight in network.state_dict().items():
             if name in differences:
-                # In two steps, since only some processors would fuse them, and round once.
+                # Multiply and add separately: only some CPUs would fuse the two, which changes the rounding.
                 weight.add_((1 - original_share) * differences[name].to(weight))
     record_origin(network, WeightsOrigin.from_header(header), shipped=path.startswith("resources/defended_weights/"))
     note_learned_range(network, header)

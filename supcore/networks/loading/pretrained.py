@@ -1,4 +1,4 @@
-"""Networks with their weights: demo weights that come with the library, released ones, or a file."""
+"""Load a network with its weights: bundled demo weights, pretrained weights, or a file."""
 
 import logging
 import os
@@ -16,7 +16,7 @@ from supcore.networks._spec.weights import DEMO, REGISTRY, Releases, Source, dem
 from supcore.networks.registry import NETWORKS, find_network
 
 if TYPE_CHECKING:
-    from supcore.networks.base import StereoNetwork  # imports PyTorch, which the lists of weights do not need
+    from supcore.networks.base import StereoNetwork  # imports PyTorch, which listing the weights does not need
 
 logger = logging.getLogger(__name__)
 
@@ -37,20 +37,20 @@ def load_pretrained(
 
     Args:
         name: see :func:`~supcore.networks.build_network`.
-        weights: ``"demo"`` for the small networks that come with the library; the name of released weights in
-            ``config/weights.yaml``, such as ``"kitti15"``, ``"balanced"`` or ``"distilled"``; a file; or one on the
-            Hugging Face Hub, as ``"hf://owner/name/model.safetensors"``, or with a branch, tag or commit,
-            ``"hf://owner/name@v1/…"``. Files by :func:`~supcore.networks.save_weights` state the options of their
-            network. None for a network without weights.
+        weights: ``"demo"`` for the small networks that come with the library; the name of pretrained weights in
+            ``config/weights.yaml``, such as ``"kitti15"``, ``"balanced"`` or ``"distilled"``; a local file; or a file
+            on the Hugging Face Hub, as ``"hf://owner/name/model.safetensors"``, or with a branch, tag or commit,
+            ``"hf://owner/name@v1/…"``. Files written by :func:`~supcore.networks.save_weights` include the options of
+            their network. None for a network without weights.
         cache: folder of downloads, by default ``supcore`` in the user's cache folder (``$XDG_CACHE_HOME``, else
             ``~/.cache``). Files are downloaded once and checked by their hashes; you can also put them there yourself.
-            A folder that has them may be read-only.
-        registry: list of released weights to use instead of the library's ``config/weights.yaml``.
-        as_published: run released weights as the paper's code does, where that differs from how they were trained:
-            PSMNet's with ``align_corners=False``, which triples the clean error.
+            A folder that already contains the files may be read-only.
+        registry: a registry of pretrained weights to use instead of the library's ``config/weights.yaml``.
+        as_published: run pretrained weights as the paper's code does, even where that differs from their training.
+            PSMNet then uses ``align_corners=False``, which triples its clean error.
         key: for a file, see :func:`~supcore.networks.load_weights`.
         prefix: for a file, see :func:`~supcore.networks.load_weights`.
-        **options: of the network; they override those of the file or the registry.
+        **options: network options, which override the options in the file or the registry.
 
     Examples:
         >>> network = load_pretrained("psmnet", "demo")
@@ -59,7 +59,7 @@ def load_pretrained(
     """
     from supcore.networks._spec.loader import load  # imports PyTorch
 
-    find_network(name)  # refuses an unknown name before anything is downloaded
+    find_network(name)  # reject an unknown name before anything is downloaded
     architecture = Architecture(name)
     releases = Releases(registry or shipped_file(REGISTRY))
     chosen = named_weights(architecture, weights, releases)
@@ -77,7 +77,7 @@ def default_cache() -> Path:
 
 
 def weights_by_network() -> dict[str, list[str]]:
-    """Names of the weights that :func:`load_pretrained` takes, for each network."""
+    """Return the names of the weights that :func:`load_pretrained` accepts for each network."""
     released = Releases().registry.weights
     bundled = bundled_networks()
     names: dict[str, list[str]] = {}
@@ -94,14 +94,14 @@ def bundled_networks() -> list[str]:
 
 
 def verify_hash(weights: str | Path) -> None:
-    """Raise an error if weights differ from the hash in their provenance file.
+    """Raise an error if a weights file does not match the hash in its metadata file.
 
-    Damaged weights may load, since a changed bit of a number gives another number.
+    A damaged file may load without an error, because a flipped bit still yields a valid number.
     """
     provenance = Path(weights).with_suffix(".json")
     try:
         stated = read_json(provenance)["artifacts"]["weights"]["sha256"]
     except (OSError, ValueError, LookupError, TypeError):
-        return  # there is no provenance, or it is about another file
+        return  # the metadata file is missing, or describes another file
     if is_sha256(stated) and sha256(weights) != stated:
         raise SupError(f"{weights}: does not match {provenance}; download both files again")

@@ -1,4 +1,4 @@
-"""Find the weights in a file: one of ours, of the authors of a network, or of a training program."""
+"""Find the weights in a file that was written by supcore, by a network's authors, or by a training framework."""
 
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
@@ -34,10 +34,10 @@ class _SavedState:
     """The state dict in a file, with the names that the file uses.
 
     Attributes:
-        weights: tensors and extra states. Those that cannot be read are :class:`Unreadable`.
-        others: the plain values stored between them, which only a hook of ``load_state_dict`` can use.
-        metadata: the versions of the modules that saved it, by their names; None if the file has none.
-        is_current: whether the entries are those of today's versions of the modules, whatever the metadata says.
+        weights: tensors and extra states. Entries that cannot be read are :class:`Unreadable`.
+        others: plain values that are stored with the weights. Only a ``load_state_dict`` hook can use them.
+        metadata: the versions of the modules that saved the state dict, by module name; None if the file has none.
+        is_current: whether the entries match the current module versions, regardless of ``metadata``.
     """
 
     weights: dict[str, Any]
@@ -47,15 +47,15 @@ class _SavedState:
 
 
 def read_state_dict(path: str | Path, key: str | None = None) -> dict[str, Tensor]:
-    """Read the tensors of a state dict or of a pickled module; the prefix ``module.`` of the authors' files is dropped.
+    """Read the tensors of a state dict or of a pickled module, and strip DataParallel's prefix ``module.``.
 
-    Other objects in the file are ignored. Nothing that the file names is imported or called.
+    Other objects in the file are ignored. No code that the file refers to is imported or called.
 
     Args:
         path: the file; safetensors and NVIDIA's weights for TensorRT are recognized by their content.
         key: the entry of a PyTorch file that contains the weights, with dots between nested entries. By default
             ``state_dict`` or ``model``, and if these contain none, the least nested state dict. Within one state dict,
-            a key chooses the entries whose names begin with it.
+            a key selects the entries whose names begin with it.
 
     Raises:
         SupError: the file contains no state dict or several, or one of its weights cannot be read.
@@ -70,7 +70,7 @@ def read_state_dict(path: str | Path, key: str | None = None) -> dict[str, Tenso
 
 
 def _without_data_parallel(path: str | Path, weights: Mapping[str, Any]) -> dict[str, Any]:
-    """The weights without the prefix ``module.``."""
+    """Strip DataParallel's prefix ``module.`` from the names of the weights."""
     state = {}
     for name, value in weights.items():
         short = name.removeprefix("module.")
@@ -83,7 +83,7 @@ def _without_data_parallel(path: str | Path, weights: Mapping[str, Any]) -> dict
 
 
 def _read_saved_state(path: str | Path, key: str | None, expected: Mapping[str, Any]) -> _SavedState:
-    """See :func:`read_state_dict`. The network's state dict, ``expected``, may decide between several in the file."""
+    """Read a file as :func:`read_state_dict` does. The shapes in ``expected`` help to select among its state dicts."""
     header: dict[str, Any] = {}
     if Path(path).suffix == ".safetensors" or is_safetensors(path):
         tensors, header = read_tensors(path, _as_weights=True)  # empty for a network without weights
@@ -106,9 +106,9 @@ def _read_saved_state(path: str | Path, key: str | None, expected: Mapping[str, 
     return _SavedState(weights, others, checked_metadata(chosen.metadata), is_current)
 
 
-# ---- the choice among the state dicts of a file ----------------------------------------------------------------------
+# ---- selecting one of the state dicts in a file ----------------------------------------------------------------------
 def _choose(path: str | Path, content: Any, key: str | None, expected: Mapping[str, Any]) -> Candidate:
-    """The weights in the content of a PyTorch file."""
+    """Select the state dict with the network's weights from the content of a PyTorch file."""
     candidates = find_candidates(path, content, key)
     if key is None:
         eligible = [each for each in candidates if _is_usual(each) and not each.is_mixed] or candidates
@@ -120,7 +120,7 @@ def _choose(path: str | Path, content: Any, key: str | None, expected: Mapping[s
     if not eligible:
         raise SupError(f"{path}: contains no state dict (a mapping of names to tensors); is it a weights file?")
 
-    # Metrics and loss functions contain tensors, too. The network's shapes tell them from its weights.
+    # Metrics and loss functions also contain tensors. Use the network's shapes to distinguish them from its weights.
     sizes = _Sizes(expected)
     eligible = [each for each in eligible if sizes.may_fit(each)] or eligible
     best_rank = min(map(_rank, eligible))
@@ -135,19 +135,19 @@ def _choose(path: str | Path, content: Any, key: str | None, expected: Mapping[s
 
 
 def _is_usual(candidate: Candidate) -> bool:
-    """Whether a candidate is one of the usual entries of a file, or directly within one."""
+    """Return whether a candidate is stored under ``state_dict`` or ``model``, directly or one level deeper."""
     return len(candidate.place) in (1, 2) and candidate.place[0] in USUAL_KEYS
 
 
 def _rank(candidate: Candidate) -> tuple[int, ...]:
-    """The lowest rank is preferred: pure state dicts, then the least nested ones, then those with usual names."""
+    """Return a sort key that prefers pure state dicts, then the least nested ones, then those under the usual keys."""
     depth = min(len(candidate.place), 1) if _is_usual(candidate) else len(candidate.place)
     preferences = [USUAL_KEYS.index(name) if name in USUAL_KEYS else len(USUAL_KEYS) for name in candidate.place]
     return candidate.is_mixed, depth, *preferences
 
 
 def _under_key(candidates: Sequence[Candidate], key: str) -> list[Candidate]:
-    """The candidates at or below the place that a key specifies, or else the part of a state dict that it selects."""
+    """Return the candidates at or below the dotted path ``key``, or else the state dict entries with that prefix."""
     key = key.removesuffix(".")
     at_key = [each for each in candidates if each.name == key]
     if at_key and not at_key[0].is_mixed:
@@ -169,7 +169,7 @@ def _under_key(candidates: Sequence[Candidate], key: str) -> list[Candidate]:
 
 
 def _part(candidate: Candidate, key: str) -> Candidate | None:
-    """The entries whose names begin with a key and a dot, without these; None if there are none."""
+    """Return the entries whose names start with ``key`` and a dot, with this prefix removed; None if there are none."""
     prefix = f"{key.removesuffix('.')}."
     entries = _below(prefix, candidate.entries)
     if not entries:
@@ -178,19 +178,19 @@ def _part(candidate: Candidate, key: str) -> Candidate | None:
 
 
 def _below(prefix: str, entries: Mapping[str, Any]) -> dict[str, Any]:
-    """The entries whose names begin with a prefix, without it."""
+    """Return the entries whose names start with ``prefix``, with the prefix removed."""
     return {name.removeprefix(prefix): value for name, value in entries.items() if name.startswith(prefix)}
 
 
 def _metadata_below(prefix: str, metadata: Mapping[str, Any] | None) -> dict[str, Any] | None:
-    """The metadata of the module whose entries begin with a prefix, and that of its submodules."""
+    """Return the state dict metadata of the module at ``prefix`` and of its submodules."""
     if metadata is None:
         return None
     return _below(prefix, metadata) | {"": metadata.get(prefix.removesuffix("."), {})}
 
 
 class _Sizes:
-    """Compares candidates with the state dict of a network. Each is examined once, however often a file lists it."""
+    """Compares the tensor shapes of candidate state dicts with a network's, and caches the results."""
 
     def __init__(self, expected: Mapping[str, Any]) -> None:
         self._expected = _kinds_of_entries(expected)
@@ -199,18 +199,18 @@ class _Sizes:
         self._comparisons: dict[int, tuple[bool, int]] = {}
 
     def may_fit(self, candidate: Candidate) -> bool:
-        """False only if no entry has one of the network's shapes."""
+        """Return False only if no entry of the candidate has the shape of any of the network's tensors."""
         return self._is_lazy or self._compare(candidate)[0]
 
     def covers_most(self, candidate: Candidate) -> bool:
-        """Whether it has more than half of the network's entries, judged by their shapes and last names."""
+        """Return whether a candidate matches over half of the network's entries by shape and last name component."""
         return 2 * self._compare(candidate)[1] > self._expected.total()
 
     def _compare(self, candidate: Candidate) -> tuple[bool, int]:
         entries = candidate.entries
         if id(entries) not in self._comparisons:
             kinds = _kinds_of_entries(entries)
-            # Weights that cannot be read must lead to an error, and not to the choice of other weights.
+            # Count unreadable weights as matches, so that they cause an error instead of the selection of others.
             unknown = sum(map(is_placeholder, entries.values()))
             may_fit = unknown > 0 or any(shape in self._shapes for _, shape in kinds)
             self._comparisons[id(entries)] = (may_fit, (kinds & self._expected).total() + unknown)
@@ -218,7 +218,7 @@ class _Sizes:
 
 
 def _kinds_of_entries(entries: Mapping[str, Any]) -> Counter[tuple[str, tuple[int, ...]]]:
-    """How often each last name, such as ``bias``, occurs with each shape. Batch counters are left out."""
+    """Count the entries by last name component, such as ``bias``, and shape. Batch counters are excluded."""
     kinds: Counter[tuple[str, tuple[int, ...]]] = Counter()
     for name, value in entries.items():
         last_name = name[-64:].rpartition(".")[2]
@@ -228,7 +228,7 @@ def _kinds_of_entries(entries: Mapping[str, Any]) -> Counter[tuple[str, tuple[in
 
 
 def _warn_of_other_weights(path: str | Path, taken: Candidate, candidates: Sequence[Candidate]) -> None:
-    """Warn if a file has further weights of the same shapes, such as an average over the training."""
+    """Warn if a file contains additional weights of the same shapes, such as a moving average from training."""
 
     def kernels(entries: Mapping[str, Any]) -> list[Tensor]:
         return [value for value in entries.values() if isinstance(value, Tensor) and value.dim() > 1]
@@ -239,7 +239,7 @@ def _warn_of_other_weights(path: str | Path, taken: Candidate, candidates: Seque
     others = []
     for candidate in candidates:
         if id(candidate.entries) not in differs:
-            # A module among the hyperparameters shares its memory with the state dict, so it is no alternative.
+            # A module stored in the hyperparameters shares memory with the state dict, so it is not a second set.
             distinct = [value for value in kernels(candidate.entries) if value.data_ptr() not in addresses]
             differs[id(candidate.entries)] = any(value.shape in shapes for value in distinct)
         if differs[id(candidate.entries)] and candidate.place:
@@ -252,7 +252,7 @@ def _warn_of_other_weights(path: str | Path, taken: Candidate, candidates: Seque
 
 
 def _top_level_keys(content: Any) -> Iterable[Any]:
-    """The keys of a file that is a dictionary, or an object with items or attributes."""
+    """Return the top-level keys of a file's content: a dictionary, or an object with items or attributes."""
     for part in content.contents if is_placeholder(content) else [content]:
         if isinstance(part, dict):
             return part
@@ -260,6 +260,6 @@ def _top_level_keys(content: Any) -> Iterable[Any]:
 
 
 def _listed(names: Iterable[str]) -> str:
-    """The first names, for a message."""
+    """Join the first few names for use in a message."""
     first = [sanitized(name, 50) for name in islice(names, _MOST_LISTED + 1)]
     return ", ".join(first[:_MOST_LISTED]) + (", …" if len(first) > _MOST_LISTED else "")

@@ -1,7 +1,7 @@
-"""Distilled weights that are stored in 8 bits, and without the tensors that they have from their teacher.
+"""Pack and unpack distilled weights, which are stored in 8 bits and omit the tensors shared with the teacher.
 
-Teacher and student are identified by the hashes of their tensors, so the file that the teacher came in does not matter.
-Unpacking multiplies each value once in float32, which gives the same bits on every processor.
+The teacher and the distilled network are identified by the hashes of their tensors, so the teacher's file format does
+not matter. Unpacking multiplies each value once in float32, which yields bit-identical weights on every CPU.
 """
 
 import hashlib
@@ -24,18 +24,19 @@ from supcore.networks.loading.state_dicts import read_state_dict
 
 _FORMAT = 8
 _SCALE = "{}/scale"
-_MOST_EXACT = 4096  # values of a tensor that stays in float32; small layers suffer most from rounding, and save least
+_MOST_EXACT = 4096  # tensors up to this size stay in float32: rounding hurts them most and saves little space
 
 _State = Mapping[str, Tensor]
 
 
 def obtain_weights(entry: WeightsEntry, destination: Path, downloads: Path) -> Path:
-    """Write the checkpoint of an entry of the registry, as :func:`~supcore.download.obtain_checkpoint` does.
+    """Write the checkpoint of a registry entry to ``destination``, like :func:`~supcore.download.obtain_checkpoint`.
 
-    A student is unpacked. It gets the same bytes whatever file its teacher came from, and so does the teacher.
+    Distilled weights are unpacked. For distilled weights and teachers, the written bytes do not depend on which file
+    the teacher was obtained from.
 
     Raises:
-        SupError: there is no source with the right tensors, or the student's file is damaged.
+        SupError: no source contains the expected tensors, or the file of the distilled weights is damaged.
     """
     read = partial(checked_tensors, entry)
     if not entry.tensors and not entry.student:
@@ -60,10 +61,10 @@ def obtain_weights(entry: WeightsEntry, destination: Path, downloads: Path) -> P
 
 
 def checked_tensors(entry: WeightsEntry, path: Path) -> dict[str, Tensor]:
-    """The state dict in a checkpoint.
+    """Read the state dict in a checkpoint, and verify its tensors against the registry entry.
 
     Raises:
-        SupError: it cannot be read, or has other tensors than the entry states.
+        SupError: the file cannot be read, or its tensors do not match the entry's hash.
     """
     state = read_state_dict(path)
     if entry.tensors and not _tensors_hash(state).startswith(entry.tensors.sha256):
@@ -72,7 +73,7 @@ def checked_tensors(entry: WeightsEntry, path: Path) -> dict[str, Tensor]:
 
 
 def _floating(state: _State) -> dict[str, Tensor]:
-    """A state dict without the counters of batch norms, which only some files have."""
+    """Return the floating-point tensors in float32. This drops batch norm counters, which only some files contain."""
     return {name: tensor.float() for name, tensor in sorted(state.items()) if tensor.is_floating_point()}
 
 
@@ -85,7 +86,7 @@ def _tensors_hash(state: _State) -> str:
 
 
 def _pack(student: _State, teacher: _State, path: Path, metadata: Mapping[str, Any]) -> str:
-    """Write a student, and return the hash of its rounded tensors. Each output channel has its own scale."""
+    """Write distilled weights with one int8 scale per output channel, and return the hash of the rounded tensors."""
     in_teacher = {(tensor.shape, tensor.numpy().tobytes()): name for name, tensor in _floating(teacher).items()}
     copied = {}
     tensors = {}
@@ -96,7 +97,7 @@ def _pack(student: _State, teacher: _State, path: Path, metadata: Mapping[str, A
         elif tensor.dim() < 2 or tensor.numel() <= _MOST_EXACT:
             tensors[name] = tensor
         else:
-            # The lower limit keeps all products away from subnormal numbers, which a processor may flush to zero.
+            # The lower limit keeps all products away from subnormal numbers, which a CPU may flush to zero.
             scale = tensor.abs().amax(tuple(range(1, tensor.dim())), keepdim=True).clamp(min=1e-20) / 127
             tensors[name] = (tensor / scale).round().to(torch.int8)
             tensors[_SCALE.format(name)] = scale
@@ -106,7 +107,7 @@ def _pack(student: _State, teacher: _State, path: Path, metadata: Mapping[str, A
 
 
 def _unpacked(path: str | Path, teacher: _State) -> tuple[dict[str, Tensor], dict[str, Any]]:
-    """The state dict of a packed student in float32, and the header for a file of it."""
+    """Unpack distilled weights to float32, and return the state dict and the header for the unpacked file."""
     state, header = read_tensors(resolve_path(Path(path)))
     rounded = [name for name, tensor in state.items() if tensor.dtype == torch.int8]
     try:

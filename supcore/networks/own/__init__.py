@@ -1,6 +1,6 @@
-"""A user's own network: a subclass of ``StereoNetwork``, or any module of two images.
+"""Support for a user's own network: a subclass of ``StereoNetwork``, or any module that accepts two images.
 
-``builders`` imports and calls what a name points to. ``module_network`` wraps a plain module, whose conventions
-``module_probe`` finds. ``repositories``, ``cuda``, ``_eager`` and ``surroundings`` let such code run as it is.
-``declared_options`` reads its options without running it.
+``builders`` imports and calls the class or function that a network name refers to. ``module_network`` wraps a plain
+``nn.Module``, whose conventions ``module_probe`` auto-detects. ``repositories``, ``cuda``, ``_eager`` and
+``surroundings`` let such code run unmodified. ``declared_options`` reads the option names without running the code.
 """

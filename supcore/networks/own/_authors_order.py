@@ -1,7 +1,7 @@
-"""Give a user's module its weights in the order of its authors' script: build, load, ``eval()``.
+"""Load weights into a user's module in the same order as a typical test script: build, load, ``eval()``.
 
-Some layers compute from their weights in ``eval()``: a LoRA layer merges its update, an attention layer caches its
-biases, and a block fuses its branches. Files of weights have the state before that.
+Some layers derive values from their weights in ``eval()``: a LoRA layer merges its update, an attention layer caches
+its biases, and a block fuses its branches. Weights files contain the state before these changes.
 """
 
 from collections.abc import Iterator, Mapping
@@ -19,21 +19,21 @@ State = dict[str, Any]
 
 
 class AuthorsOrder:
-    """Knows how a user's network was built, and what its ``eval()`` has done since.
+    """Tracks the mode that a user's network was built in, and any changes that ``eval()`` made to its weights.
 
     Args:
-        network: as its builder has left it.
-        options: that it was built with.
+        network: the network as its builder returned it.
+        options: the options that the network was built with.
     """
 
     def __init__(self, network: StereoNetwork, options: Mapping[str, Any]) -> None:
         self.options = dict(options)
         self._was_built_for_training = _module(network).training
         self._is_as_built = True
-        self._states: tuple[State, State] | None = None  # before and after `eval()`, if that has changed weights
+        self._states: tuple[State, State] | None = None  # state dicts before and after `eval()`, if they differ
 
     def evaluate(self, network: StereoNetwork) -> None:
-        """Call ``eval()`` on a network that has its weights."""
+        """Call ``eval()`` on a network whose weights are loaded, and record any change to the weights."""
         before = _copied_state(network) if _has_own_modes(network) else None
         network._foreign.call(network, network.eval)
         self._is_as_built = False
@@ -43,7 +43,7 @@ class AuthorsOrder:
 
     @contextmanager
     def as_built(self, network: StereoNetwork) -> Iterator[None]:
-        """Within the block, the network is in the mode that its builder has left it in, and can take weights."""
+        """Put the network back in the mode that it was built in for the block, so that weights can be loaded."""
         if not self._is_as_built and not _has_own_modes(network):
             yield
             return
@@ -60,7 +60,7 @@ class AuthorsOrder:
                 layer.training = is_training
 
     def state_to_save(self, network: StereoNetwork) -> State:
-        """The state dict that gives today's network again, if a new one loads it and then calls ``eval()``."""
+        """Return the state dict that reproduces this network when a new instance loads it and calls ``eval()``."""
         if not _has_own_modes(network):
             return network.state_dict()
         if self._states is not None and _are_equal(self._states[1], network.state_dict()):

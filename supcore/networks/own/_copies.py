@@ -1,7 +1,8 @@
-"""Copy a tensor wherever the same code would copy it between the CPU and a GPU, although all lie on one device.
+"""Emulate the tensor copies that transfers between CPU and GPU would make, while all tensors stay on one device.
 
-Code may write into ``constant.cuda()``, which is a copy, and into ``features.cuda()``, which is none. So this module
-follows which tensors would be on the GPU: weights, images, what was moved there, and all that is computed from them.
+Code may modify ``constant.cuda()`` in place, which is a copy, or ``features.cuda()``, which is not. This module
+therefore tracks which tensors would be on the GPU: weights, images, explicitly moved tensors, and all tensors computed
+from them.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -11,19 +12,19 @@ from weakref import WeakValueDictionary
 import torch
 from torch import Tensor, nn
 
-_ON_GPU: WeakValueDictionary[int, Tensor] = WeakValueDictionary()  # by their identity
+_ON_GPU: WeakValueDictionary[int, Tensor] = WeakValueDictionary()  # keyed by id()
 _MOVES = {Tensor.cuda, Tensor.cpu, Tensor.to, Tensor.type, Tensor.type_as, torch.as_tensor, torch.asarray}
 
 
 def note_on_gpu(values: Iterable[Any]) -> None:
-    """Note that the tensors among some values would be on the GPU."""
+    """Mark the tensors in ``values`` as tensors that would be on the GPU."""
     for value in values:
         if type(value) is Tensor:
             _ON_GPU[id(value)] = value
 
 
 def as_with_gpu(result: Any, function: Callable[..., Any], args: Sequence[Any], kwargs: Mapping[str, Any]) -> Any:
-    """The result of a call, or a copy of it if the call would have moved a tensor to another device."""
+    """Return the result of a call, copied if the call would have moved a tensor between the CPU and the GPU."""
     is_move = function in _MOVES and isinstance(result, Tensor) and args
     place = _destination(function, [*args[1:], *kwargs.values()]) if is_move else None
     if place is None:
@@ -32,7 +33,7 @@ def as_with_gpu(result: Any, function: Callable[..., Any], args: Sequence[Any], 
         return result
 
     source = args[0]
-    shares_memory = result is source or not isinstance(source, Tensor)  # an array of NumPy
+    shares_memory = result is source or not isinstance(source, Tensor)  # the source may be a NumPy array
     if shares_memory and place != ("gpu" if _any_on_gpu([source]) else "cpu"):
         result = result.clone()
     if place == "gpu":
@@ -41,14 +42,14 @@ def as_with_gpu(result: Any, function: Callable[..., Any], args: Sequence[Any], 
 
 
 def _destination(function: Callable[..., Any], arguments: Sequence[Any]) -> str | None:
-    """Where a call moves a tensor: ``gpu``, ``cpu`` or ``either``; None if it changes only the type."""
+    """Return the device that a call moves a tensor to: ``gpu``, ``cpu`` or ``either``; None for a dtype conversion."""
     if function in (Tensor.cuda, Tensor.cpu):
         return "gpu" if function is Tensor.cuda else "cpu"
     for argument in arguments:
         if isinstance(argument, Tensor):
             return "gpu" if _any_on_gpu([argument]) else "cpu"
         if isinstance(argument, torch.device) or type(argument) is int or "cuda" in str(argument):
-            return "gpu"  # also the device of another tensor
+            return "gpu"  # includes `.to(other.device)`
         if isinstance(argument, str | type):  # such as `"cuda" if torch.cuda.is_available() else "cpu"`
             return "either"
     return None

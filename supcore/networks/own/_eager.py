@@ -1,7 +1,8 @@
-"""Run code under ``torch.compile`` eagerly.
+"""Run code that uses ``torch.compile`` in eager mode.
 
-Compiled code needs a C++ compiler, and would be recompiled for every trial size and every ``TorchFunctionMode`` of
-ours. PyTorch's switch imports its compiler, which takes about two seconds, so only users' modules run under it.
+Compiled code needs a C++ compiler, and would be recompiled for every trial size and for each of supcore's
+``TorchFunctionMode`` contexts. Forcing eager mode imports PyTorch's compiler, which takes about two seconds, so it is
+only done for users' modules.
 """
 
 from collections.abc import Iterator
@@ -19,9 +20,9 @@ def running_eagerly() -> Iterator[None]:
     """
     with ExitStack() as stack:
         if hasattr(torch.compiler, "set_stance"):
-            # PyTorch refuses this within a compiled function, whose caller has asked to compile the whole network.
+            # set_stance raises inside a compiled function. The caller is then deliberately compiling the network.
             with suppress(RuntimeError):
                 stack.enter_context(torch.compiler.set_stance("force_eager"))
-        else:  # before PyTorch 2.6, the switch is a setting of the compiler
+        else:  # before PyTorch 2.6, eager mode is forced through the Dynamo configuration
             stack.enter_context(import_module("torch._dynamo").config.patch(disable=True))
         yield

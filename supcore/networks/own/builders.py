@@ -1,4 +1,4 @@
-"""Build a user's network by its name: a subclass of ``StereoNetwork``, or anything that gives a module."""
+"""Build a user's network by name: a subclass of ``StereoNetwork``, or any callable that returns a module."""
 
 import inspect
 import re
@@ -36,12 +36,12 @@ Result = TypeVar("Result")
 
 
 def build_own(name: str, options: Mapping[str, Any]) -> StereoNetwork:
-    """The network in evaluation mode, on the :func:`~supcore.networks.own.surroundings.building_device`."""
+    """Build a user's network on the current build device, in evaluation mode unless weights will be loaded next."""
     repository = Repository.of(name)
     awaits_weights = _AWAITS_WEIGHTS.get()
 
     def build(builder: Any) -> StereoNetwork:
-        with noting_opened_files(name, builds=True), building_on(building_device()):  # a network within awaits nothing
+        with noting_opened_files(name, builds=True), building_on(building_device()):  # resets `awaits_weights`
             if _is_subclass(builder):
                 _, class_of_options = checked_classes(name, builder)
                 network = network_of_classes(
@@ -49,7 +49,7 @@ def build_own(name: str, options: Mapping[str, Any]) -> StereoNetwork:
                 )
             else:
                 network = _around_module(name, repository, builder, options)
-        # Now, since the files may be edited while it runs.
+        # Hash the code now, because the files may be edited while the network runs.
         vars(network)["_code_hash"] = own_code_hash(network)
         files = own_sources(name) | files_of_layers(network)
         moves = rb"cuda|get_device|\.cpu\(\)" + (rb"|\.to\(|type_as|device=" if _has_constants(network) else b"")
@@ -58,7 +58,7 @@ def build_own(name: str, options: Mapping[str, Any]) -> StereoNetwork:
         network._foreign.surroundings = Surroundings(name, repository, names_cuda, needs_tracing)
         return network
 
-    # Outside of its surroundings, where its unregistered tensors would then count as moved to the GPU.
+    # Move the network outside the `Surroundings` context, which would mark its unregistered tensors as on the GPU.
     network = _with_builder(name, build).to(building_device())
     network._foreign.order = AuthorsOrder(network, options)
     if not awaits_weights:
@@ -68,7 +68,7 @@ def build_own(name: str, options: Mapping[str, Any]) -> StereoNetwork:
 
 
 def own_class_and_options(name: str) -> tuple[type, list[str]]:
-    """The class of the network, and the names of its options."""
+    """Return the class of a user's network and the names of its options."""
 
     def describe(builder: Any) -> tuple[type, list[str]]:
         if _is_subclass(builder):
@@ -79,7 +79,7 @@ def own_class_and_options(name: str) -> tuple[type, list[str]]:
 
 
 def check_conventions(network: StereoNetwork) -> None:
-    """Probe a user's network, which has its weights: to find its conventions, or to compare those of a subclass."""
+    """Auto-detect the conventions of a user's module, or verify those of a subclass. The weights must be loaded."""
     if isinstance(network, ModuleNetwork):
         network._complete_options()
     else:
@@ -87,7 +87,7 @@ def check_conventions(network: StereoNetwork) -> None:
 
 
 def _with_builder(name: str, use: Callable[[Any], Result]) -> Result:
-    """Import the class or function with this name, and use it."""
+    """Import the class or function that ``name`` refers to, and return the result of calling ``use`` on it."""
     _, module_name = located(name)
     attribute = name.rpartition(":")[2]
 
@@ -98,7 +98,7 @@ def _with_builder(name: str, use: Callable[[Any], Result]) -> Result:
         return use(builder)
 
     repository = Repository.of(name)
-    # Many files change settings when they are imported. That affects no prediction, so it is undone without a warning.
+    # Many files change PyTorch settings on import. No prediction is affected, so restore the settings silently.
     with Surroundings(name, repository)(building_device()), restoring_torch_settings():
         try:
             return repository.load(use_module)
@@ -112,7 +112,7 @@ def _with_builder(name: str, use: Callable[[Any], Result]) -> Result:
 
 
 def _has_constants(network: nn.Module) -> bool:
-    """Whether a layer has a tensor or an array that it has not registered, and that would stay on the CPU."""
+    """Return whether any layer has an unregistered tensor or array, which ``.cuda()`` would leave on the CPU."""
     values: list[Any] = []
     for layer in network.modules():
         for value in vars(layer).values():
@@ -135,7 +135,7 @@ def _at_home(repository: Repository, builder: Callable[..., Any], /, *values: An
 def _around_module(
     name: str, repository: Repository, builder: Callable[..., Any], options: Mapping[str, Any]
 ) -> ModuleNetwork:
-    """Call the builder with its own options. The others are conventions, or arguments of the module's ``forward``."""
+    """Call the builder and wrap its module. The remaining options are conventions or ``forward`` arguments."""
     _, arguments = _divided(name, options)
     signature = inspect.signature(builder)
     takes_all = any(parameter.kind == parameter.VAR_KEYWORD for parameter in signature.parameters.values())
@@ -150,7 +150,8 @@ def _around_module(
             f"network {name}: {error}; pass it as an option, or specify a function that passes it"
         ) from error
 
-    # The builder may return options beside the module. Those that are given win, and a width belongs to its factor.
+    # The builder may return (module, options). The user's options take precedence, and a user-specified `factor` also
+    # discards the builder's `reference_width`.
     module, stated = _at_home(repository, builder, **for_builder), {}
     if isinstance(module, tuple) and len(module) == 2 and isinstance(module[1], Mapping):
         module, stated = module[0], dict(module[1])
@@ -164,7 +165,7 @@ def _around_module(
     settings, _ = _divided(name, stated | given)
     network = ModuleNetwork(module, replace(settings, arguments=arguments))
 
-    # A builder that takes any argument may ignore those of `forward`.
+    # A builder with **kwargs may ignore arguments that are meant for `forward`, so pass them to `forward` as well.
     _, for_forward = _divided(name, stated)
     network._stated_arguments = dict(for_forward)
     of_forward = _arguments_after_images(network.net) if arguments or for_forward else []
@@ -173,7 +174,7 @@ def _around_module(
             for_forward[key] = value
     check_options(f"network {name}", dict.fromkeys([*MODULE_OPTIONS, *types, *of_forward]), for_forward)
     network._forward_arguments = for_forward
-    if isinstance(module, StereoNetwork):  # whose conventions are known
+    if isinstance(module, StereoNetwork):  # its conventions are known and need no auto-detection
         network._fill({"values": "0..1", "output": 0, "factor": 1.0, "padding_unit": 1})
     network.architecture = name
     return network
@@ -183,12 +184,12 @@ def _arguments_after_images(module: nn.Module) -> list[str]:
     module = getattr(module, "_orig_mod", module)  # the wrapper of torch.compile accepts any arguments
     try:
         return list(inspect.signature(module.forward).parameters)[2:]
-    except ValueError:  # of compiled code
+    except ValueError:  # compiled code has no signature
         return []
 
 
 def _divided(name: str, options: Mapping[str, Any]) -> tuple[ModuleOptions, dict[str, Any]]:
-    """The checked conventions among some options, and all arguments."""
+    """Split options into the validated conventions and the arguments for the builder or ``forward``."""
     own = {key: value for key, value in options.items() if key in MODULE_OPTIONS}
     settings = make_options(name, find_network(name), ModuleOptions, own)
     return settings, settings.arguments | {key: value for key, value in options.items() if key not in own}

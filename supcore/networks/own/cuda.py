@@ -1,11 +1,11 @@
-"""Run code that names CUDA on the chosen device. PyTorch stays as it is.
+"""Run code that hard-codes CUDA on the selected device, without patching PyTorch.
 
-Three means reach three kinds of calls:
+Three mechanisms handle three kinds of calls:
 
-- a ``TorchFunctionMode`` those with tensors, such as ``x.cuda()`` and ``device="cuda"``;
-- a deserializer, which PyTorch lets packages register, ``torch.load`` of what was saved on a GPU;
-- ``torch.cuda.synchronize()`` and ``torch.cuda.FloatTensor`` have no hook. So in a user's files that name
-  ``torch.cuda``, ``import torch`` gives a stand-in, which passes everything else on.
+- A ``TorchFunctionMode`` redirects tensor operations, such as ``x.cuda()`` and ``device="cuda"``.
+- A registered deserializer redirects ``torch.load`` of tensors that were saved on a GPU.
+- ``torch.cuda.synchronize()`` and ``torch.cuda.FloatTensor`` have no hook. In a user's files that mention
+  ``torch.cuda``, ``import torch`` therefore returns a proxy module, which forwards everything else to PyTorch.
 """
 
 import builtins
@@ -29,7 +29,7 @@ from supcore.networks.own._copies import as_with_gpu
 
 _DEVICE: ContextVar[torch.device | None] = ContextVar("device of a user's code", default=None)
 _NAMES_THE_MODULE = re.compile(rb"\.cuda\.|torch\.cuda|import .*\bcuda\b")
-# What the functions of torch.cuda that need a GPU do without one.
+# Replacements for the functions of torch.cuda that need a GPU.
 _WITHOUT_GPU: dict[str, Callable[..., Any]] = {
     "current_device": lambda: 0,
     "device": lambda device: nullcontext(),
@@ -41,11 +41,11 @@ _WITHOUT_GPU: dict[str, Callable[..., Any]] = {
 
 @contextmanager
 def redirected(device: torch.device, *, names_cuda: bool) -> Iterator[None]:
-    """Within the block, what is meant for any GPU goes to one device.
+    """Redirect all uses of a GPU to ``device`` within the block.
 
     Args:
-        device: the chosen one.
-        names_cuda: False leaves only ``torch.load``. Looking at every call of PyTorch slows a small network down.
+        device: the device to use instead.
+        names_cuda: False redirects only ``torch.load``, because intercepting every call slows down small networks.
     """
     _register_deserializer()
     with ExitStack() as stack:
@@ -60,7 +60,7 @@ def redirected(device: torch.device, *, names_cuda: bool) -> Iterator[None]:
 
 # ---- calls with tensors ----------------------------------------------------------------------------------------------
 class _OnDevice(TorchFunctionMode):
-    """Context in which tensors that are meant for any GPU go to one device."""
+    """Mode that redirects tensors from any GPU to the selected device."""
 
     def __init__(self, device: torch.device) -> None:
         super().__init__()
@@ -70,7 +70,7 @@ class _OnDevice(TorchFunctionMode):
         self, func: Callable[..., Any], types: Any, args: tuple[Any, ...] = (), kwargs: dict[str, Any] | None = None
     ) -> Any:
         kwargs = kwargs or {}
-        # A mode is off within the functions that it is asked about. But a backward pass runs a user's code, too.
+        # PyTorch disables a mode inside intercepted calls. Re-enable it, because backward can run a user's code.
         if func is torch.autograd.backward and hasattr(torch.overrides, "redispatch_function"):
             with self:
                 return torch.overrides.redispatch_function(func, types, args, kwargs)
@@ -90,7 +90,7 @@ class _OnDevice(TorchFunctionMode):
 
 
 class AsOnGpu(TorchFunctionMode):
-    """Context in which ``is_cuda`` is true of every tensor, for code that has no other branch."""
+    """Mode in which ``is_cuda`` is True for every tensor, for code that has no CPU branch."""
 
     def __torch_function__(
         self, func: Callable[..., Any], types: Any, args: tuple[Any, ...] = (), kwargs: dict[str, Any] | None = None
@@ -99,14 +99,14 @@ class AsOnGpu(TorchFunctionMode):
 
 
 def _is_gpu(device: object) -> bool:
-    """A number names a GPU, too. That of ``get_device()`` is -1 on a CPU."""
+    """Return whether a device argument refers to a GPU. Any integer does, even the -1 of ``get_device()`` on a CPU."""
     return type(device) is int or (isinstance(device, str | torch.device) and str(device).startswith("cuda"))
 
 
 # ---- files that were saved on a GPU ----------------------------------------------------------------------------------
 @cache
 def _register_deserializer() -> None:
-    """It comes before PyTorch's own, and does nothing outside of :func:`redirected`."""
+    """Register a deserializer that precedes PyTorch's own and is active only within :func:`redirected`."""
     torch.serialization.register_package(9, lambda storage: None, _restored)
 
 
@@ -119,7 +119,7 @@ def _restored(storage: Any, location: str) -> Any:
 
 # ---- the module torch.cuda -------------------------------------------------------------------------------------------
 class _CudaStandIn(ModuleType):
-    """``torch.cuda`` for code that runs on a CPU. Whether there is a GPU, it answers truly."""
+    """A proxy for ``torch.cuda`` in code that runs on the CPU. ``is_available()`` still returns the true value."""
 
     def __getattr__(self, name: str) -> Any:
         device = _DEVICE.get()
@@ -142,7 +142,7 @@ _STAND_INS = {torch: _TorchStandIn("torch"), torch.cuda: _TorchStandIn.cuda}
 
 
 def _import(*arguments: Any, **named: Any) -> Any:
-    """The statement ``import`` in a user's file."""
+    """Replace ``__import__`` in a user's file, returning proxies for ``torch`` and ``torch.cuda``."""
     module = builtins.__import__(*arguments, **named)
     return _STAND_INS.get(module, module) if isinstance(module, ModuleType) else module
 
@@ -151,12 +151,12 @@ class _Loader(SourceFileLoader):
     def exec_module(self, module: ModuleType) -> None:
         vars(module)["__builtins__"] = {**vars(builtins), "__import__": _import}
         super().exec_module(module)
-        if vars(module).get("torch") is torch:  # by `from other import *`
+        if vars(module).get("torch") is torch:  # the real module was imported through `from other import *`
             vars(module)["torch"] = _STAND_INS[torch]
 
 
 class _Finder:
-    """Gives the files of a user that name ``torch.cuda`` to :class:`_Loader`."""
+    """Import hook that loads a user's files with :class:`_Loader` if they mention ``torch.cuda``."""
 
     def find_spec(self, name: str, path: Sequence[str] | None, target: ModuleType | None = None) -> ModuleSpec | None:
         spec = PathFinder.find_spec(name, path, target)

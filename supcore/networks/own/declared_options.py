@@ -1,4 +1,4 @@
-"""Read from a user's source which options their network takes, so that a wrong one stops a run before any job."""
+"""Read a network's option names from the user's source code, so that an invalid option fails before any job starts."""
 
 import ast
 from contextlib import suppress
@@ -11,13 +11,13 @@ from supcore.networks.options import ONLY_IF_SET, OnnxValues
 
 @dataclass(frozen=True)
 class ModuleOptions:
-    """Options of a plain module. The conventions are those of an ONNX file, and are probed if they are None.
+    """Options of a plain ``nn.Module``. Conventions are defined as for ONNX files, and are auto-detected if None.
 
     Attributes:
-        output: counts the tensors that the module returns, also in lists and dictionaries; -1 is the last one.
-        padding_unit: the sides of images are padded to a multiple of this.
-        arguments: of the function that builds the module, or else of its ``forward``. They can also be given as options
-            by themselves.
+        output: index into the tensors that the module returns, including those in lists and dicts; -1 is the last.
+        padding_unit: the height and width of images are padded to a multiple of this value.
+        arguments: arguments for the function that builds the module, or else for its ``forward``. Each can also be
+            passed as a separate option.
     """
 
     values: OnnxValues | None = None
@@ -42,11 +42,11 @@ MODULE_OPTIONS = tuple(option.name for option in fields(ModuleOptions))
 
 
 def declared_options(name: str) -> list[str] | None:
-    """The names of all options of a user's network; None if its file alone does not tell."""
+    """Return the option names of a user's network; None if they cannot be determined from its source file alone."""
     source = source_of(name)
     try:
         definitions = _by_name(ast.parse(source.read_bytes())) if source else {}
-    except SyntaxError:  # which importing it explains
+    except SyntaxError:  # the error is reported when the file is imported
         return None
     attribute = name.rpartition(":")[2]
     definition = definitions.get(attribute)
@@ -65,7 +65,7 @@ def declared_options(name: str) -> list[str] | None:
 
 
 def forward_arguments(name: str) -> list[str]:
-    """The arguments after two images of every ``forward`` in the files of a user's network. One of these is its own."""
+    """Return the parameters that follow the two images in any ``forward`` method in a user's source files."""
     names = set()
     for file in own_sources(name):
         with suppress(SyntaxError):

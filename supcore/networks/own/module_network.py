@@ -1,4 +1,4 @@
-"""Any module of two images as a :class:`~supcore.networks.StereoNetwork`."""
+"""Wrap any module that accepts two images as a :class:`~supcore.networks.StereoNetwork`."""
 
 import logging
 from collections.abc import Collection, Mapping
@@ -30,7 +30,7 @@ from supcore.running.fingerprint import fingerprint_of
 logger = logging.getLogger(__name__)
 
 _CONVENTIONS = tuple(name for name in MODULE_OPTIONS if name != "arguments")
-# What other arguments, or another output, may change. The other conventions are those that the weights have learned.
+# Conventions that can change with other arguments or another output. The rest are fixed by the trained weights.
 _OF_OUTPUT = ("output", "channel", "is_depth", "factor", "reference_width", "padding_unit")
 _USUAL = {"right_first": False, "bgr": False, "channel": 0, "is_depth": False}
 _TRAINED_DIFFERENTLY = (nn.modules.batchnorm._NormBase, nn.modules.dropout._DropoutNd)
@@ -38,24 +38,24 @@ Size = tuple[int, int]
 
 
 class ModuleNetwork(StereoNetwork):
-    """A user's module, ``net``. Its conventions are probed at its first use, when it has its weights and its device.
+    """Wraps a user's module as ``net``. Its conventions are auto-detected on first use, once its weights are loaded.
 
-    What the probe has seen at one size is not taken for granted: each new size of images is tried first, and so is the
-    first batch of several pairs.
+    Auto-detection runs at a single image size, so each new size is tested before it is used. The first batch with
+    several pairs is tested as well.
 
-    Files of its weights have the names of the file that was loaded, and the conventions. So a fine-tuned module keeps
-    those that it was trained with.
+    Saved weights use the same parameter names as the file that was loaded, and include the conventions. A fine-tuned
+    module therefore keeps the conventions that it was trained with.
     """
 
-    image_mean = (0.0, 0.0, 0.0)  # the conventions normalize
+    image_mean = (0.0, 0.0, 0.0)  # normalization is applied later, according to the option `values`
     image_std = (1.0, 1.0, 1.0)
     padding_mode = "replicate"
     padding_side = "bottom right"
-    # These never change in place, so that networks which earlier releases have saved whole can share them.
+    # Never modify these class-level defaults in place: networks pickled by earlier releases share them.
     _forward_arguments: Mapping[str, Any] = {}
-    _stated_arguments: Mapping[str, Any] = {}  # the part of them that its builder has returned
-    _taken_from_file: Collection[str] = ()  # options that the file of its weights has given, and not the user
-    _tried_sizes: Mapping[Size, Size] = {}  # padded sizes, each with the size that the module gets for it
+    _stated_arguments: Mapping[str, Any] = {}  # the forward arguments that the builder returned
+    _taken_from_file: Collection[str] = ()  # options that came from the weights file instead of the user
+    _tried_sizes: Mapping[Size, Size] = {}  # maps each padded size to the size that is passed to the module
     _takes_batches: bool | None = None
 
     def __init__(self, module: nn.Module, options: ModuleOptions) -> None:
@@ -67,12 +67,12 @@ class ModuleNetwork(StereoNetwork):
         self._has_gpu_branch_only = False
 
     def __setstate__(self, state: dict[str, Any]) -> None:
-        super().__setstate__({**state, "_is_complete": False})  # an earlier release has had fewer conventions
+        super().__setstate__({**state, "_is_complete": False})  # pickles from earlier releases lack some conventions
 
     def train(self, mode: bool = True) -> "ModuleNetwork":
-        """The module's own ``eval()`` sets its mode. In training, norms and dropout have that of its ``train()``.
+        """Call the module's own ``eval()``; in training, set norm and dropout layers as its ``train()`` would.
 
-        The rest stays in evaluation mode, since many modules return other outputs in training.
+        All other layers stay in evaluation mode, because many modules return different outputs in training mode.
         """
         modes = {}
         if mode:
@@ -85,18 +85,18 @@ class ModuleNetwork(StereoNetwork):
         return self
 
     def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
-        """The finest map of the module, as the only element of the list."""
+        """Return a list that contains only the module's final disparity map."""
         if self._takes_batches is False and len(left) > 1:
             return [torch.cat([self._disparity(*pair) for pair in zip(left.split(1), right.split(1), strict=True)])]
         return [self._disparity(left, right)]
 
     def loss(self, output: StereoOutput, target: Tensor) -> Tensor:
-        """Smooth L1 on target > 0."""
+        """Compute the smooth L1 loss on the pixels with a positive target."""
         return masked_smooth_l1(output.disparity, target, target > 0)
 
     # ---- calls of the module -----------------------------------------------------------------------------------------
     def _disparity(self, left: Tensor, right: Tensor) -> Tensor:
-        """N×1×H×W in pixels, for padded images in [0, 1]."""
+        """Return the N×1×H×W disparity in pixels for padded images in [0, 1]."""
         feeding, reading = self._conventions()
         output = list(tensors_in(self._outputs(*feeding.tensors(INPUTS, left, right))))[reading.output]
         parts = output.chunk(len(left))
@@ -112,17 +112,17 @@ class ModuleNetwork(StereoNetwork):
         if not self._has_gpu_branch_only:
             try:
                 return self._forward(views)
-            except UnboundLocalError:  # as after `if x.is_cuda:` without an `else`
+            except UnboundLocalError:  # typical of code with `if x.is_cuda:` and no `else`
                 self._has_gpu_branch_only = True
         with AsOnGpu():
             return self._forward(views)
 
     def _forward(self, views: tuple[Tensor, ...]) -> Any:
-        """Give the module images in the layout of a data loader, whatever ours have."""
+        """Call the module with contiguous images, as a data loader would provide them."""
         return self.net(*(view.contiguous() for view in views), **self._forward_arguments)
 
     def _code(self) -> ProbedCode:
-        """The module for the probe."""
+        """Wrap the module for auto-detection."""
 
         def call(left: Tensor, right: Tensor) -> Any:
             dtype = self._mean.dtype  # after `double()` or `half()`
@@ -168,7 +168,7 @@ class ModuleNetwork(StereoNetwork):
         self._is_complete = True
 
     def _changed_since(self, origin: WeightsOrigin) -> list[str]:
-        """The options that are not those under which the conventions in the header of its weights were found."""
+        """Return the options that have changed since the conventions in the weights file's header were detected."""
         stored = origin.options or {}
         stated = self._stated_arguments if origin.forward_arguments is None else origin.forward_arguments
         before = {**stated, **stored.get("arguments", {})}
@@ -184,7 +184,7 @@ class ModuleNetwork(StereoNetwork):
         """Detect the conventions of the output again, and remove the outdated ones from the weights' origin."""
         stored = origin.options or {}
         outdated = [name for name in _OF_OUTPUT if name in self._taken_from_file or getattr(self.options, name) is None]
-        if "output" in outdated and (stored.get("output") or 0) < 0:  # counted from the end, so by the user
+        if "output" in outdated and (stored.get("output") or 0) < 0:  # only a user sets a negative index
             outdated.remove("output")
         valid = {name: value for name, value in stored.items() if name not in outdated}
         given = self.options
@@ -193,7 +193,7 @@ class ModuleNetwork(StereoNetwork):
         subject = f"{network_name(self)}: its weights were saved with a different {', '.join(changed)}"
         try:
             self._probe()
-        except SupError:  # as for weights that are not trained
+        except SupError:  # for example, with untrained weights
             self.options = given
             report(
                 Doubt(f"{subject}, and auto-detection failed with the new options; check the options output and factor")
@@ -208,23 +208,23 @@ class ModuleNetwork(StereoNetwork):
         self.options = replace(self.options, values=values)
 
     def _follow_names(self, names: Collection[str]) -> None:
-        """A wrapper around the authors' network adds to all of its names what their files lack."""
-        endings: set[str] = set()  # of a.b.c: a.b.c, b.c and c
+        """Find the submodule whose names match the loaded file, so that saved weights omit the wrapper's prefix."""
+        endings: set[str] = set()  # for a.b.c, these are a.b.c, b.c and c
         for name in names:
             parts = name.split(".")
             endings.update(".".join(parts[start:]) for start in range(len(parts)))
         path = ["net"]
-        entries = [entry for entry in self.net.state_dict() if not entry.endswith("num_batches_tracked")]  # optional
+        entries = [entry for entry in self.net.state_dict() if not entry.endswith("num_batches_tracked")]
         while entries and not endings.issuperset(entries):
             firsts = {entry.partition(".")[0] for entry in entries}
             if len(firsts) > 1 or not all("." in entry for entry in entries):
-                return  # the names differ in another way
+                return  # the names differ by more than a prefix
             path += firsts
             entries = [entry.partition(".")[2] for entry in entries]
         self._foreign.saved_part = ".".join(path)
 
     def _fill(self, conventions: Mapping[str, Any]) -> None:
-        """Set the conventions that are still open. A width belongs to its factor."""
+        """Set the conventions that are still None. ``reference_width`` is only set together with ``factor``."""
         names = [name for name in _CONVENTIONS if getattr(self.options, name) is None and name in conventions]
         if self.options.factor is not None:
             names = [name for name in names if name != "reference_width"]
@@ -256,7 +256,7 @@ class ModuleNetwork(StereoNetwork):
         logger.warning("\n".join([f"{code.path}:", *findings(settings, stated, ("values", "bgr"), found)]))
 
     def _try_share(self, code: ProbedCode) -> None:
-        """Earlier releases printed and stored the probe's width as the factor of a share, without a reference."""
+        """Set ``reference_width`` for a width-relative output, for which earlier releases stored only ``factor``."""
         width = abs(self.options.factor)
         if self.options.reference_width is not None or width not in [width for _, width in UNITS]:
             return
@@ -265,7 +265,7 @@ class ModuleNetwork(StereoNetwork):
             logger.warning("%s: output is a fraction of the image width; using reference_width=%d", code.path, width)
 
     def _number_of_output(self, code: ProbedCode) -> int:
-        """The option ``output`` from 0, after checking that there is such a map."""
+        """Return the option ``output`` as a non-negative index, after checking that the output and channel exist."""
         pair, _ = known_pairs(code.size)
         outputs = code.run([pair.left, pair.right])
         number, channel = self.options.output, self.options.channel or 0

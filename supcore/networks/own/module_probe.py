@@ -1,4 +1,4 @@
-"""PyTorch code before the probe of ONNX files: what a plain module needs, and whether a subclass has it right."""
+"""Adapt PyTorch code to auto-detection: find the input sizes of a plain module, and check a subclass's conventions."""
 
 import logging
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -26,32 +26,32 @@ from supcore.networks.probe.probing import MOST_ERROR, RIVAL, SAME_OUTPUT, UNREL
 logger = logging.getLogger(__name__)
 
 INPUTS = [Input(view, "float32", 1, 3, (None, None), channels_last=False, has_open_batch=True) for view in "lr"]
-# Sizes to try, each with the multiples of the sides that it stands for. Some networks work at a third of the size, and
-# transformers on patches of 14 px.
+# Image sizes to try, each with the padding units that it covers. Some networks work at a third of the resolution, and
+# transformers use patches of 14 px.
 UNITS = {
     FREE_SIZE: (128, 64, 32, 16, 8, 4, 2, 1),
     (288, 480): (96, 48, 24, 12, 6, 3),
     (224, 448): (224, 112, 56, 28, 14, 7),
     (256, 512): (256,),
 }
-SMALLEST_JUDGED_SIDE = 128  # px; a smaller part of the photograph does not tell a wrong scale
-MOST_SCALE = 1.25  # by which the disparities at the size of a run may be off
-MOST_DIFFERENCE_IN_A_BATCH = 0.01  # px on average
+SMALLEST_JUDGED_SIDE = 128  # px; a smaller crop of the test image cannot reveal a wrong scale
+MOST_SCALE = 1.25  # largest tolerated scale error of the disparities at a new image size
+MOST_DIFFERENCE_IN_A_BATCH = 0.01  # tolerated mean difference in px between batched and single predictions
 Size = tuple[int, int]
 
 
 class CallError(SupError):
-    """A module fails on some images."""
+    """A user's module raised an exception or predicted NaN for the given images."""
 
 
 class ProbedCode:
-    """A function of two images on a device, with the members of a file that the probe uses.
+    """Adapts a function of two images to the interface that auto-detection uses for ONNX files.
 
     Args:
-        name: in messages.
-        function: of two batches of images, as it needs them.
-        device: of these.
-        unit: of which the sides must be multiples, if that is known.
+        name: the network's name in messages.
+        function: accepts two batches of images, already in the format that the network expects.
+        device: the device that the images are moved to.
+        unit: the number that the height and width must be multiples of, if known.
     """
 
     inputs = INPUTS
@@ -67,14 +67,14 @@ class ProbedCode:
 
     @torch.no_grad()
     def run(self, tensors: Sequence[Tensor]) -> list[Tensor]:
-        """All tensors that it returns, on the CPU."""
+        """Call the function, and return all its output tensors as float32 on the CPU."""
         return [output.float().cpu() for output in self._call(tensors)]
 
     def _call(self, tensors: Sequence[Tensor]) -> list[Tensor]:
         try:
             with Foreign._trial(self._device, seed=0):
                 return list(tensors_in(self._function(*(view.to(self._device).clone() for view in tensors))))
-        except Exception as error:  # of any class, in a user's code
+        except Exception as error:  # a user's code may raise any exception
             if type(error) is SupError or lack_of_memory(error):
                 raise
             raise CallError(
@@ -84,7 +84,7 @@ class ProbedCode:
 
     @cached_property
     def size(self) -> tuple[int, int]:
-        """The first (H, W) of :data:`UNITS` that it takes, or the nearest one to the first that fits its unit."""
+        """The first (H, W) in :data:`UNITS` that works, or the default size rounded up to the known padding unit."""
         if self._unit is not None:
             return FREE_SIZE[0] + -FREE_SIZE[0] % self._unit, FREE_SIZE[1] + -FREE_SIZE[1] % self._unit
         errors = []
@@ -100,7 +100,7 @@ class ProbedCode:
 
     @cached_property
     def output_work(self) -> list[int]:
-        """For each output, the number of operations that it depends on; 0 without gradients."""
+        """For each output, the number of autograd operations that it depends on; 0 if it has no gradient."""
         pair, _ = known_pairs(self.size)
         nothing_saved = torch.autograd.graph.saved_tensors_hooks(lambda _: None, lambda _: torch.empty(0))
         with torch.inference_mode(False), torch.enable_grad(), nothing_saved, suppress(CallError):
@@ -108,7 +108,7 @@ class ProbedCode:
         return [0] * len(self.run([pair.left, pair.right]))
 
     def padding_unit(self, feeding: Feeding, reading: Reading) -> int:
-        """The smallest multiple of the sides at which it runs, keeps its proportions, and is about as accurate."""
+        """Find the smallest padding unit with which the module runs and keeps its output scale and accuracy."""
         pair, _ = known_pairs(self.size)
         error, share = self._padded_by(0, pair, feeding, reading)
         unit, *smaller = UNITS[self.size]
@@ -123,15 +123,15 @@ class ProbedCode:
         return unit
 
     def size_for(self, size: Size, feeding: Feeding, reading: Reading) -> Size:
-        """Try images of this (H, W). Return it, or a larger one to pad them to if they are too small for the module.
+        """Test the module at this (H, W). Return the size, or a larger size to pad to if the images are too small.
 
         Raises:
-            CallError: it fails on both.
+            CallError: the module fails at both sizes.
         """
         larger = (max(size[0], self.size[0]), max(size[1], self.size[1]))
         try:
             is_finite = self._check_scale(size, feeding, reading)
-            # Coordinates that are divided by the side of a map minus 1 give NaN, where other layers raise an error.
+            # On tiny maps, dividing coordinates by (side - 1) yields NaN instead of raising an error.
             if not is_finite and larger != size and self._check_scale(larger, feeding, reading):
                 raise CallError(f"{self.path}: predicts NaN on images of {size[0]}x{size[1]}")
         except CallError as error:
@@ -146,10 +146,10 @@ class ProbedCode:
         return size
 
     def _check_scale(self, size: Size, feeding: Feeding, reading: Reading) -> bool:
-        """Doubt disparities that are right for the photograph, cut or padded to this size, except for their scale.
+        """Warn if the disparities for the test image, cropped or padded to ``size``, are correct only up to a scale.
 
         Returns:
-            Whether all of them are finite.
+            Whether all disparities are finite.
         """
         pair = _fitted(known_pairs(FREE_SIZE)[0], size)
         outputs = self.run(feeding.tensors(INPUTS, pair.left, pair.right))
@@ -167,7 +167,7 @@ class ProbedCode:
         return bool(disparity.isfinite().all())
 
     def takes_batches(self, size: Size, feeding: Feeding, reading: Reading) -> bool:
-        """Whether two pairs in a batch of this (H, W) get the disparities that each gets alone."""
+        """Return whether a batch of two pairs of this (H, W) yields the same disparities as each pair alone."""
         pairs = [_fitted(pair, size) for pair in known_pairs(FREE_SIZE)]
         inputs = [feeding.tensors(INPUTS, pair.left, pair.right) for pair in pairs]
         alone = torch.cat([reading.disparity(self.run(views), size) for views in inputs])
@@ -179,7 +179,7 @@ class ProbedCode:
         return together.shape == alone.shape and bool((together - alone).abs().mean() <= MOST_DIFFERENCE_IN_A_BATCH)
 
     def _padded_by(self, pixels: int, pair: KnownPair, feeding: Feeding, reading: Reading) -> tuple[float, float]:
-        """The error on a pair with so many more rows and columns, and the values of the output for each pixel."""
+        """Pad a pair by ``pixels`` rows and columns; return the error and the number of output values per pixel."""
         left, right = (F.pad(view, (0, pixels, 0, pixels), "replicate") for view in (pair.left, pair.right))
         outputs = self.run(feeding.tensors(INPUTS, left, right))
         disparity = reading.disparity(outputs, left.shape[2:])[..., : self.size[0], : self.size[1]]
@@ -187,7 +187,7 @@ class ProbedCode:
 
 
 def _advice(error: Exception) -> str:
-    """What to do about an error of a module that was called with two images."""
+    """Return advice for an exception that a module raised when it was called with two images."""
     if "to have 1 channels" in str(error):
         return "it expects gray images, so wrap it in a module that converts the two views"
     if isinstance(error, TypeError | AttributeError | IndexError):
@@ -196,7 +196,7 @@ def _advice(error: Exception) -> str:
 
 
 def tensors_in(result: Any) -> Iterator[Tensor]:
-    """The tensors in what a module returns, in their order."""
+    """Yield the tensors in a module's return value in order, including those in containers and dataclasses."""
     if isinstance(result, Tensor):
         yield result
     elif isinstance(result, Mapping) or is_dataclass(result):
@@ -207,7 +207,7 @@ def tensors_in(result: Any) -> Iterator[Tensor]:
 
 
 def _fitted(pair: KnownPair, size: Size) -> KnownPair:
-    """A pair at another (H, W) with the same disparities: its middle, or all of it with a border."""
+    """Center-crop or pad a pair to (H, W), which leaves its disparities unchanged."""
     borders = []
     for side, length in zip(pair.truth.shape[:1:-1], size[::-1], strict=True):
         before = min(0, (length - side) // 2)
@@ -217,7 +217,7 @@ def _fitted(pair: KnownPair, size: Size) -> KnownPair:
 
 
 def check_declarations(network: StereoNetwork) -> None:
-    """Warn if a user's subclass is clearly better on a photograph with another range of values, or by another map."""
+    """Warn if a user's subclass is clearly more accurate on a real image with another input range or output map."""
     if network.target_only:
         return
 
@@ -228,7 +228,7 @@ def check_declarations(network: StereoNetwork) -> None:
     pair, _ = known_pairs(tuple(stated(network, "fixed_image_size") or FREE_SIZE))
     feeding = Feeding("inputs", "0..1")
     declared = [(view - network._mean.cpu()) / network._std.cpu() for view in (pair.left, pair.right)]
-    # The user's own pairs will show what fails here. A network of the library within it refuses other ranges.
+    # Ignore errors: real failures recur on the user's own pairs, and a nested supcore network rejects other ranges.
     with evaluation_mode(network), suppress(SupError):
         errors = [pair.error(maps) for maps in code.run(declared) if maps.shape == pair.truth.shape]
         if min(errors) < min(UNRELATED_ERROR, errors[0] / SAME_OUTPUT):

@@ -1,6 +1,6 @@
-"""Keep the modules of users' repositories apart, since many have packages of one name, such as ``models`` or ``core``.
+"""Isolate the modules of users' repositories, since many use the same package names, such as ``models`` or ``core``.
 
-Python has one table of modules and one search path. While the code of a network runs, both are those of its repository.
+``sys.modules`` and ``sys.path`` are global. While a network's code runs, both are set up for its repository.
 """
 
 import importlib
@@ -20,10 +20,10 @@ Result = TypeVar("Result")
 
 
 class Repository:
-    """The folders that the file of a network has added to the search path, and the modules that it has imported."""
+    """The import state of a user's network: the folders that it added to ``sys.path``, and the modules it imported."""
 
     _known: ClassVar[dict[tuple[Path, Path | None, str], "Repository"]] = {}
-    _present: ClassVar["Repository | None"] = None  # stays after a call, so that its classes can be pickled
+    _present: ClassVar["Repository | None"] = None  # stays active after a call, so that pickling works
     _running: ClassVar[list["Repository"]] = []
 
     def __init__(self, folder: Path | None, module: str) -> None:
@@ -31,12 +31,12 @@ class Repository:
         self._module = module
         self._paths = [] if folder is None else [str(folder)]
         self._modules: dict[str, ModuleType] = {}
-        self._hidden: dict[str, ModuleType] = {}  # modules of others, whose names it needs
-        self._working: Path | None = None  # the working directory that its code has needed, or has changed to
+        self._hidden: dict[str, ModuleType] = {}  # other modules that share a name with this repository's modules
+        self._working: Path | None = None  # the working directory that the repository's code needed or changed to
 
     @classmethod
     def of(cls, name: str) -> "Repository":
-        """That of the network with this name."""
+        """Return the repository of the network ``name``."""
         return cls._at(*located(name))
 
     @classmethod
@@ -47,7 +47,7 @@ class Repository:
         return Repository._at, (self._folder, self._module)
 
     def load(self, use: Callable[[ModuleType], Result]) -> Result:
-        """Import its module and use it; a second time if its folders turn out to have a name that was taken."""
+        """Import the network's module and call ``use`` on it. Retry if a loaded module shadowed a repository module."""
         with self.entered():
             try:
                 result = self._noting(use)
@@ -63,17 +63,18 @@ class Repository:
             return self._noting(use)
 
     def at_home(self, function: Callable[[], Result], *, builds: bool = False) -> Result:
-        """Call its code, whose relative paths may begin in our working directory or in its own. Ours stays ours.
+        """Call repository code, whose paths may be relative to the current working directory or to the repository.
 
-        The second of these is tried if it fails in the first. Calls that only compute start in
-        ours, since other threads may be reading images by relative paths.
+        If the call fails in one directory, it is retried in the other. Calls that do not build the network always start
+        in the current directory, because other threads may be reading images by relative paths. The working directory
+        is restored afterwards.
         """
         ours = Path.cwd()
         theirs = self._working or self._folder or ours
         first, second = (theirs, ours) if builds and self._working else (ours, theirs)
         try:
             return self._within(first, ours, function)
-        except Exception as error:  # a builder may also assert that a file is there
+        except Exception as error:  # a builder may also check for a file with an assertion
             if first == second or not (builds or isinstance(error, FileNotFoundError | ImportError)):
                 raise
         return self._within(second, ours, function)
@@ -92,12 +93,12 @@ class Repository:
         finally:
             if Path.cwd() != ours:
                 os.chdir(ours)
-            # After a failure, relative folders would lead elsewhere.
+            # Drop relative entries that a failed call added, because they depend on the working directory.
             sys.path[:] = [path for path in sys.path if path in paths or Path(path).is_absolute()]
 
     @contextmanager
     def entered(self) -> Iterator[None]:
-        """Within the block, imports give its modules. A defense may call the network of another repository."""
+        """Resolve imports to this repository within the block. Blocks can nest, as when a defense wraps a network."""
         self._become_present()
         self._running.append(self)
         try:
@@ -134,7 +135,7 @@ class Repository:
             sys.modules.update(self._modules)
 
     def _leave(self) -> None:
-        """Take its folders and modules away. Without folders of its own, it shares the modules of the program."""
+        """Remove the repository's folders and modules from the import state, unless it has no folders of its own."""
         if not self._paths:
             return
         folders = {Path(path).resolve() for path in self._paths}
@@ -150,7 +151,7 @@ class Repository:
         self._hidden = {}
 
     def _hide_namesakes(self) -> bool:
-        """Hide the modules of others that the search path now has in one of its folders; whether there were any."""
+        """Hide loaded modules that shadow a module of this repository, and return whether there were any."""
         if not self._paths:
             return False
         folders = {Path(path).resolve() for path in self._paths}
@@ -165,7 +166,7 @@ class Repository:
 
 
 def _home(name: str) -> Path | None:
-    """The folder from which the package of a loaded module was imported, if it is a user's."""
+    """Return the folder that a loaded module's package was imported from; None unless it is a user's package."""
     package = name.partition(".")[0]
     if package in ("supcore", "__main__") or package in sys.stdlib_module_names:
         return None
@@ -173,7 +174,7 @@ def _home(name: str) -> Path | None:
 
 
 def _folder_of(spec: Any) -> Path | None:
-    """The folder with a module or a package, unless that is installed."""
+    """Return the folder that contains a module or package; None if the module is installed or has no file."""
     if spec is None or not (spec.has_location or spec.submodule_search_locations):
         return None
     place = next(iter(spec.submodule_search_locations or [spec.origin]))

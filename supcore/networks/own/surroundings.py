@@ -1,4 +1,4 @@
-"""What a user's code finds while it runs: its repository's modules, the chosen device, and no ``torch.compile``."""
+"""The environment of a user's code while it runs: its repository's modules, the device, and no ``torch.compile``."""
 
 import logging
 import re
@@ -30,9 +30,9 @@ _BUILDING_DEVICE: ContextVar[torch.device | None] = ContextVar("device to build 
 
 @contextmanager
 def building_on(device: str | torch.device, *, awaits_weights: bool = False) -> Iterator[None]:
-    """Within the block, a user's code is imported and built for this device. It may keep tensors anywhere.
+    """Import and build a user's code for ``device`` within the block, since that code may keep unregistered tensors.
 
-    If the network ``awaits_weights``, ``load_weights`` must follow, which then calls its first ``eval()``.
+    If ``awaits_weights`` is set, the caller must then call ``load_weights``, which makes the first ``eval()`` call.
     """
     awaiting = _AWAITS_WEIGHTS.set(awaits_weights)
     token = _BUILDING_DEVICE.set(torch.device(device))
@@ -44,18 +44,18 @@ def building_on(device: str | torch.device, *, awaits_weights: bool = False) -> 
 
 
 def building_device() -> torch.device:
-    """That of :func:`building_on`, or else PyTorch's default device."""
+    """Return the device set by :func:`building_on`, or else PyTorch's default device."""
     return _BUILDING_DEVICE.get() or torch.get_default_device()
 
 
 @dataclass(frozen=True)
 class Surroundings:
-    """Call it with a device for a context around the user's code.
+    """The environment for a user's code. Calling an instance with a device returns a context manager.
 
     Attributes:
-        name: of the network.
-        repository: of its code.
-        names_cuda: whether that may name a GPU, or rely on a copy between devices.
+        name: the name of the network.
+        repository: the repository that contains the network's code.
+        names_cuda: whether the code may hard-code a GPU, or rely on a copy between devices.
     """
 
     name: str
@@ -64,7 +64,7 @@ class Surroundings:
     _needs_tracing: bool = False  # whether torch.compile must stay on
 
     def note_on_gpu(self, network: torch.nn.Module, views: Sequence[torch.Tensor]) -> None:
-        """Note that the authors' script would have moved a network and these images to the GPU."""
+        """Mark a network's buffers and the input images as tensors that the original code would have on the GPU."""
         if self.names_cuda:
             note_on_gpu([*views, *network.buffers()])
 
@@ -72,14 +72,14 @@ class Surroundings:
     def __call__(self, device: torch.device) -> Iterator[None]:
         """Run the user's code in the block, and restore PyTorch's global settings afterward.
 
-        An error that is caused by a missing package or GPU becomes one line with the remedy.
+        An exception that is caused by a missing package or GPU becomes a one-line ``SupError`` with a remedy.
         """
         try:
             on_device = redirected(device, names_cuda=self.names_cuda)
-            # This may import PyTorch's compiler, which must not see the user's modules or count as their files.
+            # This may import PyTorch's compiler, so do it before the user's modules are active and files are tracked.
             eagerly = nullcontext() if self._needs_tracing else running_eagerly()
             with eagerly, self.repository.entered(), warnings.catch_warnings(record=True) as caught, on_device:
-                warnings.filterwarnings("ignore", "None of the inputs have requires_grad")  # in every prediction
+                warnings.filterwarnings("ignore", "None of the inputs have requires_grad")  # every prediction warns
                 with noting_opened_files(self.name), restoring_torch_settings() as restored:
                     yield
             if restored:
@@ -87,7 +87,7 @@ class Surroundings:
                     f"network {self.name}: changes global PyTorch settings while it runs ({', '.join(restored)}), "
                     "which can make its results less precise or less reproducible; remove these changes from its code"
                 )
-            # Code for an older PyTorch would repeat them in every pass.
+            # Log each warning only once: code written for an older PyTorch would repeat it in every forward pass.
             for warning in caught:
                 _warn_once(f"network {self.name}: {sanitized(warning.message, 300)}")
         except SupError:
@@ -105,7 +105,7 @@ def _warn_once(message: str) -> None:
 
 
 def place_of(error: BaseException) -> str:
-    """The innermost line of a user's code that an error has passed."""
+    """Return the file and line of the innermost traceback frame that belongs to a user's code."""
     for frame in reversed(traceback.extract_tb(error.__traceback__)):
         file = Path(frame.filename)
         if file.suffix == ".py" and not any(map(file.is_relative_to, _LIBRARIES)):
@@ -114,10 +114,10 @@ def place_of(error: BaseException) -> str:
 
 
 def _lack(error: BaseException, device: torch.device) -> str | None:
-    """What the code needs that is not here, with the remedy; None for any other error."""
+    """Describe the missing package or GPU that caused an error, with a remedy; return None for any other error."""
     if isinstance(error, SystemExit) and isinstance(error.__context__, ImportError):
         error = error.__context__
-    # A NameError follows an import that was allowed to fail.
+    # A NameError typically results from an optional import that failed.
     if isinstance(error, ImportError | NameError) and error.name:
         return f"needs {error.name} ({sanitized(error, 120)}); install or compile it, or choose options without it"
     needs_gpu = isinstance(error, Exception) and re.search("cuda|nvidia", str(error), re.IGNORECASE)

@@ -1,4 +1,5 @@
 """Networks of the optional package ``stereo-matching``, with gradients.
 
-``stereo_matching`` has a class for each. The other files rebuild what cannot be used as it is.
+``stereo_matching`` defines one class per network. The other modules replace parts of the package that cannot be used
+unchanged.
 """

@@ -1,4 +1,4 @@
-"""CREStereo's network, made of the layers of the package ``stereo-matching``, with gradients for the right image."""
+"""CREStereo, built from the layers of the package ``stereo-matching``, with gradients for the right image."""
 
 import torch
 import torch.nn.functional as F
@@ -9,7 +9,7 @@ from supcore.networks.packaged.function_copies import with_names
 
 
 class Correlation(package.AGCL):
-    """The costs of matches. Those of the package have no gradient for the right image at the finest resolution."""
+    """Matching costs with gradients for the right image, which the package's version lacks at the finest resolution."""
 
     def get_correlation(
         self, left: Tensor, right: Tensor, window: tuple[int, int] = (3, 3), _: tuple[int, int] = (1, 1)
@@ -18,11 +18,11 @@ class Correlation(package.AGCL):
 
         Args:
             left: N×C×H×W features.
-            right: likewise, moved by the present disparity.
-            window: its rows and columns; both odd.
+            right: the right view's features in the same shape, warped by the current disparity.
+            window: the height and width of the window; both odd.
 
         Returns:
-            N×(rows·columns)×H×W means of products, row by row.
+            N×(rows·columns)×H×W correlations (feature products averaged over channels), in row-major window order.
         """
         height, width = left.shape[-2:]
         rows, columns = window
@@ -36,7 +36,7 @@ class Correlation(package.AGCL):
 
 
 class Network(package._CREStereoNet):
-    """The whole network: BGR images from 0 to 255 in, displacements out."""
+    """The complete CREStereo, which maps BGR images in [0, 255] to displacements."""
 
-    # The package's method, which computes the correlation above instead of the package's.
+    # A copy of the package's `forward` that uses `Correlation` instead of the package's `AGCL`.
     forward = with_names(package._CREStereoNet.forward, AGCL=Correlation)

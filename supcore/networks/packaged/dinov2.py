@@ -1,4 +1,4 @@
-"""DINOv2's vision transformer, a part of FoundationStereo, whose released weights contain its weights."""
+"""DINOv2's vision transformer, which is part of FoundationStereo and is included in its pretrained weights."""
 
 from collections.abc import Sequence
 
@@ -13,13 +13,14 @@ SIZES = {  # channels, blocks, heads
     "dinov2_vitl14": (1024, 24, 16),
 }
 PATCH = 14  # pixels along a side of a patch
-GRID = 37  # patches along a side of the images that it was trained on
+GRID = 37  # patches along each side of DINOv2's training images
 
 
 class DINOv2(VisionTransformer):
     """DINOv2's vision transformer (Oquab et al., TMLR 2024) with the names and the interface of its authors' code.
 
-    It is that of timm, except that positions are interpolated as by the authors, without antialiasing.
+    This is timm's implementation, except that position embeddings are interpolated without antialiasing, as in the
+    authors' code.
     """
 
     def __init__(self, name: str) -> None:
@@ -35,12 +36,12 @@ class DINOv2(VisionTransformer):
             dynamic_img_size=True,
         )
         self.patch_size = PATCH
-        self.mask_token = nn.Parameter(torch.zeros(1, channels))  # unused, but in the released weights
+        self.mask_token = nn.Parameter(torch.zeros(1, channels))  # unused, but present in the pretrained weights
 
     def get_intermediate_layers(
         self, images: Tensor, layers: Sequence[int], return_class_token: bool = True
     ) -> tuple[tuple[Tensor, Tensor], ...]:
-        """The normalized outputs of the blocks with these numbers: P patches, N×P×C, and the class token, N×C."""
+        """Return the normalized patch tokens (N×P×C) and class token (N×C) of each block in ``layers``."""
         patches = self.patch_embed(images)
         size = patches.shape[1:3]
         tokens = torch.cat((self.cls_token.expand(len(images), -1, -1), patches.flatten(1, 2)), dim=1)
@@ -54,13 +55,13 @@ class DINOv2(VisionTransformer):
         return tuple(outputs)
 
     def _positions(self, rows: int, columns: int) -> Tensor:
-        """Embeddings of the class token and of a grid of patches, 1×(1 + rows·columns)×C."""
+        """Return the position embeddings of the class token and of a grid of patches, 1×(1 + rows·columns)×C."""
         if rows == columns == GRID:
             return self.pos_embed
         token = self.pos_embed[:, :1]
         grid = self.pos_embed[:, 1:]
         grid = grid.unflatten(1, (GRID, GRID)).permute(0, 3, 1, 2)
-        # The authors add 0.1 against rounding errors. It also moves the positions a little.
+        # The authors add 0.1 to avoid rounding errors. This offset also shifts the positions slightly.
         scale = ((rows + 0.1) / GRID, (columns + 0.1) / GRID)
         grid = F.interpolate(grid, scale_factor=scale, mode="bicubic")
         return torch.cat((token, grid.flatten(2).transpose(1, 2)), dim=1)

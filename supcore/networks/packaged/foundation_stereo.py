@@ -1,9 +1,9 @@
-"""FoundationStereo's network, made of the layers of the package ``stereo-matching``.
+"""FoundationStereo, built from the layers of the package ``stereo-matching``.
 
-Two layers of the package compute something else than the authors' code. They are replaced here.
+Two layers of the package differ from the authors' code, and are replaced here.
 
-When the package builds the network, it downloads the code of DINOv2 and weights of EdgeNeXt. Nothing is downloaded
-here: ``dinov2.py`` contains DINOv2, and the weights of FoundationStereo contain those of EdgeNeXt.
+When the package builds the network, it downloads DINOv2's code and EdgeNeXt's weights. This module downloads nothing:
+``dinov2.py`` implements DINOv2, and FoundationStereo's weights include EdgeNeXt's.
 """
 
 from typing import Any
@@ -28,12 +28,12 @@ class ResidualBlock(nn.Module):
         self.conv2 = block.conv2
         self.norm2 = block.norm2
         if block.downsample is not None:
-            # This is also the last layer of `downsample`. The released weights have it under both names.
+            # `norm3` is also the last layer of `downsample`. The pretrained weights store it under both names.
             self.norm3 = block.norm3
         self.downsample = block.downsample
 
     def forward(self, features: Tensor) -> Tensor:
-        """N×inputs×H×W to N×outputs×H/stride×W/stride."""
+        """Map N×inputs×H×W features to N×outputs×H/stride×W/stride."""
         change = F.relu(self.norm1(self.conv1(features)))
         change = F.relu(self.norm2(self.conv2(change)))
         shortcut = features if self.downsample is None else self.downsample(features)
@@ -43,9 +43,9 @@ class ResidualBlock(nn.Module):
 class DisparityAttention(nn.Module):
     """The package's attention among the disparities of a pixel, with its dimensions in the right order.
 
-    The authors trained with FlashAttention, which takes disparities before heads. The package gives tensors in this
-    order to PyTorch's function, which takes heads before disparities. So in the package, the heads of one disparity
-    attend to each other, instead of the disparities.
+    The authors trained with FlashAttention, which expects the disparity axis before the head axis. The package passes
+    tensors in this order to PyTorch's attention, which expects the head axis first. In the package, the heads of one
+    disparity therefore attend to each other, instead of the disparities.
     """
 
     def __init__(self, attention: Any) -> None:
@@ -57,7 +57,7 @@ class DisparityAttention(nn.Module):
         self.out_proj = attention.out_proj
 
     def forward(self, query: Tensor, key: Tensor, value: Tensor, *_: Any, **__: Any) -> Tensor:
-        """B×D×C features of D disparities to the same shape.
+        """Apply attention across the D disparities of B×D×C features, and return the same shape.
 
         The package also passes a mask and a window, which are not used.
         """
@@ -68,12 +68,12 @@ class DisparityAttention(nn.Module):
         return self.out_proj(attended.transpose(1, 2).flatten(2))
 
     def _by_head(self, features: Tensor) -> Tensor:
-        """B×D×C to B×heads×D×C/heads."""
+        """Reshape B×D×C features to B×heads×D×C/heads."""
         return features.unflatten(2, (self.heads, -1)).transpose(1, 2)
 
 
 class DepthAnything(nn.Module):
-    """Depth Anything: DINOv2 and the head behind it, with random weights."""
+    """Depth Anything, which consists of DINOv2 and a DPT head, with random weights."""
 
     def __init__(self, config: dict[str, Any]) -> None:
         super().__init__()
@@ -83,22 +83,23 @@ class DepthAnything(nn.Module):
 
 
 class DepthFeatures(package._FS_DepthAnythingFeature):
-    """Features of Depth Anything. Its weights do not change in training."""
+    """The feature extractor of Depth Anything, whose weights are frozen in training."""
 
-    # The package's constructor, which builds the class above instead of the package's.
+    # A copy of the package's constructor that builds `DepthAnything` instead of the package's class.
     __init__ = with_names(package._FS_DepthAnythingFeature.__init__, _FS_DepthAnything=DepthAnything)
 
     def forward(self, images: Tensor) -> dict[str, Any]:
-        """The features of N×3×H×W images.
+        """Compute the features of N×3×H×W images.
 
-        The package calls this in ``no_grad``. Images that need gradients get them nevertheless, as attacks ask for.
+        The package calls this method under ``no_grad``. Gradients are re-enabled if the images require them, as in
+        attacks.
         """
         with torch.set_grad_enabled(images.requires_grad):
             return super().forward(images)
 
 
 class Features(package._FS_Feature):
-    """Features at 1/4, 1/8, 1/16 and 1/32 of the resolution. Those at 1/4 also contain features of Depth Anything."""
+    """Extracts features at 1/4, 1/8, 1/16 and 1/32 resolution. The 1/4 level includes Depth Anything's features."""
 
     def __init__(self, options: Any) -> None:
         nn.Module.__init__(self)
@@ -107,7 +108,7 @@ class Features(package._FS_Feature):
         self.stages = backbone.stages
         self.dino = package._fs_freeze_model(DepthFeatures(options.vit_size))
 
-        # From coarse to fine. Each layer enlarges the coarser features, and concatenates as many of the backbone.
+        # From coarse to fine, each layer upsamples the features and concatenates equally many backbone channels.
         self.deconv32_16 = package._FS_Conv2x_IN(304, 160, deconv=True)
         self.deconv16_8 = package._FS_Conv2x_IN(2 * 160, 96, deconv=True)
         self.deconv8_4 = package._FS_Conv2x_IN(2 * 96, 48, deconv=True)
@@ -123,20 +124,20 @@ class Features(package._FS_Feature):
 
 
 class Network(package._FS_Net):
-    """The whole network: images from 0 to 255 in, disparities out."""
+    """The complete FoundationStereo, which maps images in [0, 255] to disparities."""
 
-    # The package's constructor, which builds the features above instead of the package's.
+    # A copy of the package's constructor that builds `Features` instead of the package's class.
     __init__ = with_names(package._FS_Net.__init__, _FS_Feature=Features)
 
 
-# What replaces the two layers of the package that differ from the authors' code.
+# Replacements for the two layer classes of the package that differ from the authors' code.
 CORRECTED = {package._FS_ResidualBlock: ResidualBlock, package._FS_FlashMultiheadAttention: DisparityAttention}
 
 
 def build(config: Any) -> Network:
-    """The network with random weights, after two kinds of the package's layers have been replaced."""
+    """Build FoundationStereo with random weights, and replace the layers that are listed in :data:`CORRECTED`."""
     network = Network(package._config_to_fs_args(config))
-    # Lists, because the modules change on the way.
+    # Iterate over copies, because the loop replaces modules.
     for parent in list(network.modules()):
         for name, layer in list(parent.named_children()):
             if type(layer) in CORRECTED:

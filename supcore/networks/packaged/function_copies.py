@@ -1,14 +1,14 @@
-"""Copy a function of the package ``stereo-matching``, so that it builds our layers in place of the package's."""
+"""Copy a function of the package ``stereo-matching``, so that it uses supcore's layers instead of the package's."""
 
 from types import FunctionType
 from typing import Any
 
 
 def with_names(function: Any, **names: Any) -> Any:
-    """A copy of a function of the package that uses other objects in place of some of the package's.
+    """Return a copy of a function in which the global names in ``names`` refer to other objects.
 
-    With ``Layer=OurLayer``, the copy uses ``OurLayer`` wherever the function says ``Layer``. A subclass takes the copy
-    as its method. The package itself stays as it is for other programs.
+    With ``Layer=OurLayer``, the copy uses ``OurLayer`` wherever the function refers to ``Layer``. A subclass can use
+    the copy as a method. The original module is not modified.
     """
     return FunctionType(
         function.__code__,

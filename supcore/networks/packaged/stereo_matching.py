@@ -25,15 +25,15 @@ from supcore.networks.registry import INSTALL
 
 LARGE_ENOUGH = 128  # px; on smaller images, an exception from a network is reported as images that are too small
 
-warnings.filterwarnings("ignore", module=r"stereo_matching\.")  # about its use of PyTorch
+warnings.filterwarnings("ignore", module=r"stereo_matching\.")  # warnings about the package's use of PyTorch
 
 
 class StereoMatchingNetwork(StereoNetwork):
-    """The base class of these networks. By default, images are RGB from 0 to 255, as in the authors' code.
+    """Base class of the networks from ``stereo-matching``. By default, images are RGB in [0, 255].
 
     Attributes:
         folder: the network's folder in the package.
-        net: the package's model. The authors' network is its ``net``.
+        net: the package's model wrapper. The authors' network is ``net.net``.
     """
 
     image_mean = (0.0, 0.0, 0.0)
@@ -65,15 +65,15 @@ class StereoMatchingNetwork(StereoNetwork):
             ) from error
 
     def build(self, model: Any, config: Any) -> Any:
-        """The package's model with random weights."""
+        """Build the package's model with random weights."""
         return model(config)
 
     @abstractmethod
     def iterations(self, left: Tensor, right: Tensor, *, last_only: bool) -> list[Tensor]:
-        """The maps of all iterations or only the last one, N×1×H×W, in their order."""
+        """Return the N×1×H×W disparity maps of all iterations in order, or only the last map if ``last_only``."""
 
     def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
-        """The disparity map of the last iteration, then those of the others, in their order.
+        """Return the disparity map of the last iteration, followed by the maps of the earlier iterations in order.
 
         Maps of a lower resolution are left out.
         """
@@ -91,15 +91,15 @@ class StereoMatchingNetwork(StereoNetwork):
         return [finest, *others]
 
     def loss(self, output: StereoOutput, target: Tensor) -> Tensor:
-        """The sequence loss of all iterations, as of RAFT-Stereo."""
+        """Compute RAFT-Stereo's sequence loss over all iterations."""
         return sequence_loss((*output.auxiliary, output.disparity), target, target > 0)
 
 
 class CREStereo(StereoMatchingNetwork):
     """CREStereo (Li et al., CVPR 2022).
 
-    It predicts in two stages. The first one matches at half the resolution, and the second one starts from its result.
-    In training, there is a single stage at full resolution. The authors' images are BGR.
+    Prediction has two stages: the first matches at half resolution, and the second starts from that result. Training
+    uses a single stage at full resolution. The network expects BGR images.
     """
 
     family = "iterative"
@@ -109,7 +109,7 @@ class CREStereo(StereoMatchingNetwork):
     options: CREStereoOptions
 
     def build(self, model: Any, config: Any) -> Any:
-        """The model with gradients for the right image."""
+        """Build the model with a correlation layer that has gradients for the right image."""
         from supcore.networks.packaged import crestereo
 
         built = super().build(model, config)
@@ -117,12 +117,12 @@ class CREStereo(StereoMatchingNetwork):
         return built
 
     def iterations(self, left: Tensor, right: Tensor, *, last_only: bool) -> list[Tensor]:
-        """The maps of the second stage."""
+        """Run the network, and return the disparity maps of its full-resolution stage."""
         count = self.options.num_iters
         left = left.flip(1)  # from RGB to BGR
         right = right.flip(1)
 
-        # The first stage. It needs no gradients, because iterations pass none on to the iterations before them.
+        # The first stage needs no gradients, because each iteration detaches the result of the previous iteration.
         start = None
         if not self.training:
             half = [size // 2 for size in left.shape[-2:]]
@@ -145,7 +145,7 @@ class IGEVPlusPlus(StereoMatchingNetwork):
     options: IGEVPlusPlusOptions
 
     def iterations(self, left: Tensor, right: Tensor, *, last_only: bool) -> list[Tensor]:
-        """The maps of the three cost volumes, then those of the refinement."""
+        """Return the disparity maps of the three cost volumes, followed by the maps of the refinement iterations."""
         result = self.net.net(left, right, iters=self.options.num_iters, test_mode=last_only)
         if last_only:
             return [result]
@@ -163,13 +163,13 @@ class FoundationStereo(StereoMatchingNetwork):
     options: FoundationStereoOptions
 
     def build(self, model: Any, config: Any) -> Any:
-        """The model as its authors have it, without downloads and with gradients through its frozen transformer."""
+        """Build the authors' architecture, without downloads and with gradients through its frozen transformer."""
         from supcore.networks.packaged import foundation_stereo
 
         return nn.ModuleDict({"net": foundation_stereo.build(config)})
 
     def iterations(self, left: Tensor, right: Tensor, *, last_only: bool) -> list[Tensor]:
-        """The maps of the refinement."""
+        """Return the disparity maps of the refinement iterations."""
         result = self.net.net(left, right, iters=self.options.num_iters, test_mode=last_only)
         if last_only:
             return [result]
@@ -185,7 +185,7 @@ class S2M2(StereoMatchingNetwork):
     license = "CC BY-NC 4.0"
     folder = "s2m2"
     options: S2M2Options
-    # Layers of an earlier architecture. The released files still have them, and the authors' code ignores them.
+    # Layers of an earlier architecture, which the pretrained files still contain and the authors' code ignores.
     renamed_weights: ClassVar = {
         "disp_init.layer_norm1.": None,
         "upsample_mask_4x.": None,
@@ -193,13 +193,13 @@ class S2M2(StereoMatchingNetwork):
     }
 
     def _with_border(self, image: Tensor, padding: tuple[int, int, int, int]) -> Tensor:
-        """The image in front of a blurred copy of itself, which fills the border."""
+        """Pad an image by filling the border with a blurred copy of the image."""
         if not any(padding):
             return image
         height, width = image.shape[-2:]
         left, _, top, _ = padding
 
-        # The means of cells of about 32×32 px, black borders included, enlarged again.
+        # Blur by averaging the zero-padded image over cells of about 32×32 px and upsampling the result.
         surrounded = F.pad(image, padding)
         cells = (max(height // self.padding_unit, 1), max(width // self.padding_unit, 1))
         means = F.adaptive_avg_pool2d(surrounded, cells)
@@ -209,7 +209,7 @@ class S2M2(StereoMatchingNetwork):
         return result
 
     def iterations(self, left: Tensor, right: Tensor, *, last_only: bool) -> list[Tensor]:
-        """The only disparity map. The network also returns occlusions and confidences."""
+        """Return the single disparity map, and discard the network's occlusion and confidence maps."""
         disparity = self.net.net(left, right)[0]
         return [disparity]
 
@@ -226,5 +226,5 @@ class UniMatch(StereoMatchingNetwork):
     options: UniMatchOptions
 
     def iterations(self, left: Tensor, right: Tensor, *, last_only: bool) -> list[Tensor]:
-        """The maps of all scales and of the refinement."""
+        """Return the disparity maps of all scales and of the refinement iterations."""
         return unimatch.disparity_maps(self.net.net, self.options, left, right, last_only=last_only)

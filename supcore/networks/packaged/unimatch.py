@@ -22,30 +22,30 @@ def disparity_maps(
     """Match from coarse to fine, then refine the finest matches.
 
     Args:
-        network: the package's, with its layers.
-        options: of the network.
+        network: the package's UniMatch module, whose layers are used.
+        options: the options of the network.
         left: N×3×H×W, normalized and padded.
-        right: likewise.
-        last_only: leave out all maps but the last one.
+        right: the right images, in the same format.
+        last_only: return only the last map.
 
     Returns:
-        N×1×H×W disparities in pixels: two for each resolution, before and after matches are spread into occluded
-        places, and one for each iteration of the refinement.
+        N×1×H×W disparities in pixels: two maps for each resolution, before and after matches are propagated into
+        occluded regions, and one map for each refinement iteration.
     """
     package = import_module(type(network).__module__)
     maps = []
-    disparity: Any = None  # of the resolution before
+    disparity: Any = None  # the result of the previous, coarser resolution
     pairs = zip(*network.extract_feature(left, right), strict=True)
     for scale, (left_features, right_features) in enumerate(pairs):
         reduction = options.upsample_factor * 2 ** (options.num_scales - 1 - scale)
 
-        # Start at the disparity of the resolution before, without a gradient: move the right features by it.
+        # Warp the right features by the detached and upsampled disparity of the previous resolution.
         moved_right = right_features
         if disparity is not None:
             disparity = 2 * F.interpolate(disparity.detach(), scale_factor=2, mode="bilinear", align_corners=True)
             moved_right = package._unimatch_flow_warp(right_features, _displacement(disparity))
 
-        # Match.
+        # Match the left and right features along each row, globally or within the search radius.
         splits = options.attn_splits_list[scale]
         search_radius = options.corr_radius_list[scale]
         left_context, right_context = package._unimatch_feature_add_position(
@@ -60,7 +60,7 @@ def disparity_maps(
             matched = disparity + matched
         matched = matched.clamp(min=0)
 
-        # Spread the matches into occluded places.
+        # Propagate the matches into occluded regions.
         attention_radius = options.prop_radius_list[scale]
         disparity = network.feature_flow_attn(
             left_context,
@@ -89,5 +89,5 @@ def disparity_maps(
 
 
 def _displacement(disparity: Tensor) -> Tensor:
-    """From a pixel of the left image to its match in the right one, N×2×H×W: to the left, in the same row."""
+    """Convert disparity to an N×2×H×W flow field from the left to the right image: (-disparity, 0)."""
     return torch.cat((-disparity, torch.zeros_like(disparity)), dim=1)

@@ -1,5 +1,5 @@
-"""Find out how an ONNX file or a user's module takes its images, and what its output means.
+"""Auto-detect the input format that an ONNX file or a user's module expects, and the meaning of its output.
 
-``inputs`` says what can be probed, and ``conventions`` what there is to find. ``probing`` finds it by pairs of known
-disparity, and ``findings`` tells the user.
+``inputs`` defines the interface that a network must provide, and ``conventions`` the possible input and output formats.
+``probing`` detects them on pairs with known disparity, and ``findings`` formats the result for the user.
 """

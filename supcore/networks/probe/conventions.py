@@ -1,4 +1,4 @@
-"""How a stereo pair goes into an exported graph, and how its disparities come out."""
+"""Input and output conventions: convert a stereo pair to a network's inputs, and its outputs to disparity."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -13,7 +13,7 @@ from supcore.networks.options import OnnxPacking, OnnxValues
 from supcore.networks.probe.inputs import Input, Probed
 from supcore.networks.semi_global import fill_from_background
 
-# What is subtracted from RGB images in [0, 1], and what they are divided by. The most common ones come first.
+# For each input range, the mean and divisor that normalize RGB images in [0, 1]. The most common ranges come first.
 RANGES: dict[OnnxValues, tuple[Sequence[float], Sequence[float]]] = {
     "imagenet": (IMAGENET_MEAN, IMAGENET_STD),
     "0..255": ((0, 0, 0), (1 / 255,) * 3),
@@ -22,12 +22,12 @@ RANGES: dict[OnnxValues, tuple[Sequence[float], Sequence[float]]] = {
     "0..255-mean": (IMAGENET_MEAN, (1 / 255,) * 3),
 }
 _LUMA = (0.299, 0.587, 0.114)
-_MOST_MAPS = 8  # in one output; one with more is a volume, or features
+_MOST_MAPS = 8  # an output with more channels is a cost volume or a feature map, not disparity
 
 
 @dataclass(frozen=True)
 class Feeding:
-    """How a pair becomes the inputs of a graph. See :class:`~supcore.networks.options.OnnxNetworkOptions`."""
+    """The input conventions of a network. See :class:`~supcore.networks.options.OnnxNetworkOptions`."""
 
     packing: OnnxPacking
     values: OnnxValues
@@ -35,12 +35,12 @@ class Feeding:
     bgr: bool = False
 
     def tensors(self, inputs: Sequence[Input], left: Tensor, right: Tensor) -> list[Tensor]:
-        """A tensor for each input, from two views of 1×3×H×W, RGB in [0, 1]; gradients pass."""
+        """Convert two 1×3×H×W RGB views in [0, 1] to one tensor per network input. This is differentiable."""
         views = [self._view(image, is_gray(inputs)) for image in ((right, left) if self.right_first else (left, right))]
         axes = {"batch": 0, "channels": 1, "above": 2, "beside": 3}
         if self.packing in axes:
             views = [torch.cat(views, axes[self.packing])]
-        if len(inputs) == 4:  # as CREStereo: first a pair of half the size
+        if len(inputs) == 4:  # as in CREStereo, the first two inputs are the pair at half resolution
             views = [F.avg_pool2d(view, 2) for view in views] + views
         return [given.tensor(view) for given, view in zip(inputs, views, strict=True)]
 
@@ -56,12 +56,12 @@ class Feeding:
 
 
 def is_gray(inputs: Sequence[Input]) -> bool:
-    """Whether a graph takes gray images."""
+    """Return whether a network expects grayscale images."""
     return inputs[-1].channels < 3
 
 
 def packings(file: Probed) -> list[OnnxPacking]:
-    """The ways in which both views may be in the inputs of a file, as far as its signature tells."""
+    """Return the ways of packing the two views that are compatible with a network's input signature."""
     last = file.inputs[-1]
     if len(file.inputs) > 1:
         if {given.channels for given in file.inputs} not in ({1}, {3}):
@@ -78,7 +78,7 @@ def packings(file: Probed) -> list[OnnxPacking]:
 
 
 def view_size(inputs: Sequence[Input], packing: OnnxPacking) -> tuple[int | None, int | None]:
-    """Height and width of one view in pixels; None for a side that is open."""
+    """Return the height and width of one view in pixels; None for a dynamic dimension."""
     height, width = inputs[-1].sides
     if packing == "above" and height:
         height //= 2
@@ -89,7 +89,7 @@ def view_size(inputs: Sequence[Input], packing: OnnxPacking) -> tuple[int | None
 
 @dataclass(frozen=True)
 class Reading:
-    """Where the disparities are in the outputs. See :class:`~supcore.networks.options.OnnxNetworkOptions`."""
+    """The output conventions of a network. See :class:`~supcore.networks.options.OnnxNetworkOptions`."""
 
     output: int
     channel: int
@@ -100,13 +100,13 @@ class Reading:
     reference_width: int | None = None
 
     def disparity(self, outputs: Sequence[Tensor], size: Sequence[int]) -> Tensor:
-        """1×1×H×W in pixels of views with this (H, W); gradients pass."""
+        """Convert a network's outputs to a 1×1×H×W disparity map in pixels, at ``size``. This is differentiable."""
         values = maps_in(outputs[self.output])[self.channel].float()
         values = (values.t() if self.transposed else values)[None, None]
         is_unknown = None if self.no_match is None else (values == self.no_match) | ~values.isfinite()
-        if self.is_depth:  # a depth of 0 is unknown, and as far as can be
+        if self.is_depth:  # a depth of 0 means unknown, and is treated as infinitely far
             values = torch.where(values > 0, 1 / values.clamp(min=1e-6), 0)
-        if is_unknown is not None:  # before resizing, which would smear the markers
+        if is_unknown is not None:  # fill before resizing, which would blur the "no match" markers
             sign = 1 if self.factor > 0 else -1
             values = sign * fill_from_background(torch.where(is_unknown, torch.nan, sign * values))
         if values.shape[2:] != tuple(size):
@@ -116,7 +116,7 @@ class Reading:
 
 
 def maps_in(output: Tensor) -> list[Tensor]:
-    """The H×W maps of an output, over its batch and its channels; none if it is no image."""
+    """Split an output along its batch and channel axes into H×W maps; return an empty list if it is not an image."""
     values = output.squeeze()
     large_axes = [axis for axis, side in enumerate(values.shape) if side > _MOST_MAPS]
     if len(large_axes) != 2:

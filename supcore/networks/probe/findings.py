@@ -1,4 +1,4 @@
-"""What the probe has found and guessed, in the words of the options."""
+"""Format the results of auto-detection for the user, in the syntax of network options."""
 
 from collections.abc import Collection, Mapping, Sequence
 
@@ -10,7 +10,7 @@ from supcore.networks.probe.probing import Conventions
 def findings(
     settings: Mapping[str, object], given: Collection[str], guessed: Collection[str], found: Conventions
 ) -> list[str]:
-    """Indented lines. ``given`` names the settings of the user, and ``guessed`` those that images cannot prove."""
+    """Return indented report lines that group the settings into user-specified, detected and guessed ones."""
     options: dict[str, list[str]] = {"given": [], "found": [], "guessed": []}
     for name, value in settings.items():
         if value is None:
@@ -25,12 +25,12 @@ def findings(
 
 
 def _as_option(name: str, value: object) -> str:
-    """A setting as ``--option`` takes it."""
+    """Format a setting in the syntax of ``--option``."""
     return f"{name}={f'{value:g}' if isinstance(value, float) else str(value).lower()}"
 
 
 def _rivals(best: Feeding, rivals: Sequence[Feeding]) -> str:
-    """What else fits nearly as well, to follow the guessed settings; empty if nothing does."""
+    """Return a remark that lists the input conventions that fit nearly as well as ``best``; empty if there are none."""
     others = [f"values={rival.values}" for rival in rivals if rival.values != best.values]
     others += [_as_option("bgr", rival.bgr) for rival in rivals if rival.values == best.values]
     return f" (nearly as good: {', '.join(others)})" if others else ""

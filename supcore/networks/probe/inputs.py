@@ -1,4 +1,4 @@
-"""What the probe needs of a graph, be it an ONNX file or PyTorch code. This does without the package onnx."""
+"""The interface that auto-detection needs from an ONNX file or PyTorch code. The package onnx is not required."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -6,21 +6,21 @@ from typing import Protocol
 
 from torch import Tensor
 
-FREE_SIZE = (256, 384)  # px; the sides that a file gets while it is tried, if it leaves them open
+FREE_SIZE = (256, 384)  # px; (H, W) of the test images for a network with a dynamic input size
 
 
 @dataclass(frozen=True)
 class Input:
-    """One input of a graph: a batch of images.
+    """The signature of one network input, which is a batch of images.
 
     Attributes:
-        name: its name in the graph.
-        kind: NumPy's name of its type.
-        batch: the number of images; 1 if it is open, and None if the input has no such axis.
+        name: the name of the input in the graph.
+        kind: the NumPy name of the dtype.
+        batch: the batch size; 1 if it is dynamic, and None if the input has no batch axis.
         channels: the number of channels.
-        sides: height and width in pixels; None for one that is open.
-        channels_last: whether its layout is NHWC, and not NCHW.
-        has_open_batch: whether it takes any number of images.
+        sides: height and width in pixels; None for a dynamic dimension.
+        channels_last: whether the layout is NHWC instead of NCHW.
+        has_open_batch: whether the batch size is dynamic.
     """
 
     name: str
@@ -32,13 +32,13 @@ class Input:
     has_open_batch: bool = False
 
     def shape(self, sides: tuple[int, int]) -> list[int]:
-        """The shape with these sides where the file leaves them open."""
+        """Return the shape of the input, using ``sides`` for a dynamic height or width."""
         height, width = (own or given for own, given in zip(self.sides, sides, strict=True))
         shape = [height, width, self.channels] if self.channels_last else [self.channels, height, width]
         return shape if self.batch is None else [self.batch, *shape]
 
     def tensor(self, images: Tensor) -> Tensor:
-        """N×C×H×W images in the layout of this input. A single image fills a larger batch."""
+        """Convert N×C×H×W images to the layout of this input. A single image is repeated to fill a fixed batch."""
         if self.channels_last:
             images = images.permute(0, 2, 3, 1)
         if self.has_open_batch:
@@ -47,18 +47,18 @@ class Input:
 
 
 class Probed(Protocol):
-    """See :class:`~supcore.networks.exported.onnx_file.OnnxFile`."""
+    """A network that auto-detection can run, such as :class:`~supcore.networks.exported.onnx_file.OnnxFile`."""
 
     inputs: list[Input]
-    _remedy: str  # if it seems to do no stereo matching
+    _remedy: str  # advice to show if the network does not appear to perform stereo matching
 
     @property
     def path(self) -> object:
-        """Its name in messages."""
+        """The network's name in messages."""
 
     @property
     def output_work(self) -> Sequence[int]:
-        """For each output, the number of operations that it depends on."""
+        """For each output, the number of graph operations that it depends on."""
 
     def run(self, tensors: Sequence[Tensor]) -> list[Tensor]:
-        """All outputs in float32, for a tensor of each input."""
+        """Run the network with one tensor per input, and return all outputs in float32."""

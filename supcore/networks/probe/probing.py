@@ -1,7 +1,7 @@
-"""Find the conventions of an exported file, or of PyTorch code, by pairs whose disparities are known.
+"""Auto-detect the conventions of an ONNX file or of PyTorch code by running it on pairs with known disparity.
 
-The order of the views and the output with its sign and scale decide whether disparities are right at all, so they are
-found. The range of values and the order of colors only make them a little better or worse, so they can only be guessed.
+The order of the views and the output's index, sign and scale determine whether the disparities are correct at all, so
+they can be detected reliably. The input range and the color order affect accuracy only slightly, so they are guesses.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -28,17 +28,17 @@ from supcore.networks.options import OnnxNetworkOptions, OnnxPacking, OnnxValues
 from supcore.networks.probe.conventions import RANGES, Feeding, Reading, is_gray, maps_in, packings, view_size
 from supcore.networks.probe.inputs import FREE_SIZE, Probed
 
-# The error of a convention is the mean of min(|error|, CAP) in pixels, or in 400ths of the width of wider images.
+# A convention's error is the mean of min(|error|, CAP), in pixels, or in units of width / 400 for wider images.
 CAP = 3.0
-MOST_ERROR = 1.3  # of a convention that is believed without a warning; small networks at small sizes exceed it
-UNRELATED_ERROR = 2.0  # beyond it, two thirds of a map are wrong
-SAME_OUTPUT = 1.15  # stages and iterations of a network have errors within this factor
-MOST_BIAS = 1.2  # a network that is off an exact factor by less than this is biased, and is measured as it is
-CLEAR_ERROR = 1.0  # below this, the order of the views and the output are found, and no others are tried
-TIE = 1.07  # of conventions whose errors are within this factor, the most common one is taken
-MOST_DIFFERENCE_OF_TIES = 0.25  # px on average; below it, a wrong choice hardly changes an error
-RIVAL = 1.25  # those within this factor are named
-SHIFT = 4  # px, by which the right view is moved to see whether the disparities follow
+MOST_ERROR = 1.3  # largest error accepted without a warning; small networks exceed it on small images
+UNRELATED_ERROR = 2.0  # above this error, about two thirds of a disparity map are wrong
+SAME_OUTPUT = 1.15  # the errors of a network's stages or iterations lie within this ratio
+MOST_BIAS = 1.2  # a scale error below this ratio is treated as the network's bias and is not corrected
+CLEAR_ERROR = 1.0  # the search for the view order and the output stops at an error below this value
+TIE = 1.07  # among conventions whose errors are within this ratio, the most common one is selected
+MOST_DIFFERENCE_OF_TIES = 0.25  # mean difference in px below which a wrong color order barely affects metrics
+RIVAL = 1.25  # conventions within this ratio of the best error are reported as alternatives
+SHIFT = 4  # px; the right view is shifted by this amount to test whether the disparities change accordingly
 
 
 @dataclass(frozen=True)
@@ -50,7 +50,7 @@ class KnownPair:
     truth: Tensor
 
     def error(self, disparity: Tensor) -> float:
-        """See :data:`CAP`."""
+        """Return the mean absolute error of a disparity map, capped and scaled as described at :data:`CAP`."""
         unit = max(1, self.truth.shape[3] / 400)
         errors = ((disparity - self.truth).abs() / unit).nan_to_num(CAP).clamp(max=CAP)
         return float(errors[self.truth.isfinite()].mean())
@@ -58,15 +58,15 @@ class KnownPair:
 
 @dataclass(frozen=True)
 class Conventions:
-    """What probing has found.
+    """The result of auto-detection.
 
     Attributes:
-        feeding: how a pair goes in.
-        reading: how its disparities come out.
-        error: on the known pairs, see :data:`CAP`.
-        rivals: other ranges of values, or orders of colors, that are nearly as good.
-        pair: a known pair at a size that the file takes.
-        open_ranges: if the range of values is a guess, the error on the photograph under each one that was tried.
+        feeding: the input conventions.
+        reading: the output conventions.
+        error: the mean error on the pairs with known disparity, see :data:`CAP`.
+        rivals: other input ranges or color orders that fit nearly as well.
+        pair: a pair with known disparity, at a size that the network accepts.
+        open_ranges: if the input range was guessed, the error on the real image pair for each range that was tried.
     """
 
     feeding: Feeding
@@ -78,16 +78,16 @@ class Conventions:
 
 
 def probe(file: Probed, options: OnnxNetworkOptions, *, has_open_width: bool = False) -> Conventions:
-    """The conventions that give the known disparities best, among those that the options allow.
+    """Detect the input and output conventions that minimize a network's error on pairs with known disparity.
 
     Args:
-        file: the graph or the code.
-        options: those that are given are taken as they are.
-        has_open_width: whether it will get images of other widths. Then a second one is tried.
+        file: the ONNX file or the PyTorch code.
+        options: conventions that are set here are kept; only the others are detected.
+        has_open_width: whether the network will receive images of other widths. If so, a second width is tested.
 
     Raises:
-        SupError: the file cannot have the given packing, or has no map among its outputs.
-        DoubtError: no convention gives the disparities, or they do not depend on the right view as they should.
+        SupError: the inputs are incompatible with the given packing, or no output is an image-shaped map.
+        DoubtError: no convention yields the known disparities, or the output ignores a shift of the right view.
     """
     if options.packing not in (None, *packings(file)):
         possible = " or ".join(packings(file))
@@ -97,7 +97,7 @@ def probe(file: Probed, options: OnnxNetworkOptions, *, has_open_width: bool = F
     prober.check_stereo(feeding, reading)
     prober.check_error(feeding, reading)
 
-    # The range of values, on a photograph and a rendered scene, and then the order of colors.
+    # Select the input range on a real image pair and a rendered scene, and then select the color order.
     candidates = [replace(feeding, values=values) for values in prober.values]
     on_photograph = {candidate: prober.error(candidate, reading, 0) for candidate in candidates}
     least = min(on_photograph.values())
@@ -112,7 +112,8 @@ def probe(file: Probed, options: OnnxNetworkOptions, *, has_open_width: bool = F
     rivals = [candidate for candidate, error in errors.items() if candidate != best and error <= RIVAL * errors[best]]
     reading = prober.last_of_equal_outputs(best, reading)
     pair = prober.pairs(best.packing)[0]
-    # A given factor is taken literally, unless it is the probe's own width, which earlier releases printed for a share.
+    # A given factor is used as is, unless it equals the test width: earlier releases printed that value for outputs
+    # that are a fraction of the image width.
     may_grow = options.factor is None or abs(options.factor) == pair.truth.shape[3]
     has_open_reference = has_open_width and may_grow and options.reference_width is None
     is_of_width = has_open_reference and is_relative(file, best, reading, pair)
@@ -123,7 +124,7 @@ def probe(file: Probed, options: OnnxNetworkOptions, *, has_open_width: bool = F
     if is_of_width:
         reading = replace(reading, reference_width=pair.truth.shape[3])
 
-    # A weak network may gain from wrong colors or a wrong range, so the best fit is no proof.
+    # A weak network may do better with a wrong color order or input range, so the best fit can be wrong.
     if best.bgr and options.bgr is None:
         prober.check_colors(best, reading)
     open_ranges = {str(feeding.values): error for feeding, error in on_photograph.items() if len(candidates) > 1}
@@ -131,9 +132,10 @@ def probe(file: Probed, options: OnnxNetworkOptions, *, has_open_width: bool = F
 
 
 def is_relative(file: Probed, feeding: Feeding, reading: Reading, pair: KnownPair) -> bool:
-    """Whether the output halves if the views are padded to twice their width, where pixels would stay the same.
+    """Return whether the output is relative to the image width: whether it halves when padding doubles the width.
 
-    So does a share of the width, and the output of a network that resizes its images.
+    Disparities in pixels would not change. A fraction of the width halves, as does the output of a network that resizes
+    its inputs.
     """
     height, width = pair.truth.shape[2:]
     maps = []
@@ -141,27 +143,27 @@ def is_relative(file: Probed, feeding: Feeding, reading: Reading, pair: KnownPai
         views = [F.pad(view, (0, border, 0, 0), "replicate") for view in (pair.left, pair.right)]
         try:
             outputs = file.run(feeding.tensors(file.inputs, *views))
-        except SupError:  # it takes one width only
+        except SupError:  # the network accepts only one width
             return False
         maps.append(reading.disparity(outputs, (height, width + border))[..., :width])
     return float((maps[1] / maps[0]).nanmedian()) < 0.5**0.5
 
 
 def _most_common_of_best(errors: dict[Feeding, float]) -> Feeding:
-    """The first convention whose error ties with the least one."""
+    """Return the first, and thus most common, convention whose error is within :data:`TIE` of the lowest."""
     return next(feeding for feeding, error in errors.items() if error <= TIE * min(errors.values()))
 
 
 class _Prober:
-    """Tries conventions on a file. It keeps the outputs, so that no prediction is made twice."""
+    """Evaluates candidate conventions on a network. Outputs are cached, so that no prediction is repeated."""
 
     def __init__(self, file: Probed, options: OnnxNetworkOptions) -> None:
         self.file = file
         self.options = options
-        self.may_be_share = True  # of the width
+        self.may_be_share = True  # whether the output may be a fraction of the image width
         self._outputs: dict[tuple[Feeding, int], list[Tensor]] = {}
 
-        # The ranges of values that may be meant, the most common first.
+        # The candidate input ranges, the most common first.
         self.values: list[OnnxValues] = [*RANGES, "per_image"]
         if is_gray(file.inputs):
             self.values = ["0..1", "0..255", "-1..1", "per_image"]
@@ -171,29 +173,29 @@ class _Prober:
             self.values = [options.values]
 
     def pairs(self, packing: OnnxPacking) -> Sequence[KnownPair]:
-        """The known pairs at the size of the file's views."""
+        """Return the pairs with known disparity, at the network's input size."""
         sides = zip(view_size(self.file.inputs, packing), self.options.image_size or FREE_SIZE, strict=True)
         height, width = (own or given for own, given in sides)
         return known_pairs((height, width))
 
     def outputs(self, feeding: Feeding, number: int) -> list[Tensor]:
-        """The outputs of the file for one of the known pairs."""
+        """Return the network's outputs for the test pair with index ``number``."""
         if (feeding, number) not in self._outputs:
             pair = self.pairs(feeding.packing)[number]
             self._outputs[feeding, number] = self.file.run(feeding.tensors(self.file.inputs, pair.left, pair.right))
         return self._outputs[feeding, number]
 
     def error(self, feeding: Feeding, reading: Reading, number: int) -> float:
-        """The error on one of the known pairs."""
+        """Return the error on the test pair with index ``number``."""
         pair = self.pairs(feeding.packing)[number]
         return pair.error(reading.disparity(self.outputs(feeding, number), pair.truth.shape[2:]))
 
     def mean_error(self, feeding: Feeding, reading: Reading) -> float:
-        """The error on both known pairs."""
+        """Return the mean error on both test pairs."""
         return (self.error(feeding, reading, 0) + self.error(feeding, reading, 1)) / 2
 
     def geometry(self) -> tuple[Feeding, Reading]:
-        """A way to feed the file, and a reading of its outputs, that give the disparities of the photograph."""
+        """Find input and output conventions that reproduce the known disparities of the real image pair."""
         options = self.options
         orders = _allowed(options.right_first, [False, True])
         ways = product(self.values, orders, _allowed(options.packing, packings(self.file)))
@@ -207,7 +209,7 @@ class _Prober:
         tried.sort(key=lambda attempt: attempt[0])
         least, best, best_reading = tried[0]
         for error, feeding, reading in tried:
-            # A network for optical flow matches in both directions, but with the right view first gives that one's map.
+            # An optical flow network fits either view order, but right-first yields the right view's map.
             if best.right_first and not feeding.right_first and error <= RIVAL * least:
                 text = "right_first=true fits about as well as false, which is used; set the option right_first"
                 report(Doubt(f"{self.file.path}: {text}"))
@@ -215,7 +217,7 @@ class _Prober:
         return best, best_reading
 
     def best_reading(self, feeding: Feeding, only: Reading | None = None) -> tuple[float, Reading]:
-        """The least error on the photograph, and its reading: over all maps, or over the factors of only one."""
+        """Return the lowest error on the real pair and its output convention. With ``only``, fit just the factor."""
         pair = self.pairs(feeding.packing)[0]
         outputs = self.outputs(feeding, 0)
         size = pair.truth.shape[2:]
@@ -233,7 +235,7 @@ class _Prober:
         return min(attempts, key=lambda attempt: attempt[0])
 
     def _exact_factors(self, feeding: Feeding, reading: Reading) -> list[float]:
-        """The sizes of the factors that are conventions: pixels of the views or of the map, shares, fixed point."""
+        """Return the usual scale factors: for pixels of the input or the map, width fractions, and fixed point."""
         if reading.is_depth:  # focal length times baseline may be any number
             return []
         width = self.pairs(feeding.packing)[0].truth.shape[3]
@@ -243,7 +245,7 @@ class _Prober:
         return [1, width / map_width, *shares, *(2.0**power for power in range(-8, 5))]
 
     def with_exact_factor(self, feeding: Feeding, reading: Reading) -> Reading:
-        """The reading with the convention that its factor is near, so that a network keeps its bias."""
+        """Round the fitted scale factor to a nearby usual factor, so that the fit does not hide a network's bias."""
         exact = _near(reading.factor, self._exact_factors(feeding, reading), MOST_BIAS)
         if exact is not None:
             return replace(reading, factor=exact)
@@ -252,7 +254,7 @@ class _Prober:
         return reading
 
     def last_of_equal_outputs(self, feeding: Feeding, reading: Reading) -> Reading:
-        """Of the outputs that are about as good as this one, that which is computed last: the one that is deployed."""
+        """Among outputs of similar accuracy, select the output that is computed last, which is the final prediction."""
         if self.options.output is not None:
             return reading
         outputs = self.outputs(feeding, 0)
@@ -267,7 +269,7 @@ class _Prober:
         return max(equal, key=lambda each: (self.file.output_work[each.output], each.output))
 
     def check_colors(self, best: Feeding, reading: Reading) -> None:
-        """Doubt a guess of OpenCV's order of colors, if the usual one gives other disparities."""
+        """Warn if the BGR color order was guessed and RGB yields noticeably different disparities."""
         size = self.pairs(best.packing)[0].truth.shape[2:]
         guessed, usual = (reading.disparity(self.outputs(each, 0), size) for each in (best, replace(best, bgr=False)))
         difference = float((guessed - usual).abs().mean())
@@ -276,7 +278,7 @@ class _Prober:
             report(Doubt(f"{self.file.path}: {text}; set the option bgr"))
 
     def check_error(self, feeding: Feeding, reading: Reading) -> None:
-        """Doubt a file whose disparities of the photograph are far off, by the best convention."""
+        """Report a failed check if even the best convention has a large error on the real image pair."""
         error = self.error(feeding, reading, 0)
         if error <= MOST_ERROR or self.options.are_complete:
             return
@@ -293,7 +295,7 @@ class _Prober:
         report(Doubt(text, is_strong=is_unrelated))
 
     def _readings(self, outputs: Sequence[Tensor], size: Sequence[int]) -> Iterator[Reading]:
-        """Every map with the proportions of the views, upright or transposed, as disparity and as depth."""
+        """Yield an output convention for each map with the views' aspect ratio: transposed or not, depth or not."""
         options = self.options
         for number in _allowed(options.output, range(len(outputs))):
             maps = maps_in(outputs[number]) if number < len(outputs) else []
@@ -309,7 +311,7 @@ class _Prober:
                     yield Reading(number, channel, transposed, is_depth, 1.0, options.no_match, options.reference_width)
 
     def check_stereo(self, feeding: Feeding, reading: Reading) -> None:
-        """Doubt a file whose disparities do not grow when the right view moves: one that guesses depth from a view."""
+        """Report a failed check if shifting the right view does not increase the disparity, as in monocular depth."""
         pair = self.pairs(feeding.packing)[0]
         size = pair.truth.shape[2:]
         moved_right = F.pad(pair.right[..., SHIFT:], (0, SHIFT, 0, 0), "replicate")
@@ -324,17 +326,17 @@ class _Prober:
 
 
 def _allowed(option: Any, values: Sequence[Any]) -> Sequence[Any]:
-    """The value of an option, or all values if it is not set."""
+    """Return a list with the value of an option if it is set, or else all candidate values."""
     return values if option is None else [option]
 
 
 def _factor(values: Tensor, truth: Tensor, usual: Sequence[float]) -> float:
-    """What makes pixels of a map. A usual factor is taken in place of a fitted one that is near it.
+    """Fit the factor that converts a map to disparity in pixels, and round it to a usual factor if one is close.
 
     Args:
         values: the map, or the inverse of a depth, 1×1×H×W.
-        truth: the same shape, in pixels.
-        usual: the sizes of the usual factors.
+        truth: the ground-truth disparity in pixels, in the same shape.
+        usual: the absolute values of the usual factors.
     """
     fitted = float((truth / values).nan_to_num(torch.nan, torch.nan, torch.nan).nanmedian())
     if not np.isfinite(fitted) or fitted == 0:
@@ -343,7 +345,7 @@ def _factor(values: Tensor, truth: Tensor, usual: Sequence[float]) -> float:
 
 
 def _near(factor: float, sizes: Sequence[float], ratio: float) -> float | None:
-    """The first of the sizes that is within a ratio of a factor, with the sign of that; None if there is none."""
+    """Return the first of ``sizes`` within ``ratio`` of ``abs(factor)``, with the sign of ``factor``; else None."""
     for size in sizes:
         if 1 / ratio < abs(factor) / size < ratio:
             return float(np.copysign(size, factor))
@@ -351,9 +353,12 @@ def _near(factor: float, sizes: Sequence[float], ratio: float) -> float | None:
 
 
 @cache
-@torch.inference_mode(False)  # they are kept for later passes with gradients
+@torch.inference_mode(False)  # the cached tensors are later used with autograd
 def known_pairs(size: tuple[int, int]) -> tuple[KnownPair, KnownPair]:
-    """Middlebury's motorcycle and a rendered street, at this (H, W); without scikit-image, two bundled streets."""
+    """Return two test pairs with known disparity at this (H, W): Middlebury's motorcycle and a rendered street.
+
+    Without scikit-image, two bundled street scenes are used instead.
+    """
     if find_spec("skimage") is None:
         return _bundled_street(0, size), _bundled_street(1, size)
     views = []
@@ -377,5 +382,5 @@ def _bundled_street(number: int, size: tuple[int, int]) -> KnownPair:
 
 
 def _as_view(image: np.ndarray) -> Tensor:
-    """H×W×3 uint8 as 1×3×H×W in [0, 1]."""
+    """Convert an H×W×3 uint8 image to a 1×3×H×W tensor in [0, 1]."""
     return torch.from_numpy(image.copy()).permute(2, 0, 1)[None] / 255
