@@ -1,5 +1,5 @@
-"""The command ``supcore``, a thin layer over the library.
+"""The ``supcore`` command-line interface, a thin layer over the library.
 
-``main`` lists the commands. Each has a file or folder of its name, except for the small ones in ``files`` and
-``lists``. PyTorch is imported only when a command runs, so that help appears at once.
+``main`` registers the commands. Each command has its own module or package, except for the small commands in ``files``
+and ``lists``. PyTorch is imported only when a command runs, so that ``--help`` responds immediately.
 """

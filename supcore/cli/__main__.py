@@ -1,4 +1,4 @@
-"""``python -m supcore.cli`` is ``supcore``."""
+"""Run the ``supcore`` command as ``python -m supcore.cli``."""
 
 from supcore.cli.main import main
 

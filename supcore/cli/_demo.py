@@ -16,24 +16,24 @@ from supcore.files.yaml_files import read_yaml
 _CONFIG = "config/config.yaml"
 _PART = "config/overlays/demo/first_part.yaml"
 _THREE_NETWORKS = "config/overlays/demo/three_networks.yaml"
-# The grid that the part is cut from. Whoever edits it wants to see all of theirs.
+# The default grid, which the shortened demo reduces. If the user has edited these keys, the full grid is run.
 _GRID = {"epsilons": [0.02, 0.01], "seeds": [0, 1], "epsilon_seeds": {0.01: [0]}}
 _PAPERS_NETWORKS = {"psmnet", "deeppruner", "aanet"}
 _TABLE = Path("results/tables/transfer.csv")
 
 
 def demo_overlays() -> list[str]:
-    """The overlays that shorten the demo without hiding an edit of the configuration or removing an earlier row."""
+    """Return the overlays that shorten the demo, except any that would hide the user's edits or drop result rows."""
     try:
         config = read_yaml(_CONFIG)
         if "pathvars" in config or any(config["sups"].get(key) != value for key, value in _GRID.items()):
             return []
         has_shipped_networks = _has_shipped_networks(config)
-    except (OSError, ValueError, LookupError, TypeError, AttributeError):  # the run reports the problem
+    except (OSError, ValueError, LookupError, TypeError, AttributeError):  # `supcore run` reports the problem
         return []
 
     part = read_yaml(shipped_file(_PART))["sups"]
-    # An interrupted run may have SUPs, but no rows yet.
+    # An interrupted run may have written SUPs but no result rows yet.
     names = {folder.name for folder in Path("results/sups").glob("[!.]*")}
     for row in _earlier_rows():
         names |= {row.get("source", "none"), row.get("target", "none")}
@@ -48,7 +48,7 @@ def demo_overlays() -> list[str]:
 
 
 def _has_shipped_networks(config: dict[str, Any]) -> bool:
-    """Whether the networks and sources are those that the overlay expects, and no other key needs what it removes."""
+    """Return whether the networks and sources are the defaults, and no other key uses a network the overlay removes."""
     removed = read_yaml(shipped_file(_THREE_NETWORKS))
     if set(config["networks"]) != _PAPERS_NETWORKS | set(removed["networks"]):
         return False
@@ -59,21 +59,21 @@ def _has_shipped_networks(config: dict[str, Any]) -> bool:
 
 
 def _earlier_rows() -> Iterator[dict[str, str]]:
-    """The rows of the transfer table and of the evaluations that earlier runs have left in this folder."""
+    """Yield the rows of the transfer table and evaluation files that previous runs wrote to ``results/``."""
     for table in (_TABLE, *Path("results").glob("evaluations/*/*/*/*.csv")):
         with suppress(OSError, ValueError, csv.Error), table.open(encoding="utf-8") as lines:
             yield from csv.DictReader(lines)
 
 
 def _show_first_errors() -> None:
-    """Print the errors of one miniature on the bundled streets, under a bundled SUP."""
+    """Print the errors of the miniature PSMNet on the bundled street scenes, under a bundled SUP."""
     command = [sys.executable, "-m", "supcore", "evaluate", "--network", "psmnet", "--weights", "demo"]
     for kind in ("left", "right", "disparity"):
         command += [f"--{kind}", f"resources/streets/{kind}"]
     command += ["--sup", "resources/benchmark_sups/psmnet_tile48_norm002.safetensors"]
-    without_kernels = os.environ | {"SUPCORE_CONV_BACKEND": "torch"}  # which take half a minute to compile
+    without_kernels = os.environ | {"SUPCORE_CONV_BACKEND": "torch"}  # the kernels take half a minute to compile
     errors = subprocess.run(command, env=without_kernels, capture_output=True, text=True, check=False).stdout
-    if errors:  # otherwise the run names the fault
+    if errors:  # if the evaluation failed, the workflow run reports the problem
         print(f"\nWhile the demo optimizes new SUPs, here is a miniature PSMNet under a bundled SUP:\n{errors}")
         sys.stdout.flush()
 

@@ -1,4 +1,4 @@
-"""``supcore attack``: optimize a SUP on your own pairs, or on a data set."""
+"""``supcore attack``: optimize a SUP on your own pairs, or on a dataset."""
 
 from collections.abc import Sequence
 from dataclasses import asdict
@@ -28,16 +28,16 @@ from supcore.cli.common.options import (
 from supcore.cli.common.streams import counted, log_line, say_written
 from supcore.earlier.attacks import continued_options, rule_of_alpha_option
 
-if TYPE_CHECKING:  # PyTorch, which --help can do without
+if TYPE_CHECKING:  # these modules import PyTorch, which would slow down --help
     from supcore.data.dataset import StereoDataset
     from supcore.networks import StereoNetwork
     from supcore.perturbation import StereoPerturbation
 
 
-# The number of predictions in a search among stripes, if the user does not give one.
+# The default number of network predictions in a stripe search.
 STRIPE_PREDICTIONS = 400
 TWO_STAGE_STEPS = 40
-# Options that say how to follow gradients, by the names of their arguments.
+# The parameter names of the options that apply only to gradient-based attacks.
 GRADIENT_OPTIONS = ("steps", "step_rule", "alpha", "batch", "shift", "scale", "second_start")
 
 
@@ -164,7 +164,7 @@ def attack(
     from supcore.evaluation.guessed_range import JUDGED_PAIRS, choose_range, doubt_guess
     from supcore.perturbation import StereoPerturbation
 
-    # The disparity that the SUP shall lead to, if there is one.
+    # For a targeted attack: the shift and scale to apply to the clean disparities.
     target = {}
     if shift is not None:
         target["shift"] = shift
@@ -177,12 +177,12 @@ def attack(
     if step_rule in RULES_WITHOUT_ALPHA and alpha is not None:
         raise click.UsageError(f"--alpha: the optimizer {step_rule} has no step size; remove --alpha")
 
-    # The files of the pairs, and the attacked networks.
+    # Find the pairs and load the networks to attack.
     found = take_pair_options(network_arguments).pairs(network_arguments, to_attack=True)
     attacked = networks_with_weights(network_arguments.pop("network"), network_arguments.pop("weights"))
     models = chosen_networks(attacked, **network_arguments)
 
-    # The pairs, resized or cropped.
+    # Resize or crop the pairs to a common size.
     samples = found.samples
     image_size = found.image_size
     if image_size is None:
@@ -196,13 +196,13 @@ def attack(
 
     if step_rule == "multistart" and not is_given("steps"):
         steps = MULTISTART_STEPS
-    # The second stage has its own steps, and gains the most with a tall tile.
+    # `two_stage` needs additional steps for its second stage, and benefits most from a tall tile.
     if step_rule == "two_stage" and not is_given("steps"):
         steps = TWO_STAGE_STEPS
     if step_rule == "two_stage" and not is_given("tile"):
         tile = (image_size[0], tile[1])
 
-    # The SUP, which is zero at first, and what its file says about it.
+    # Initialize the SUP to zero, and collect the metadata for its file header.
     sup = StereoPerturbation(tile, image_size, epsilon)
     header = networks_header(attacked, models)
     if target:
@@ -210,7 +210,7 @@ def attack(
     if crop_size:
         header["crop_size"] = crop_size
 
-    # A network without gradients is attacked by stripes.
+    # A network without gradients is attacked with a stripe search.
     if stripes is None and any(model.target_only for model in models):
         stripes = STRIPE_PREDICTIONS
     if stripes is not None:
@@ -218,7 +218,7 @@ def attack(
         attack_by_stripes(models, sup, pairs, stripes, seed, output, header, crop_size)
         return
 
-    # All other networks are attacked by gradients. `spectral`, the default, has no step size.
+    # All other networks are attacked with gradients. The default optimizer, `spectral`, has no step size.
     has_default_rule = step_rule is None and alpha is None
     if step_rule is None and alpha is not None:
         step_rule = rule_of_alpha_option()
@@ -230,7 +230,7 @@ def attack(
         batch=batch,
         steps=steps,
         seed=seed,
-        # multistart also validates each start at the end of a round.
+        # `multistart` needs fewer checkpoints, since it also validates each initialization after every round.
         checkpoint_every=50 if step_rule == "multistart" else max(1, min(steps, 10)),
         target=goal,
         crop_size=crop_size,
@@ -242,19 +242,19 @@ def attack(
 
 
 def is_given(name: str) -> bool:
-    """Whether the command line has an option, by the name of its argument."""
+    """Return whether the option with this parameter name was passed on the command line."""
     return click.get_current_context().get_parameter_source(name) == ParameterSource.COMMANDLINE
 
 
 def has_sizes_of_its_own(model: "StereoNetwork") -> bool:
-    """Whether a network takes one size only, or sides such as 8n + 1, which whole tiles would not have."""
+    """Return whether a network requires a fixed image size or sides such as 8n + 1, which rule out whole tiles."""
     from supcore.networks.base import stated
 
     return stated(model, "fixed_image_size") is not None or stated(model, "padding_remainder") != 0
 
 
 def networks_header(attacked: Sequence[tuple[str, str | None]], models: Sequence["StereoNetwork"]) -> dict[str, Any]:
-    """The entries of a SUP's file that name the attacked network, its weights and options, or those of an ensemble."""
+    """Return the SUP header entries that describe the attacked network or ensemble: names, weights and options."""
     from supcore.benchmark.verdict import weights_hash
 
     members = []
@@ -271,7 +271,7 @@ def networks_header(attacked: Sequence[tuple[str, str | None]], models: Sequence
     return {"network": networks, "weights": all_weights, "ensemble": members}
 
 
-# ---- by gradients ----------------------------------------------------------------------------------------------------
+# ---- gradient-based attack -------------------------------------------------------------------------------------------
 def attack_by_gradients(
     model: "StereoNetwork | Sequence[StereoNetwork]",
     sup: "StereoPerturbation",
@@ -280,7 +280,7 @@ def attack_by_gradients(
     output: Path,
     header: dict[str, Any],
 ) -> None:
-    """Optimize the SUP, and write it."""
+    """Optimize the SUP with gradients, and save it to ``output``."""
     from supcore.attack.predictions import spread
     from supcore.attack.sup.optimization import choice_note, optimize_sup
     from supcore.attack.sup.seen_pairs import seen_pairs
@@ -302,7 +302,7 @@ def attack_by_gradients(
 
     checkpoint = unfinished_work(output)
     validated = pairs.samples[:4]
-    if options.selects_on_validation:  # they choose the result, so they should not all show one scene
+    if options.selects_on_validation:  # the pairs used to select the result should not all show the same scene
         validated = [pairs.samples[index] for index in spread(range(len(pairs)), SEARCHED_PAIRS)]
     validation = StereoDataset(validated, sup.image_size)
     with continuable(checkpoint):
@@ -321,9 +321,9 @@ def attack_by_gradients(
     say_written(f"Wrote {output}. To compare it with noise on other pairs: supcore evaluate --sup {output} …")
 
 
-# ---- by stripes ------------------------------------------------------------------------------------------------------
+# ---- stripe search ---------------------------------------------------------------------------------------------------
 def refuse_options_of_gradients() -> None:
-    """Stop if an option was given that a search among stripes would ignore."""
+    """Raise a usage error if the user passed a gradient-attack option, which a stripe search would ignore."""
     for name in GRADIENT_OPTIONS:
         if is_given(name):
             flag = name.replace("_", "-")
@@ -342,7 +342,7 @@ def attack_by_stripes(
     header: dict[str, Any],
     crop_size: tuple[int, int] | None = None,
 ) -> None:
-    """Search the strongest stripes, and write them as a SUP."""
+    """Search for the strongest stripe pattern, and save it to ``output`` as a SUP."""
     from supcore.attack.stripe.stripe_run import search_stripes, searched_pairs, stripes_header
     from supcore.attack.sup.seen_pairs import searched_pairs_header
     from supcore.running.progress import StepProgress

@@ -1,4 +1,4 @@
-"""``supcore benchmark``: how robust a network or a defense is."""
+"""``supcore benchmark``: measure the robustness of a network or a defense."""
 
 import hashlib
 import os
@@ -39,7 +39,7 @@ from supcore.networks._spec.architecture import Architecture
 if TYPE_CHECKING:
     from supcore.benchmark.result import Row
 
-_PROOFS = "proofs"  # the folder beside a result
+_PROOFS = "proofs"  # the folder for saved worst-case perturbations, next to the result file
 
 
 @click.command(
@@ -152,7 +152,7 @@ def benchmark(
         proofs = output.parent / _PROOFS
         check_output(proofs / "sup.safetensors")
 
-    # The networks, each with its own doubts. All are loaded and checked before the first one is tested.
+    # Load and check all networks before testing any. Failed plausibility checks are collected per network.
     tested = networks_with_weights(network_arguments.pop("network"), network_arguments.pop("weights"))
     options = options_of_each(tested, network_arguments.pop("options"))
     models = []
@@ -162,7 +162,7 @@ def benchmark(
             models.append(chosen_network(network, weights, options[network], **network_arguments))
         doubts_of_models.append(doubts)
 
-    # The pairs: of a data set, the user's own in one size, or the demo's.
+    # Select the pairs: a dataset or the user's pairs at a common size, or else the demo's street scenes.
     with noting_doubts() as doubts_of_pairs:
         given = in_one_size(named, network_arguments)
         own_pairs = None if given is None else divided(given, named.dataset or "own pairs")
@@ -177,12 +177,12 @@ def benchmark(
                 f"network {network}: requires a height and width of at least {smallest_side} px, but the pairs are "
                 f"{height}x{width}; pass larger images with --left and --right"
             )
-    pairs = own_pairs or street_scenes()  # which take seconds to render
+    pairs = own_pairs or street_scenes()  # rendering the street scenes takes several seconds
     for model in models[1:]:
-        with noting_doubts(warn=lambda text: None):  # its benchmark says them
+        with noting_doubts(warn=lambda text: None):  # each network's benchmark prints these warnings later
             judge_matcher(model, pairs.tested)
 
-    # The result for each network.
+    # Benchmark each network.
     test = partial(verdict_on, seed=seed, protocol=protocol, effort=effort, pool=pool, proofs=proofs)
     checkpoints = _checkpoints(output, len(models), protocol)
     if protocol != 2 and any(map(os.path.isfile, _checkpoints(output, len(models), protocol=2))):
@@ -198,7 +198,7 @@ def benchmark(
             verdict = test(model, pairs, name=name, weights=weights, progress=say, checkpoint=checkpoint, log=say)
         if doubts or doubts_of_pairs:
             verdict["doubts"] = [*doubts, *doubts_of_pairs, *verdict.get("doubts", [])]
-        if weights and Architecture(network).is_onnx:  # the path of a download is another on every machine
+        if weights and Architecture(network).is_onnx:  # the path of a downloaded file differs between machines
             verdict["options"]["path"] = network
         made_by = training_command(model, weights)
         if made_by:
@@ -212,7 +212,7 @@ def benchmark(
     if output:
         write_json(output, verdicts[0] if len(verdicts) == 1 else verdicts)
     for checkpoint in checkpoints:
-        with suppress(OSError):  # there is none where it could not be written
+        with suppress(OSError):  # the checkpoint is missing if it could not be written
             checkpoint.unlink()
 
     measured = counted(len(pairs.tested), "pair")
@@ -228,7 +228,7 @@ def benchmark(
 
 
 def _checkpoints(output: Path | None, count: int, protocol: int) -> list[Path]:
-    """The files of the finished attacks of each network: beside the output or, without such a file, in the cache."""
+    """Return each network's checkpoint path: next to the output file, or in the cache if there is no output file."""
     from supcore.networks.loading.pretrained import default_cache
 
     if output is None or is_streaming():
@@ -239,7 +239,7 @@ def _checkpoints(output: Path | None, count: int, protocol: int) -> list[Path]:
             "pool",
             "training_data",
             "recipe",
-        )  # so that files of version 2 keep their names
+        )  # not hashed, so that checkpoints of protocol version 2 keep their names
         parameters = click.get_current_context().params
         arguments = {name: str(value) for name, value in parameters.items() if name not in ignored}
         command = hashlib.sha256(ascii([Path.cwd(), sorted(arguments.items())]).encode()).hexdigest()
@@ -249,7 +249,7 @@ def _checkpoints(output: Path | None, count: int, protocol: int) -> list[Path]:
 
 
 def _print(verdicts: Sequence["Row"], pairs: str) -> None:
-    """Print the table, and what is wrong with its numbers; ``pairs`` says in words what they are measured on."""
+    """Print the result table with its caveats and warnings. ``pairs`` describes the test pairs for the title."""
     from supcore.leaderboard.row import NEW_TRAINING, in_words, pool_caveat, smallest_in_words
     from supcore.leaderboard.verdict_table import for_terminal, printed, stored_rows
     from supcore.leaderboard.whole_scenes import cost_caveat, whole_scene_notes
@@ -304,7 +304,7 @@ def _print(verdicts: Sequence["Row"], pairs: str) -> None:
 
 
 def _print_proofs(verdict: "Row") -> None:
-    """Print the errors of each fold at each epsilon, the largest first, with the commands that confirm them."""
+    """Print each fold's errors per epsilon, largest epsilon first, with the commands that confirm the errors."""
     for point in reversed(verdict.get("curve", [])):
         for proof in point["proofs"]:
             place = f"Fold {proof['fold']}"
@@ -319,7 +319,7 @@ def _print_proofs(verdict: "Row") -> None:
 
 
 def _say(name: str, line: str) -> None:
-    """Print a line about the test of a network, above the bar of its progress."""
+    """Print a status line for the network ``name`` above the progress bar."""
     from tqdm import tqdm
 
     with tqdm.external_write_mode(sys.stderr):

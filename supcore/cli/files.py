@@ -23,7 +23,7 @@ from supcore.errors import SupError
 from supcore.files import write_text
 from supcore.files.package_files import shipped_file
 
-# Files of examples/; the first is the configuration, whose head names the command that runs it.
+# The files in examples/ for each template. The first file is the configuration; its header contains the run command.
 TEMPLATES = {
     "compare": ("compare.yaml",),
     "own-pairs": ("own_pairs.yaml",),
@@ -56,7 +56,7 @@ def init(template: str) -> None:
 
     for name in names:
         text = shipped_file(f"examples/{name}").read_text(encoding="utf-8")
-        text = re.sub(r"\bexamples[./](?=\w)", "", text)  # the files lie beside each other, not in this folder
+        text = re.sub(r"\bexamples[./](?=\w)", "", text)  # the files are written to the working directory
         write_text(name, text)
         click.echo(f"Wrote {name}")
     configuration = Path(names[0]).read_text(encoding="utf-8")
@@ -197,7 +197,7 @@ def leaderboard(files: tuple[Path, ...], output: Path | None) -> None:
     from supcore.reporting.statistics.summary import write_csv
 
     if output and output.suffix == ".html":
-        from supcore.pages.rendering import to_html  # only a page needs the plotting libraries
+        from supcore.pages.rendering import to_html  # only the HTML page needs the plotting libraries
 
     rows = merged_leaderboard(files)
     text_columns, csv_columns = first_columns(files)

@@ -8,7 +8,7 @@ import click
 from supcore.cli.common.options import PATH, check_device, examples
 from supcore.cli.common.streams import counted
 
-SIZES = ["256x640", "256x256"]  # the sizes of the test pair for which there are stored values
+SIZES = ["256x640", "256x256"]  # the image sizes for which reference values are stored
 
 
 @click.command(epilog=examples("supcore networks"))
@@ -62,13 +62,13 @@ def studies() -> None:
 
 
 def _summary(documented: object) -> str:
-    """The first paragraph of a docstring on one line, without its markup."""
+    """Return the first paragraph of an object's docstring as one line, without markup."""
     paragraph, _, _ = (inspect.getdoc(documented) or "").partition("\n\n")
     return " ".join(paragraph.replace("``", "").split())
 
 
 def _print(lines: dict[str, str]) -> None:
-    """Print names and what they are in two columns."""
+    """Print names and their descriptions in two columns."""
     width = max(map(len, lines))
     for name, text in lines.items():
         click.echo(f"{name:{width}}  {text}")
@@ -124,7 +124,7 @@ def doctor(
     check_device(device)
     fix_arithmetic(torch.get_num_threads())
 
-    # The networks to check at their full size; None for all of them.
+    # The networks to check at full size. None selects all networks.
     names: tuple[str, ...] | None = networks
     if not networks and (everything or weights):
         names = None

@@ -20,7 +20,7 @@ from supcore.errors import SupError, lack_of_memory
 from supcore.imports import EXTRA
 from supcore.networks._spec.entry_points import entered_by
 
-_OF_REPORTS = ("matplotlib", "seaborn", "jinja2", "tabulate")  # numbers and files need none of these
+_OF_REPORTS = ("matplotlib", "seaborn", "jinja2", "tabulate")  # optional packages that only reports need
 
 
 class Commands(click.Group):
@@ -33,7 +33,7 @@ class Commands(click.Group):
         return super().main(*arguments, **options)
 
     def resolve_command(self, ctx: click.Context, args: list[str]) -> Any:
-        """Find the command, and warn of values that it will drop."""
+        """Find the command, and warn about repeated options whose earlier values will be ignored."""
         name, command, words = super().resolve_command(ctx, args)
         if command is not None and not ctx.resilient_parsing:
             warn_of_repeated_options(command, words)
@@ -62,7 +62,7 @@ class Commands(click.Group):
             raise
 
     def list_commands(self, ctx: click.Context) -> list[str]:
-        """Names of the commands, in the order of the documentation."""
+        """Return the command names in the order used in the documentation."""
         return list(self.commands)
 
 

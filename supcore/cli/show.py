@@ -1,4 +1,4 @@
-"""``supcore show``: show the contents of a SUP file, or what the SUP does to a pair."""
+"""``supcore show``: show the contents of a SUP file, or the effect of the SUP on a pair."""
 
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -50,12 +50,12 @@ def show(file: Path | None, sup: Path | None, output: Path | None, **network_arg
     from supcore.evaluation.published.released_sups import load_sup
     from supcore.imports import require_workflow
 
-    # The SUP is an argument, or the value of --sup, as in other commands.
+    # The SUP can be passed as an argument or, as in other commands, with --sup.
     path = file or sup
     if path is None or (file and sup):
         raise click.UsageError("Specify exactly one SUP, for example: supcore show sup.safetensors")
 
-    # With one of these options, the picture shows an attack, which needs them all.
+    # Any of these options selects the plot of the SUP's effect, which requires a network, pairs and an output file.
     given = take_pair_options(network_arguments)
     shows_attack = bool(network_arguments["network"] or given.left or given.right or given.dataset)
     if shows_attack:
@@ -67,14 +67,14 @@ def show(file: Path | None, sup: Path | None, output: Path | None, **network_arg
     if output:
         require_workflow("supcore show -o", "matplotlib")
 
-    # The header and the norms.
+    # Print the header and the norms.
     loaded = load_sup(path)
     for name, text in _facts(path, loaded).items():
         click.echo(f"{name:12} {text}")
     if output is None:
         return
 
-    # The picture.
+    # Draw and save the plot.
     from supcore.reporting.plots.style import save_figure
 
     figure = _picture_of_attack(loaded, given, network_arguments) if shows_attack else _picture_of_tiles(loaded)
@@ -83,7 +83,7 @@ def show(file: Path | None, sup: Path | None, output: Path | None, **network_arg
 
 
 def _facts(file: Path, sup: "StereoPerturbation") -> dict[str, str]:
-    """The header of a SUP's file, and norms of its tiles."""
+    """Return the header entries of a SUP file and the norms of its tiles, formatted for printing."""
     from supcore.attack.sup.seen_pairs import HEADER
     from supcore.files.tensors import is_safetensors, read_tensors
 
@@ -93,7 +93,7 @@ def _facts(file: Path, sup: "StereoPerturbation") -> dict[str, str]:
         "epsilon": f"{sup.epsilon:g} ({255 * sup.epsilon:.1f} of 255 gray levels)",
         "train_step": "unknown" if sup.train_step is None else str(sup.train_step),
     }
-    # Files in another format have no header, and neither have SUPs such as released:aanet/tile64_eps0.02.
+    # Only safetensors files have a header. Published SUPs such as released:aanet/tile64_eps0.02 have none.
     if file.is_file() and is_safetensors(file):
         _, header = read_tensors(file)
         header.pop(HEADER, None)  # hashes that only `supcore evaluate` reads
@@ -113,14 +113,14 @@ def _facts(file: Path, sup: "StereoPerturbation") -> dict[str, str]:
 
 
 def _picture_of_tiles(sup: "StereoPerturbation") -> "Figure":
-    """The tiles and their spectra."""
+    """Plot the SUP's tiles and their frequency spectra."""
     from supcore.reporting.plots.pictures import sup_preview
 
     return sup_preview(sup.left.numpy(), sup.right.numpy(), sup.epsilon, image_size=sup.image_size)
 
 
 def _picture_of_attack(sup: "StereoPerturbation", given: PairOptions, network_arguments: dict[str, Any]) -> "Figure":
-    """The first of the pairs and its disparity, without and with the SUP."""
+    """Plot the first pair and its predicted disparity, without and with the SUP."""
     from supcore.reporting.plots.pictures import attack_picture
 
     pairs = given.pairs(network_arguments)

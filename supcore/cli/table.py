@@ -1,4 +1,4 @@
-"""``supcore table``: tables for a paper, from the results of a run."""
+"""``supcore table``: format the results of a run as tables for a paper."""
 
 from functools import partial
 from pathlib import Path
@@ -83,7 +83,7 @@ def print_tables(
     from supcore.reporting.tabular.printed_tables import document, to_markdown
     from supcore.reporting.tabular.selection import only_named
 
-    # The rows that the user asks for. Clean images and noise stay, since errors under SUPs say little without them.
+    # Select the requested rows. Always keep the clean and noise controls, which are needed to interpret SUP errors.
     study, rows, note = _read_study(file)
     if networks:
         rows = only_named(rows, "target", networks)
@@ -91,7 +91,7 @@ def print_tables(
         controls = [control for control in (CLEAN, NOISE) if control in set(rows["source"])]
         rows = only_named(rows, "source", [*controls, *sources])
 
-    # Names in print.
+    # Register the display names given with --name.
     own_names = {name: str(text) for name, text in named_values(names, "--name").items()}
     names_in_table = set(rows.select_dtypes(exclude="number").to_numpy().ravel())
     for name in own_names:
@@ -99,7 +99,7 @@ def print_tables(
             raise SupError(f"--name {name}: not in {file}; use the name exactly as it appears in that file")
     print_names(own_names)
 
-    # The tables, which are matrices of text.
+    # Build the tables as matrices of formatted text.
     matrices = [matrix.with_note(note) for matrix in study.all_matrices(rows) if label is None or label in matrix.label]
     if not matrices:
         raise SupError(f"--label {label}: matches no table of {file}; use --list to see the labels")
@@ -112,7 +112,7 @@ def print_tables(
             "(see --list)"
         )
 
-    # A paper includes the protocol once, so it does not follow tables that are selected by their label.
+    # A paper needs the protocol description only once, so omit it when tables are selected by label.
     protocol = study._protocol(rows) if label is None else ""
     if output and output.suffix == ".md":
         text = document(matrices, to_markdown, _protocol=protocol)
@@ -126,10 +126,10 @@ def print_tables(
 
 
 def _read_study(file: Path) -> "tuple[Study, pd.DataFrame, str]":
-    """The study that made a table, the rows that it prints, and a note for their captions.
+    """Return the study that produced a CSV table, the rows to print, and a note for the captions.
 
-    The provenance beside the table has the settings of the study and the names of the run. The tables that the study
-    reads are beside it, too.
+    The study's settings and the run's display names are read from the metadata file next to the table. Other tables
+    that the study needs are read from the same folder.
     """
     from supcore.evaluation.labels import print_miniatures, print_run
     from supcore.imports import make_own_code_importable
@@ -147,7 +147,7 @@ def _read_study(file: Path) -> "tuple[Study, pd.DataFrame, str]":
         params = recorded["params"]
         note = recorded.get("caption_note", "")
         settings = params["study"]
-        if "recorded" in recorded:  # what the jobs behind the table reported, such as where stripes were kept
+        if "recorded" in recorded:  # values reported by the upstream jobs, such as whether stripes were selected
             settings = settings | {"recorded": recorded["recorded"]}
         print_run(params["names"])
         print_miniatures(params.get("miniatures", {}))

@@ -1,5 +1,5 @@
-"""What several commands share.
+"""Code shared by several commands.
 
-``options``, ``chosen_pairs``, ``benchmark_pairs`` and ``doubts`` read a command line. ``streams``, ``terminal`` and
-``run_logger`` write the output. ``row_commands`` spells out the commands that make a result again.
+``options``, ``chosen_pairs``, ``benchmark_pairs`` and ``doubts`` parse the command line. ``streams``, ``terminal`` and
+``run_logger`` write the output. ``row_commands`` builds the command lines that reproduce a result.
 """

@@ -1,4 +1,4 @@
-"""The pairs of a benchmark as a command line names them: for ``benchmark``, and for ``evaluate --fold``."""
+"""Select the benchmark pairs from the command-line options of ``benchmark`` and ``evaluate --fold``."""
 
 from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Any
@@ -7,12 +7,12 @@ import click
 
 from supcore.cli.common.chosen_pairs import PairOptions
 
-if TYPE_CHECKING:  # PyTorch, which --help can do without
+if TYPE_CHECKING:  # this module imports PyTorch, which would slow down --help
     from supcore.data.dataset import StereoDataset
 
 
 def check_benchmark_pairs(named: PairOptions, open_data: bool) -> None:
-    """Stop if the options name pairs in two ways, or only in part."""
+    """Raise a usage error if the options that specify the pairs are conflicting or incomplete."""
     if open_data and (named.left or named.right or named.dataset or named.disparity or named.image_size):
         raise click.UsageError(
             "--open-data: uses fixed pairs and a fixed image size; remove either it or the options that specify your "
@@ -31,7 +31,7 @@ def check_benchmark_pairs(named: PairOptions, open_data: bool) -> None:
 
 
 def in_one_size(named: PairOptions, network_arguments: dict[str, Any]) -> "StereoDataset | None":
-    """The user's pairs at the chosen size or, without one, cropped to the smallest. None if the options name none."""
+    """Return the user's pairs, resized to ``--image-size`` or else cropped to the smallest pair; None without pairs."""
     from supcore.data.dataset import StereoDataset, cropped, whole_tiles
 
     if not (named.dataset or named.left):
@@ -43,7 +43,7 @@ def in_one_size(named: PairOptions, network_arguments: dict[str, Any]) -> "Stere
 
 
 def pairs_of_fold(named: PairOptions, open_data: bool, fold: int, network_arguments: dict[str, Any]) -> "StereoDataset":
-    """The pairs that a benchmark with these options measures in one fold, from 1."""
+    """Return the test pairs of one benchmark fold under these options. Folds are numbered from 1."""
     from supcore.benchmark.open_data import PLACES, open_folds
     from supcore.benchmark.pairs import IMAGE_SIZE, SPLITS, divided, image_size_of, street_files
     from supcore.data.dataset import StereoDataset

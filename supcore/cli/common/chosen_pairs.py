@@ -1,4 +1,4 @@
-"""Which pairs does a command line name: a data set, or files of the user?"""
+"""Find the pairs that the command line specifies: a dataset, or the user's image files."""
 
 from dataclasses import dataclass
 from pathlib import Path
@@ -10,18 +10,18 @@ from click.core import ParameterSource
 from supcore.cli.common.options import chosen_dataset
 from supcore.cli.common.streams import log_line
 
-if TYPE_CHECKING:  # PyTorch, which --help can do without
+if TYPE_CHECKING:  # this module imports PyTorch, which would slow down --help
     from supcore.data.dataset import StereoDataset
 
-SIZED_PAIRS = 100  # so many pairs tell whether a data set is resized
+SIZED_PAIRS = 100  # number of pairs inspected to determine whether a dataset is resized
 
 
 @dataclass(frozen=True)
 class PairOptions:
-    """The values of the options that name pairs, under the names of their arguments.
+    """The values of the command-line options that specify the pairs, stored under their parameter names.
 
     Attributes:
-        image_size: (H, W); None is the stored size if ``--image-size stored`` says so, and otherwise the default.
+        image_size: (H, W). None if the option was omitted, or if ``--image-size stored`` selects the original size.
     """
 
     left: Path | None = None
@@ -39,18 +39,18 @@ class PairOptions:
 
     @property
     def encoding(self) -> dict[str, float]:
-        """What the user has said of how files store the ground truth, as options of the layout ``pairs``."""
+        """The user's settings for decoding ground-truth files, as options of the layout ``pairs``."""
         values = {"disparity_scale": self.disparity_scale, "focal_length": self.focal_length, "baseline": self.baseline}
         return {name: value for name, value in values.items() if value is not None}
 
     @property
     def has_paper_size(self) -> bool:
-        """Whether the pairs get the paper's size without being asked to."""
+        """Whether the pairs default to the paper's image size: ``--dataset`` is given without ``--image-size``."""
         source = click.get_current_context().get_parameter_source("image_size")
         return bool(self.dataset) and source == ParameterSource.DEFAULT
 
     def check(self) -> None:
-        """Stop if options contradict each other, and warn of those that have no effect."""
+        """Raise a usage error for conflicting options, and warn about options that have no effect."""
         if self.dataset:
             if self.left or self.right or self.disparity:
                 raise click.UsageError("--dataset cannot be combined with --left, --right or --disparity.")
@@ -65,11 +65,11 @@ class PairOptions:
                 log_line(f"Warning: --{name.replace('_', '-')} has no effect without --disparity")
 
     def pairs(self, network_arguments: dict[str, Any], *, to_attack: bool = False) -> "StereoDataset":
-        """Find the pairs. Those at their stored sizes have no ``image_size``.
+        """Find the pairs. The returned dataset's ``image_size`` is None if the pairs keep their original sizes.
 
         Args:
             network_arguments: the values of :func:`~supcore.cli.common.options.network_options`.
-            to_attack: whether a SUP is made on the pairs, see
+            to_attack: whether a SUP will be optimized on the pairs; see
                 :func:`~supcore.evaluation.published.paper_data.paper_pairs`.
         """
         from supcore.data.dataset import StereoDataset, find_pairs
@@ -103,7 +103,7 @@ class PairOptions:
 
 
 def take_pair_options(arguments: dict[str, Any]) -> PairOptions:
-    """Take the options that name pairs out of the arguments of a command, and check them."""
+    """Remove the options that specify the pairs from ``arguments``, validate them, and return them."""
     names = PairOptions.__dataclass_fields__.keys() & arguments.keys()
     options = PairOptions(**{name: arguments.pop(name) for name in names})
     options.check()
@@ -111,7 +111,7 @@ def take_pair_options(arguments: dict[str, Any]) -> PairOptions:
 
 
 def is_resized(pairs: "StereoDataset") -> bool:
-    """Whether some of the first pairs are read at another size than that of their files."""
+    """Return whether any of the first ``SIZED_PAIRS`` pairs is resized when it is loaded."""
     from supcore.data.image_io import read_image_size
 
     if pairs.image_size is None:

@@ -1,4 +1,4 @@
-"""The option that overrules the checks of a command."""
+"""The ``--despite-doubts`` option, which turns failed plausibility checks into warnings."""
 
 from functools import wraps
 from typing import Any
@@ -10,7 +10,7 @@ from supcore.cli.common.options import Command
 
 
 def doubts_option(command: Command) -> Command:
-    """The option ``--despite-doubts``. The command finds its doubts in :func:`recorded_doubts`."""
+    """Add ``--despite-doubts`` to a command. :func:`recorded_doubts` returns its failed plausibility checks."""
 
     @wraps(command)
     def noting(despite_doubts: bool, **given: Any) -> Any:
@@ -25,6 +25,6 @@ def doubts_option(command: Command) -> Command:
 
 
 def recorded_doubts() -> dict[str, list[str]]:
-    """The entry of a result for the doubts of the command so far; none if it has none."""
+    """Return the plausibility checks that have failed so far as ``{"doubts": [...]}``, or ``{}`` if none failed."""
     doubts = noted_doubts()
     return {"doubts": doubts} if doubts else {}

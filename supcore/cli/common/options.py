@@ -29,12 +29,12 @@ if TYPE_CHECKING:
 
 Command = Callable[..., Any]
 PATH = click.Path(path_type=Path)
-# Endings of formats other than text. No program would open a table or a card with such a name.
+# Extensions of non-text formats. A text output with one of these extensions could not be opened by other programs.
 _NO_TEXT = (".xlsx", ".xls", ".ods", ".docx", ".odt", ".pdf", ".npy", ".npz", ".safetensors", ".pth", *IMAGES)
 
 
 class Size(click.ParamType):
-    """Height and width, such as ``256x640``; with ``square`` also one number for both, or ``full``."""
+    """Parameter type for a size such as ``256x640``. With ``square``, a single number or ``full`` is also accepted."""
 
     name = "HxW"
 
@@ -42,7 +42,7 @@ class Size(click.ParamType):
         self.square = square
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> tuple[int, int] | str:
-        """Height and width in pixels, or ``full``."""
+        """Parse the value into (height, width) in pixels, or return ``"full"``."""
         if self.square and value == "full":
             return "full"
         match = re.fullmatch(r"([1-9]\d*)(?:\s*[xX×]\s*([1-9]\d*))?", str(value).strip())
@@ -55,12 +55,12 @@ class Size(click.ParamType):
 
 
 class ImageSize(Size):
-    """Height and width, or ``stored``."""
+    """Parameter type for an image size: height and width, or ``stored`` to keep the original size."""
 
     name = "HxW|stored"
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
-        """Height and width in pixels; None for the size of the files."""
+        """Parse the value into (height, width) in pixels. Return None for ``stored``."""
         if value == "stored":
             return None
         try:
@@ -70,12 +70,12 @@ class ImageSize(Size):
 
 
 class Epsilon(click.ParamType):
-    """The bound of a SUP, also as a fraction such as ``8/255``."""
+    """Parameter type for the perturbation bound epsilon: a decimal number, or a fraction such as ``8/255``."""
 
     name = "FLOAT"
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> float:
-        """A number above 0 and up to 1."""
+        """Parse the value into a number in (0, 1]."""
         try:
             numerator, _, denominator = str(value).partition("/")
             epsilon = float(numerator) / float(denominator or 1)
@@ -87,12 +87,12 @@ class Epsilon(click.ParamType):
 
 
 class _ValueRange(click.ParamType):
-    """The stored values of black and white, such as ``51200:52200``."""
+    """Parameter type for the pixel values that represent black and white in image files, such as ``51200:52200``."""
 
     name = "LOW:HIGH"
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> tuple[float, float]:
-        """Two numbers, the lower one first."""
+        """Parse ``LOW:HIGH`` into two numbers in increasing order."""
         value_range = parsed_range(str(value))
         if value_range is None:
             self.fail(f"{value!r}: not two numbers, the lower one first; write 51200:52200", param, ctx)
@@ -100,22 +100,22 @@ class _ValueRange(click.ParamType):
 
 
 class FileToRead(click.Path):
-    """A user's file, or one that comes with the library."""
+    """Parameter type for an input file: either a user's file or a file bundled with the library."""
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Path:
-        """Path of the file."""
+        """Resolve the value to the path of the file."""
         return resolve_path(Path(value))
 
 
 def examples(*lines: str) -> str:
-    """The examples at the end of a command's help; their lines are not wrapped."""
+    """Format example command lines as the epilog of a help text, without line wrapping."""
     return "\b\nExamples:\n" + "\n".join(f"  {line}" for line in lines)
 
 
 def network_options(command: Command, *, required: bool = True, several: bool = False) -> Command:
-    """The options for the network of a command.
+    """Add the options that select and configure the network to a command.
 
-    Commands collect their values as ``**network_arguments``, and pass these on to :func:`chosen_network`.
+    Commands collect the option values as ``**network_arguments``, and pass them to :func:`chosen_network`.
 
     Args:
         command: the function to decorate.
@@ -179,7 +179,7 @@ def network_options(command: Command, *, required: bool = True, several: bool = 
 
 
 def _only_value(context: click.Context, option: click.Parameter, values: tuple[str, ...]) -> str | None:
-    """The last value of an option that takes one, so that a caller can override that of a script; with a warning."""
+    """Return the last value of a single-valued option, so that callers can override a script's value; warn if so."""
     if len(set(values)) > 1:
         _warn_of_repetition(option, len(values), values[-1])
     return values[-1] if values else None
@@ -190,8 +190,8 @@ def _warn_of_repetition(option: click.Parameter, count: int, last: object) -> No
 
 
 def warn_of_repeated_options(command: click.Command, words: Sequence[str]) -> None:
-    """Warn of every option that takes one value, but is given several times."""
-    # The command keeps the option for help that its first parser makes, whose names come from the parent.
+    """Warn about every single-valued option that is passed more than once."""
+    # Click caches the help option when it first builds a parser, and takes that option's names from the parent context.
     parent = click.get_current_context(silent=True)
     context = click.Context(command, parent, resilient_parsing=True, **command.context_settings)
     values, _, order = command.make_parser(context).parse_args(list(words))
@@ -201,7 +201,7 @@ def warn_of_repeated_options(command: click.Command, words: Sequence[str]) -> No
 
 
 def networks_with_weights(networks: tuple[str, ...], weights: tuple[str, ...]) -> list[tuple[str, str | None]]:
-    """Each ``--network`` with its ``--weights``. A value that is given once is for all values of the other option.
+    """Pair each ``--network`` with its ``--weights``. A single value is paired with all values of the other option.
 
     Examples:
         >>> networks_with_weights(("psmnet", "aanet"), ("demo",))
@@ -221,12 +221,12 @@ def networks_with_weights(networks: tuple[str, ...], weights: tuple[str, ...]) -
 
 
 def optional_network_options(command: Command) -> Command:
-    """The :func:`network_options` of a command that may run without a network."""
+    """Add :func:`network_options` to a command that can run without a network."""
     return network_options(command, required=False)
 
 
 def several_networks_options(command: Command) -> Command:
-    """The :func:`network_options` of a command that takes several networks."""
+    """Add :func:`network_options` to a command that accepts several networks."""
     return network_options(command, several=True)
 
 
@@ -239,7 +239,7 @@ value_range_option = click.option(
 
 
 def pair_options(command: Command, *, required: bool = True) -> Command:
-    """Where the left and the right images are, and which values they have."""
+    """Add ``--left``, ``--right`` and ``--value-range`` to a command."""
     left = "Left images: a folder, a file, or a glob pattern in quotes."
     right = "Right images. They are paired with the left images by file name, or by the digits in the file names."
     command = value_range_option(command)
@@ -248,12 +248,12 @@ def pair_options(command: Command, *, required: bool = True) -> Command:
 
 
 def optional_pair_options(command: Command) -> Command:
-    """The :func:`pair_options` of a command that may run without pairs of the user."""
+    """Add :func:`pair_options` to a command that can run without ``--left`` and ``--right``."""
     return pair_options(command, required=False)
 
 
 def truth_options(command: Command, *, required: bool = False) -> Command:
-    """Where the ground truth of the left images is, and how its files store it."""
+    """Add the options for the location and encoding of the left view's ground truth to a command."""
     factor = click.FloatRange(0, min_open=True)
     options = [
         click.option(
@@ -285,7 +285,7 @@ def truth_options(command: Command, *, required: bool = False) -> Command:
 
 
 def dataset_options(command: Command) -> Command:
-    """A data set in place of a user's own pairs; see :func:`chosen_dataset`."""
+    """Add the options that select a dataset instead of ``--left`` and ``--right``; see :func:`chosen_dataset`."""
     options = [
         click.option(
             "--dataset",
@@ -329,9 +329,9 @@ def chosen_dataset(
     to_attack: bool = False,
     stored_range: tuple[float, float] | None = None,
 ) -> "StereoDataset":
-    """The pairs that the values of :func:`dataset_options` name, by default at the paper's size.
+    """Return the pairs selected by :func:`dataset_options`, by default at the paper's image size.
 
-    ``cache`` is the folder of downloads. The last three arguments are those of
+    ``cache`` is the download folder. The last three arguments are passed to
     :func:`~supcore.evaluation.published.paper_data.paper_pairs`.
     """
     from supcore.evaluation.published.open_data import dataset_root
@@ -366,15 +366,17 @@ image_size_option = click.option(
 def output_option(
     text: str, *suffixes: str, folder: bool = False, required: bool = False
 ) -> Callable[[Command], Command]:
-    """The option ``-o``. A path that cannot be written or would replace an input is an error before any work.
+    """Return a decorator that adds ``-o``, and rejects unwritable paths and input files before the command runs.
 
-    ``-`` is standard output. Devices and pipes are written to, in the first of the formats.
+    ``-`` denotes standard output. Devices and pipes are accepted too, and by default receive the first format in
+    ``suffixes``.
 
     Args:
-        text: help.
-        suffixes: endings that the file can have; none for text, which has any but those of other formats.
+        text: the option's help text.
+        suffixes: the allowed file extensions. If empty, the output is text, and any extension is allowed except for
+            those of known binary formats.
         folder: whether the output is a folder.
-        required: whether the command needs the option.
+        required: whether the option is required.
     """
 
     def decorate(command: Command) -> Command:
@@ -400,14 +402,14 @@ def output_option(
 
 
 def _check_folder(output: Path) -> None:
-    """Raise if a folder of pairs cannot be written."""
+    """Raise an error if stereo pairs cannot be written to the folder ``output``."""
     if str(output) in STANDARD_OUTPUT:
         raise SupError(f"{output}: this command writes a folder and cannot write to standard output; specify a folder")
     check_output(output / "left" / "0.png")
 
 
 def _check_file(output: Path, suffixes: tuple[str, ...]) -> None:
-    """Raise if a file cannot be written, or has the ending of another format.
+    """Raise an error if the output file cannot be written or has the wrong extension.
 
     Args:
         output: the file.
@@ -421,9 +423,9 @@ def _check_file(output: Path, suffixes: tuple[str, ...]) -> None:
 
 
 def _paths(given: dict[str, Any]) -> Iterator[Path]:
-    """Every path that may be among the values of a command's options.
+    """Yield every value of a command's options that could be a path.
 
-    An option such as ``--layout-option NAME=PATH`` may have a path behind its name, relative to ``--root``.
+    In a value such as ``--layout-option NAME=PATH``, the part after ``=`` is treated as a path relative to ``--root``.
     """
     root = given.get("root") or ""
     for value in given.values():
@@ -436,7 +438,7 @@ def _paths(given: dict[str, Any]) -> Iterator[Path]:
 
 
 def _is_named(file: Path, path: Path) -> bool:
-    """Whether a path names an existing file: the file itself, a pattern, or the folder of an image."""
+    """Return whether ``path`` refers to the existing ``file``: directly, as a glob pattern, or as an image's folder."""
     if not file.is_file():
         return False
     if not os.access(path, os.F_OK):
@@ -446,17 +448,17 @@ def _is_named(file: Path, path: Path) -> bool:
 
 
 def unfinished_work(output: Path) -> Path:
-    """The file from which the same command continues after an interruption."""
+    """Return the path of the checkpoint from which an interrupted command that writes ``output`` resumes."""
     return output.with_name(f".{output.name}.unfinished")
 
 
 @contextmanager
 def continuable(checkpoint: Path | None = None) -> Iterator[list[bool]]:
-    """Run a block whose work the same command can continue. After Ctrl-C, the last line says so.
+    """Run a resumable block of work. After Ctrl-C, print whether rerunning the command will resume the work.
 
     Args:
-        checkpoint: the file from which the command continues, which is only there after some steps. None stands for the
-            results of a workflow.
+        checkpoint: the file from which the command resumes. It exists only after the first steps. Pass None for a
+            workflow run, which resumes from its finished results.
 
     Yields:
         A list that receives an entry for each interruption, even if the block catches the exception.
@@ -471,7 +473,7 @@ def continuable(checkpoint: Path | None = None) -> Iterator[list[bool]]:
         raise KeyboardInterrupt
 
     handler_before = signal.getsignal(signal.SIGINT)
-    if handler_before is signal.default_int_handler:  # behind nohup, interruptions are ignored
+    if handler_before is signal.default_int_handler:  # under nohup, interrupts are ignored and must stay ignored
         signal.signal(signal.SIGINT, interrupt)
     try:
         yield interruptions
@@ -484,7 +486,7 @@ def continuable(checkpoint: Path | None = None) -> Iterator[list[bool]]:
 
 
 def _what_continues(checkpoint: Path | None) -> str:
-    """What the same command does after an interruption, in a sentence; empty for another command of a pipe."""
+    """Return a sentence that explains what a rerun does after an interruption; empty if the output is streamed."""
     if is_streaming():
         return ""
     if checkpoint is not None and not checkpoint.exists():
@@ -505,10 +507,10 @@ def chosen_network(
     trains: bool = False,
     only_predicts: bool = False,
 ) -> "StereoNetwork":
-    """Load the network that the values of :func:`network_options` name, on its device.
+    """Load the network selected by :func:`network_options`, and move it to its device.
 
-    Unless the command ``trains`` it, the network is accelerated for predictions and attacks. That would slow down a
-    training. A command that ``only_predicts`` also keeps the memory of the largest tensors for the next ones.
+    The network is accelerated for predictions and attacks unless ``trains`` is set, because the acceleration would slow
+    down training. With ``only_predicts``, the allocator also retains the memory of the largest freed tensors for reuse.
     """
     from supcore.networks import load_pretrained
     from supcore.networks.acceleration import accelerate
@@ -516,7 +518,7 @@ def chosen_network(
     from supcore.running.device import seed_everything, use_full_float32
     from supcore.workflow.jobs.memory import keep_freed_memory
 
-    # Prepare the process as the jobs of the workflow do.
+    # Set up the process in the same way as a workflow job.
     architecture = Architecture(network)
     check_device(device)
     if device == "cpu":
@@ -524,7 +526,7 @@ def chosen_network(
     use_full_float32()
     keep_freed_memory(of_any_size=only_predicts)
     context = click.get_current_context(silent=True)
-    seed_everything((context.params.get("seed") if context else None) or 0)  # for a user's network
+    seed_everything((context.params.get("seed") if context else None) or 0)  # a user's network may draw random numbers
 
     if architecture.is_imported:
         make_own_code_importable()
@@ -546,11 +548,11 @@ def chosen_network(
 def chosen_networks(
     networks: Sequence[tuple[str, str | None]], options: tuple[str, ...], **shared: Any
 ) -> list["StereoNetwork"]:
-    """Load several networks. Each gets the options that it has; one that none of them has is an error.
+    """Load several networks, passing each the options that it accepts. An option that no network accepts is an error.
 
     Args:
         networks: see :func:`networks_with_weights`.
-        options: ``NAME=VALUE`` each.
+        options: strings of the form ``NAME=VALUE``.
         **shared: the other arguments of :func:`chosen_network`.
     """
     options_by_network = options_of_each(networks, options)
@@ -558,7 +560,7 @@ def chosen_networks(
 
 
 def options_of_each(networks: Sequence[tuple[str, str | None]], options: tuple[str, ...]) -> dict[str, tuple[str, ...]]:
-    """The options by network, without those that only other networks have."""
+    """Return the options for each network, omitting the options that only other networks accept."""
     from supcore.networks.loading.building import option_names
 
     if any(Architecture(network).is_imported for network, _ in networks):
@@ -573,7 +575,7 @@ def options_of_each(networks: Sequence[tuple[str, str | None]], options: tuple[s
 
 
 def _tell_of_unused_gpu(*, is_onnx: bool) -> None:
-    """Tell the user that a GPU stays idle. ONNX files have another remedy, and a command prints each remedy once."""
+    """Print a hint if a GPU is available but unused. Each hint (for PyTorch or ONNX) is printed once per command."""
     from supcore.workflow.jobs.gpu_slots import has_gpu
 
     context = click.get_current_context(silent=True)
@@ -588,7 +590,7 @@ def _tell_of_unused_gpu(*, is_onnx: bool) -> None:
 
 
 def check_device(device: str) -> None:
-    """Check that PyTorch has a device."""
+    """Raise ``SupError`` if the device name is invalid or PyTorch cannot use the device."""
     import torch
 
     from supcore.running.device import driver_problem
@@ -609,7 +611,7 @@ def check_device(device: str) -> None:
 
 
 def named_values(options: tuple[str, ...], flag: str = "--option") -> dict[str, Any]:
-    """Parse ``NAME=VALUE``: numbers, true, false and lists are read as JSON, anything else is text."""
+    """Parse ``NAME=VALUE`` strings into a dict. Values are parsed as JSON if possible, and otherwise kept as text."""
     values: dict[str, Any] = {}
     for option in options:
         name, equals, text = option.partition("=")

@@ -1,4 +1,4 @@
-"""The commands in a result of ``supcore benchmark``: those that make its weights, repeat it, and confirm it."""
+"""Build the command lines stored in a benchmark result: to retrain the weights, rerun it, and confirm its errors."""
 
 import shlex
 from contextlib import suppress
@@ -17,17 +17,17 @@ from supcore.networks._spec.origin import origin_of
 if TYPE_CHECKING:
     from supcore.benchmark.result import Row
 
-COMMAND = "command"  # its key in the header of weights, and among the params of a rule
+COMMAND = "command"  # key of the command line in a weights file's header and in a rule's params
 
 
 def add_commands(row: "Row", network: str, weights: str | None, proofs: Path | None) -> None:
-    """Add the commands to one network's row, with the options of the running command.
+    """Add the command lines that rerun and confirm a benchmark result, using the running command's options.
 
     Args:
-        row: the result.
-        network: its ``--network``.
-        weights: its ``--weights``.
-        proofs: the folder that its perturbations were written to, if any.
+        row: the benchmark result of one network, modified in place.
+        network: the value of ``--network``.
+        weights: the value of ``--weights``.
+        proofs: the folder that contains the saved worst-case perturbations, if any.
     """
     from supcore.networks.loading.building import option_names
 
@@ -55,11 +55,11 @@ def add_commands(row: "Row", network: str, weights: str | None, proofs: Path | N
 
 
 def training_command(network: Any, weights: str | None) -> str | None:
-    """The command that has made a file of weights, if the file or its provenance tells."""
+    """Return the command that produced a weights file, or None if neither its header nor its metadata file has one."""
     if not weights or not Path(weights).is_file():
         return None
     command = origin_of(network).command
-    with suppress(OSError, ValueError, LookupError, TypeError, AttributeError, SupError):  # anybody may have written it
+    with suppress(OSError, ValueError, LookupError, TypeError, AttributeError, SupError):  # the metadata is untrusted
         if command is None:
             provenance = read_json(Path(weights).with_suffix(".json"))
             is_of_these = provenance["artifacts"]["weights"]["sha256"] == sha256(weights)
@@ -67,21 +67,22 @@ def training_command(network: Any, weights: str | None) -> str | None:
         else:
             command += f" -o {shlex.quote(weights)}"
         if command.isprintable() and command.startswith(("supcore defend ", "snakemake ")):
-            return shlex.join(shlex.split(command))  # so that a shell takes all of it as words of that command
+            return shlex.join(shlex.split(command))  # quote each word, so that a shell cannot run a second command
     return None
 
 
 def command_without_output() -> str:
-    """The running command with the options that the user has given, except for places that decide no result."""
+    """Return the running command line without ``-o`` and ``--cache``, which do not affect the result."""
     context = click.get_current_context()
     names = [str(option.name) for option in context.command.params if option.name not in ("output", "cache")]
     return shlex.join(["supcore", str(context.command.name), *_as_given(*names)])
 
 
 def benchmark_command(tuned: str, image_size: tuple[int, int] | None) -> str:
-    """For ``supcore defend``: the benchmark of the weights before and after, on pairs like those of the training.
+    """Return the benchmark command that compares the weights before and after ``supcore defend`` on unseen pairs.
 
-    A data set has other frames, unless the user has chosen a split. Otherwise capitals stand for the user's pairs.
+    For a dataset with a default training split, the benchmark uses the dataset's other frames. Otherwise, the command
+    contains placeholders such as ``OTHER_LEFT`` or ``OTHER_FRAMES`` for the user to fill in.
     """
     from supcore.evaluation.published.paper_data import training_split
 
@@ -104,14 +105,14 @@ def benchmark_command(tuned: str, image_size: tuple[int, int] | None) -> str:
 
 
 def mixing_command(finished: Path) -> str:
-    """For ``supcore defend``: the command that gives its result another share of the original weights."""
+    """Return the command that blends the result of ``supcore defend`` with the original weights, in equal parts."""
     words = _as_given("network", "weights", "options", "key", "as_published", "cache", "device", "seed")
     words += ["--finished", str(finished), "--original-share", "0.5"]
     return shlex.join(["supcore", "defend", *words, "-o", str(finished.with_stem(f"{finished.stem}_mixed"))])
 
 
 def _as_given(*names: str) -> list[str]:
-    """The words of those options of the running command that the user has given, by the names of their arguments."""
+    """Return the command-line tokens of the options in ``names`` (parameter names) that the user passed explicitly."""
     context = click.get_current_context()
     options = {option.name: option for option in context.command.params}
     words = []

@@ -1,4 +1,4 @@
-"""The logger of ``supcore run``, a plugin of Snakemake: its logger ``rich``, but with lines that stay whole."""
+"""Snakemake logger plugin for ``supcore run``: the ``rich`` logger, modified so that it inserts no line breaks."""
 
 from typing import Any, Self
 
@@ -7,7 +7,7 @@ from snakemake_logger_plugin_rich import LogHandler as RichLogHandler  # type: i
 
 
 class LogHandler(RichLogHandler):
-    """Snakemake looks for this name."""
+    """The plugin's log handler. Snakemake looks it up by this class name."""
 
     def __post_init__(self) -> None:
         super().__post_init__()
@@ -15,24 +15,24 @@ class LogHandler(RichLogHandler):
 
 
 class WholeLines:
-    """Prints on a console, and leaves it to the terminal to wrap lines.
+    """Wrapper around a rich console that leaves line wrapping to the terminal.
 
-    It is no console of its own, because only that of the progress bars prints above them.
+    A separate console would not work: only the console that owns the progress bars can print above them.
     """
 
     def __init__(self, console: Console) -> None:
         self.console = console
 
     def print(self, *objects: Any, **options: Any) -> None:
-        """As the console does, but without breaking lines."""
+        """Print like ``Console.print``, but without inserting line breaks."""
         self.console.print(*objects, **{"soft_wrap": True, **options})
 
     def log(self, *objects: Any, **_: Any) -> None:
-        """Without the console's table, which breaks lines."""
+        """Print a log message without rich's table layout, which would insert line breaks."""
         self.print(*objects)
 
     def rule(self, title: Any = "", **_: Any) -> None:
-        """Without the line around the title, which would shorten a path."""
+        """Print the title without a horizontal rule, which would truncate a long path."""
         self.print(title)
 
     def __getattr__(self, name: str) -> Any:

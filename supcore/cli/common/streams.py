@@ -1,4 +1,4 @@
-"""Outputs of commands that are no plain files (standard output, devices, pipes), and messages beside them."""
+"""Write command output to standard output, devices or pipes, and status messages to stderr."""
 
 import sys
 from collections.abc import Iterator, Sequence
@@ -13,12 +13,12 @@ from supcore.errors import file_errors
 from supcore.files.destinations import destination, is_stream, write_stream
 
 STANDARD_OUTPUT = ("-", "/dev/stdout")
-# While an output is streamed, the context of the command has this key.
+# This key is set in the Click context's `meta` while the output is streamed.
 _STREAMING = "supcore.cli.common.streams"
 
 
 def is_streamed(output: Path) -> bool:
-    """Whether an output is standard output, a device or a pipe. Its name then says nothing about the format."""
+    """Return whether ``output`` is standard output, a device or a pipe, whose name does not indicate a file format."""
     if str(output) in STANDARD_OUTPUT:
         return True
     with file_errors(f"{output}: cannot be written", "choose another file"):
@@ -33,7 +33,7 @@ def streamed(output: Path, suffixes: Sequence[str]) -> Iterator[Path]:
 
     Args:
         output: standard output, a device or a pipe, see :func:`is_streamed`.
-        suffixes: endings of the formats that the command writes. If the output has none of them, the first one counts.
+        suffixes: the file extensions that the command can write. The first is used if ``output`` has none of them.
     """
     click.get_current_context().meta[_STREAMING] = True
     suffix = output.suffix
@@ -59,7 +59,7 @@ def streamed(output: Path, suffixes: Sequence[str]) -> Iterator[Path]:
 
 
 def is_streaming() -> bool:
-    """Whether the output of the present command is :func:`streamed`."""
+    """Return whether the running command writes its output to a stream; see :func:`streamed`."""
     context = click.get_current_context(silent=True)
     return context is not None and _STREAMING in context.meta
 
@@ -71,11 +71,11 @@ def log_line(message: str) -> None:
 
 
 def counted(number: int, noun: str) -> str:
-    """A number with its noun, such as ``1 pair`` or ``4 pairs``."""
+    """Format a count with a singular or plural noun, such as ``1 pair`` or ``4 pairs``."""
     return f"{number} {noun}" if number == 1 else f"{number} {noun}s"
 
 
 def say_written(message: str) -> None:
-    """Print on stderr which file was written. If the output is no plain file, print nothing."""
+    """Print a message about a written file on stderr. Print nothing if the output is streamed."""
     if not is_streaming():
         click.echo(message, err=True)

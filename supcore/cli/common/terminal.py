@@ -1,17 +1,17 @@
-"""Print every letter and every path, whatever the encoding and the width of the terminal."""
+"""Keep characters and paths printable regardless of the terminal's encoding and width."""
 
 import io
 import os
 import shutil
 import sys
 
-RUN_LOGGER = "supcore"  # as --logger takes it
+RUN_LOGGER = "supcore"  # the value for Snakemake's --logger
 
 
 def print_any_letter() -> None:
-    """From now on, letters that the encoding of the terminal lacks are printed as escapes, as Python does on stderr.
+    """Make stdout and stderr escape the characters that the terminal's encoding cannot represent.
 
-    Otherwise such a letter ends the command with an error, for example ``…`` in Latin-1.
+    Otherwise, printing a character such as ``…`` on a Latin-1 terminal would raise an error.
     """
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):
@@ -19,12 +19,12 @@ def print_any_letter() -> None:
 
 
 def terminal_width() -> int | None:
-    """The columns of the terminal; None for a pipe or a file, since a script that reads a table needs all of it."""
+    """Return the terminal width in columns, or None for a pipe or a file, where tables must not be shortened."""
     return shutil.get_terminal_size().columns if sys.stdout.isatty() else None
 
 
 def keep_lines_whole() -> None:
-    """Give Snakemake the logger :data:`RUN_LOGGER`, since a path on two lines can be neither copied nor searched."""
+    """Register the Snakemake logger :data:`RUN_LOGGER`, which does not wrap lines, so that paths can be copied."""
     from snakemake_interface_logger_plugins.registry import LoggerPluginRegistry
 
     from supcore.cli.common import run_logger
@@ -33,5 +33,5 @@ def keep_lines_whole() -> None:
 
 
 def let_jobs_print_any_letter() -> None:
-    """Do the same as :func:`print_any_letter` for the processes that this one starts."""
+    """Apply the behavior of :func:`print_any_letter` to child processes."""
     os.environ.setdefault("PYTHONIOENCODING", ":backslashreplace")

@@ -1,6 +1,7 @@
 """``supcore defend``: make a network robust by fine-tuning it on perturbed pairs.
 
-``_defaults`` chooses its settings, ``_check`` tests the result, and ``_mixing`` mixes finished weights anew.
+``_defaults`` selects the default settings, ``_check`` evaluates the result, and ``_mixing`` blends fine-tuned weights
+with the original weights.
 """
 
 from collections.abc import Iterator
@@ -33,11 +34,11 @@ from supcore.cli.common.streams import counted, is_streaming, log_line, say_writ
 from supcore.errors import SupError, lack_of_memory, sanitized
 from supcore.networks._spec.architecture import Architecture
 
-if TYPE_CHECKING:  # PyTorch, which --help can do without
+if TYPE_CHECKING:  # these modules import PyTorch, which would slow down --help
     from supcore.data.dataset import StereoDataset
     from supcore.training.finetuning import Finetuning
 
-CROP_SIZE = (256, 320)  # height and width in pixels, where the images are not smaller
+CROP_SIZE = (256, 320)  # height and width in pixels; reduced for smaller images
 MOST_HELD_OUT = 10
 _OF_NETWORK = ("network", "weights", "options", "key", "cache", "device", "precision", "as_published")
 _OF_BOTH_METHODS = ("steps", "batch", "learning_rate", "epsilons", "original_share")
@@ -195,7 +196,7 @@ def defend(
         _mix(finished, settings["original_share"], output, given)
         return
 
-    # The pairs, and the method that suits them.
+    # Find the pairs, and select the method according to whether they have ground truth.
     found = _found_pairs(given)
     samples = found.samples
     is_universal = _method(method, any(sample.disparity for sample in samples)) == "universal"
@@ -205,10 +206,10 @@ def defend(
     checked = StereoDataset(samples[trained_count:] or samples[-MOST_HELD_OUT:], found.image_size)
     height, width = found.image_size or whole_tiles(samples, (1, 1))
 
-    # The network, and the settings that suit it.
+    # Load the network, and select default settings for its size.
     model = chosen_network(**given, trains=True)
     if not any(parameter.requires_grad for parameter in model.parameters()):
-        model.requires_grad_()  # a class that is written for predictions may freeze them all
+        model.requires_grad_()  # a class written for inference may have frozen all parameters
     if is_universal:
         defaults = default_settings(model, settings["thorough"])
         settings |= {key: value for key, value in defaults.items() if not _is_given(key)}
@@ -222,24 +223,23 @@ def defend(
         augmentation=AugmentationOptions(crop_size, vertical_flip=0, color=0, view_color=0),
         gradient_clip=1.0 if is_universal else 5.0,
         max_target=getattr(model.options, "max_disparity", None),
-        freeze_batch_norm_from=0,  # a few crops are too few for new statistics
+        freeze_batch_norm_from=0,  # the batches are too small to estimate new statistics
         seed=seed,
         checkpoint_every=min(steps, 30 if is_universal else 10),
     )
     extension = _finetuning(is_universal, settings, seed)
 
-    # What would make the training useless.
+    # Check for problems that would make the training useless.
     lack = None if is_universal else lack_of_truth(pairs, options)
     if lack:
         report_doubts(Doubt(lack, is_strong=True))
     choose_range(model, checked)
     doubt_guess(model, checked, JUDGED_PAIRS)
     check_range(model, pairs)
-    if list(model.parameters()):  # otherwise the training refuses it
+    if list(model.parameters()):  # `train_stereo` rejects a network without parameters
         judge_matcher(model, checked)
         doubt_repetition(model, *checked[0].views(model.device))
 
-    # Train.
     used_count = min(len(pairs), MOST_PAIRS) if is_universal else len(pairs)
     log_line(f"{counted(used_count, 'pair')}, crops of {crop_size[0]}x{crop_size[1]}")
     if is_universal:
@@ -250,7 +250,7 @@ def defend(
     progress = StepProgress(steps, f"defend {name}", log_line, interval=options.checkpoint_every)
 
     def report(step: int, row: dict[str, float]) -> None:
-        # A line with a note comes at once, so the first one tells the time left.
+        # A line with a note is printed immediately, so the first note shows the remaining time early.
         has_note = not is_universal or step in (options.checkpoint_every, steps)
         progress(step, f"loss {row['loss']:.4f}" if has_note else "")
 
@@ -265,12 +265,12 @@ def defend(
             model, pairs, options, checkpoint=checkpoint, progress=report, extension=extension, on_start=progress.begin
         )
 
-        # Write the result before its check, which takes gradients on whole pairs and may run out of memory.
+        # Save the weights before checking them: the check computes gradients on whole pairs and may run out of memory.
         header |= tuning_header(model, [samples[index] for index in spread(range(trained_count), used_count)])
         save_weights(model, output, header | recorded_doubts() | {COMMAND: command_without_output()})
         checkpoint.unlink(missing_ok=True)
 
-    # Check it.
+    # Compare the errors before and after training.
     log_line(f"Checking {output}")
     test = benchmark_command(str(output), found.image_size)
     with _written_before(output, test):
@@ -285,7 +285,7 @@ def defend(
 
 
 def _mix(finished: str, share: float, output: Path, given: dict[str, Any]) -> None:
-    """Check the options beside ``--finished``, and write the mix."""
+    """Validate the options passed with ``--finished``, and write the blended weights."""
     from supcore.cli.defend._mixing import write_mix
 
     if not _is_given("original_share"):
@@ -300,13 +300,13 @@ def _mix(finished: str, share: float, output: Path, given: dict[str, Any]) -> No
 
 @contextmanager
 def _written_before(output: Path, test: str) -> Iterator[None]:
-    """Within the block, every failure says that the weights are written. Options of the training cannot help now."""
+    """Report a failure in the block with a note that the weights were already saved, and without training advice."""
     try:
         yield
     except KeyboardInterrupt:
         log_line(f"\nStopped. Training is complete, and {output} was written. To test it: {test}")
         raise SystemExit(1) from None
-    except Exception as error:  # of any class, in a user's code
+    except Exception as error:  # a user's code can raise any exception type
         lack = lack_of_memory(error)
         cause = f"out of memory ({lack}) on whole pairs" if lack else sanitized(error, 300)
         where = " on a larger machine, or with a smaller --image-size" if lack else ""
@@ -315,22 +315,22 @@ def _written_before(output: Path, test: str) -> Iterator[None]:
 
 
 def _found_pairs(given: dict[str, Any]) -> "StereoDataset":
-    """The pairs that the options name, which are taken out of ``given``."""
+    """Remove the options that specify the pairs from ``given``, and return the pairs."""
     from supcore.checking.doubts import Doubt, noted_doubts, report
     from supcore.data.plausibility import OTHER_UNIT
     from supcore.evaluation.published.paper_data import training_split
 
     named = take_pair_options(given)
-    if named.dataset and not named.split:  # the default of other commands is the reported frames
+    if named.dataset and not named.split:  # other commands default to the reported split
         named = replace(named, split=training_split(named.dataset))
     pairs = named.pairs(given)
-    # A training learns a wrong unit within a few steps, and then reports a gain.
+    # Treat a wrong disparity unit as an error: training would learn it within a few steps and report a false gain.
     report(*(Doubt(text, is_strong=True) for text in noted_doubts() if OTHER_UNIT in text))
     return pairs
 
 
 def _method(chosen: str | None, has_truth: bool) -> str:
-    """The method, after checking that the pairs and the options suit it."""
+    """Select the fine-tuning method, and check that the pairs and the options are compatible with it."""
     method = chosen or ("stripes" if has_truth and not _is_given("thorough") else "universal")
     if method == "stripes" and not has_truth:
         raise click.UsageError("--method stripes needs ground truth; give --disparity, or --method universal")
@@ -347,7 +347,7 @@ def _is_given(option: str) -> bool:
 
 
 def _finetuning(is_universal: bool, settings: dict[str, Any], seed: int) -> "Finetuning":
-    """What perturbs the crops."""
+    """Build the training extension that perturbs the crops."""
     from supcore.training import StripeFinetuning, UniversalFinetuning
 
     epsilons = settings["epsilons"]
@@ -358,7 +358,7 @@ def _finetuning(is_universal: bool, settings: dict[str, Any], seed: int) -> "Fin
 
 
 def _held_out_count(given: int | None, count: int, checkpoint: Path) -> int:
-    """How many of ``count`` pairs are not trained on. A training that has begun with all of them goes on so."""
+    """Return how many of the ``count`` pairs to hold out. A resumed run that trained on all pairs holds out none."""
     from supcore.running.resume import read_state
 
     if given is not None:
@@ -367,7 +367,7 @@ def _held_out_count(given: int | None, count: int, checkpoint: Path) -> int:
                 f"--held-out: {given} leaves none of the {count} pairs to train on; use a smaller number"
             )
         return given
-    with suppress(Exception):  # there is none, or a damaged one, which the training reports
+    with suppress(Exception):  # the checkpoint is missing, or is damaged, which `train_stereo` reports
         if read_state(checkpoint)["job"]["training"]["pairs"] == count:
             return 0
     return min(max(1, count // 5), MOST_HELD_OUT, count - 1)

@@ -1,4 +1,4 @@
-"""Has a universal fine-tuning helped, and has it done harm? Measured on held-out pairs, before and after."""
+"""Measure the benefit and the side effects of universal fine-tuning on held-out pairs."""
 
 import copy
 from dataclasses import replace
@@ -21,13 +21,13 @@ from supcore.training.validation import validate
 EPSILON = 0.02
 STEPS = 32
 TILE_WIDTH = 64  # px
-MOST_CHANGED = 10.0  # % of the clean disparities, without ground truth
-SHARES = (0.0, 0.25, 0.5)  # of the original weights
-LEAST_GAIN = 0.1  # share of the error under a new SUP
+MOST_CHANGED = 10.0  # without ground truth: the largest acceptable D1 (%) against the original clean predictions
+SHARES = (0.0, 0.25, 0.5)  # fractions of the original weights at which errors are reported
+LEAST_GAIN = 0.1  # minimum relative reduction of the error under a new SUP
 
 
 class _Errors(NamedTuple):
-    """In percent; ``lagging`` is None if no pixel has room to follow a moved view."""
+    """Errors in percent. ``lagging`` is for pixels that ignore a shift of the right view; None if unmeasurable."""
 
     clean: float
     attacked: float
@@ -35,14 +35,16 @@ class _Errors(NamedTuple):
 
 
 class DefenseCheck:
-    """Made before the training. Without ground truth, the original network's labels take its place.
+    """Compare a network's errors before and after fine-tuning.
+
+    Create this object before training. Without ground truth, the original network's predictions serve as labels.
 
     Args:
-        network: with its original weights. It is trained in place afterwards.
+        network: the network with its original weights. It is trained in place afterwards.
         trained: the pairs that a new SUP is optimized on.
         held_out: the pairs that errors are measured on.
-        size: (H, W) that all pairs have at least.
-        share: of the original weights in the result of the training, in [0, 1).
+        size: (H, W) to which the pairs are cropped. No pair may be smaller.
+        share: the fraction of the original weights in the training result, in [0, 1).
     """
 
     def __init__(
@@ -64,7 +66,7 @@ class DefenseCheck:
             self._pairs = [labeled(network, pair) for pair in self._pairs]
 
     def after_training(self) -> tuple[str, list[str]]:
-        """The errors before and after as lines of text, and a line for each sign of harm."""
+        """Return a text table of the errors before and after training, and a list of warnings about the result."""
         if not any(pair.disparity.any() for pair in self._pairs):
             return "no error can be measured, since no pixel has a label", []
         tuned = copy.deepcopy(self._network.state_dict())
@@ -73,7 +75,7 @@ class DefenseCheck:
         self._network.load_state_dict(tuned)
         after = self._errors("after training")
 
-        # Each mix faces a SUP of its own, since the SUP of other weights would flatter it.
+        # Optimize a new SUP for each blend, because a SUP optimized on other weights would overstate its robustness.
         by_share = {1.0: before, self._share: after}
         for share in SHARES:
             if share not in by_share:

@@ -1,4 +1,4 @@
-"""``supcore defend --finished``: give fine-tuned weights another share of the original ones, without a training."""
+"""``supcore defend --finished``: blend fine-tuned weights with the original weights, without training."""
 
 from pathlib import Path
 from typing import Any
@@ -17,16 +17,17 @@ from supcore.training.finetuning import mixed_weights
 
 
 def write_mix(finished: str, share: float, output: Path, network_arguments: dict[str, Any]) -> None:
-    """Write a mix of fine-tuned weights and their original.
+    """Write a weighted average of fine-tuned weights and their original weights.
 
     Args:
         finished: the file or the name of the fine-tuned weights.
-        share: of the original weights in the result, in [0, 1).
+        share: the fraction of the original weights in the result, in [0, 1).
         output: the file to write.
-        network_arguments: of :func:`~supcore.cli.common.options.chosen_network`, for the original weights.
+        network_arguments: the arguments of :func:`~supcore.cli.common.options.chosen_network` that load the original
+            weights.
 
     Raises:
-        SupError: the two do not belong together.
+        SupError: ``finished`` was not fine-tuned from the original weights.
     """
     original = chosen_network(**network_arguments, trains=True)
     tuned = chosen_network(**network_arguments | {"weights": finished, "key": None}, trains=True)

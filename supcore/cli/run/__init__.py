@@ -1,7 +1,7 @@
-"""``supcore run`` runs the workflow in any folder, and ``supcore plan`` prints what it would make.
+"""``supcore run`` runs the workflow in any folder, and ``supcore plan`` lists the results that it would compute.
 
-``_planned_jobs`` counts the jobs of a dry run, ``_job_lines`` prints those of a real one, ``_warnings`` drops
-repeated warnings, and ``_usage_errors`` shortens the errors of Snakemake's argument parser.
+``_planned_jobs`` counts the jobs of a dry run, ``_job_lines`` prints the finished jobs of a real run, ``_warnings``
+drops repeated warnings, and ``_usage_errors`` shortens the errors of Snakemake's argument parser.
 """
 
 import logging
@@ -21,14 +21,14 @@ from supcore.cli.common.terminal import RUN_LOGGER, keep_lines_whole, let_jobs_p
 from supcore.errors import SupError
 from supcore.imports import require_workflow
 
-OWN_CONFIG = Path("config/config.yaml")  # in the working directory, for a run that names none
+OWN_CONFIG = Path("config/config.yaml")  # relative to the working directory; used without --configfile
 
-# Options of Snakemake that take several values, and what these look like. A word of another kind is a target.
+# Snakemake options that accept several values, with a pattern for the values. Any other argument is a target.
 _FILES = {"--configfile": re.compile(r".*\.(ya?ml|json)"), "--config": re.compile(r"\w+=.*", re.DOTALL)}
 _QUIET = dict.fromkeys(("--quiet", "-q"), re.compile("all|host|progress|reason|rules"))
-# Options with which Snakemake decides how many jobs run at once.
+# Options that determine how many jobs Snakemake runs in parallel.
 _CHOOSES_CORES = re.compile(r"--(cores|jobs|executor|profile|workflow-profile)(=.*)?|-[cje].*")
-# Options with which no job runs, beside those that only look at results.
+# Options under which no job runs, in addition to the read-only options that `only_looks` detects.
 _RUNS_NOTHING = ("dryrun", "touch", "unlock")
 _DRY_RUN = frozenset(["-n", "-np", "-pn", "--dry-run", "--dryrun"])
 
@@ -75,7 +75,7 @@ def run(arguments: tuple[str, ...]) -> None:
     from supcore.workflow.launch.command_line import only_looks
     from supcore.workflow.snakemake_internals import LOGGER
 
-    # The options and targets of the command line.
+    # Split the command line into options and targets.
     options, targets = _sorted_arguments(arguments)
     try:
         snakemake_options = parsed_options(options)
@@ -85,12 +85,12 @@ def run(arguments: tuple[str, ...]) -> None:
         click.echo(f"Warning: a real run would stop: {error}. This dry run ignores the profiles", err=True)
         options = without_cluster(options)
         snakemake_options = parsed_options(options)
-    # Snakemake knows which options take no value. A word behind them is a target.
+    # Snakemake's parser identifies the remaining targets, which follow options that accept no value.
     targets += [word for word in options if word in snakemake_options.targets]
     options = [word for word in options if word not in snakemake_options.targets]
     runs_jobs = not only_looks(options) and not any(getattr(snakemake_options, name) for name in _RUNS_NOTHING)
 
-    # The configuration, and where it puts results.
+    # Determine the configuration files and the results folder.
     values = snakemake_options.config or []
     files = []
     if snakemake_options.configfile or not _setting([], values, "experiment"):
@@ -101,7 +101,7 @@ def run(arguments: tuple[str, ...]) -> None:
     results = Path(_setting(files, values, "pathvars", "results") or default_folder)
     transfer_table = str(results / "tables/transfer.csv")
 
-    # Options that the user leaves to us. A batch or an experiment may lack the table and the report.
+    # Fill in default targets and options. A batch or an experiment may not include the transfer table or the report.
     if not targets and (snakemake_options.batch or experiment):
         targets = ["all"]
     if not targets and runs_jobs:
@@ -112,11 +112,11 @@ def run(arguments: tuple[str, ...]) -> None:
         options += ["--cores", "all"]
     is_demo = not snakemake_options.configfile and files != [str(OWN_CONFIG)]
     if is_demo and OWN_CONFIG.is_file() and snakemake_options.workflow_profile is None:
-        # The folder is that of another project, whose profile Snakemake would take.
+        # The working directory belongs to another project, whose profile Snakemake would otherwise use.
         options += ["--workflow-profile", str(shipped_file("profiles/default"))]
     progress: AbstractContextManager[object] = nullcontext()
     if runs_jobs:
-        # An updated checkout may lack the package of this logger. Then Snakemake's own logger prints.
+        # The logger plugin may be missing after a checkout is updated. In that case, use Snakemake's default logger.
         if "--logger" not in options and find_spec("snakemake_logger_plugin_rich") is not None:
             options += ["--logger", RUN_LOGGER]
             keep_lines_whole()
@@ -124,8 +124,7 @@ def run(arguments: tuple[str, ...]) -> None:
                 progress = JobLines()
         click.echo(f"Results go to {results}", err=True)
 
-    # A dry run prints a table of the jobs in place of Snakemake's long list. With --quiet or --verbose, Snakemake
-    # prints what these options ask for.
+    # A dry run prints a summary table instead of Snakemake's long job list, unless --quiet or --verbose is given.
     planned = None
     if snakemake_options.dryrun and not snakemake_options.verbose and _QUIET.keys().isdisjoint(options):
         planned = JobTable()
@@ -152,7 +151,7 @@ def _run_what_is_possible(
     ``results`` is the results folder, or None if no job runs.
 
     Returns:
-        The exit status of the last run, and a message about what the results lack, which is empty if they are complete.
+        The exit status of the last run, and a message about missing results (empty if the results are complete).
     """
     from supcore.workflow.jobs.no_gradients import MissingGradients
 
@@ -167,10 +166,10 @@ def _run_what_is_possible(
 
 
 def _run_without_missing_files(options: list[str], files: list[str], targets: list[str]) -> tuple[Any, str]:
-    """Run Snakemake. If released files cannot be had, run it again without what needs them.
+    """Run Snakemake. If published files cannot be obtained, rerun it without the results that depend on them.
 
     Returns:
-        Its exit status, and a message on these files; empty if there are none.
+        Snakemake's exit status, and a message about the missing files (empty if no file is missing).
     """
     from supcore.workflow.launch.going_on import GoOnWithout, able_to_go_on
 
@@ -192,10 +191,10 @@ def _run_without_missing_files(options: list[str], files: list[str], targets: li
 
 
 def _sorted_arguments(arguments: Sequence[str]) -> tuple[list[str], list[str]]:
-    """Options with their values, and targets, which Snakemake would take for values of an option before them."""
+    """Separate the options and their values from the targets, which Snakemake would mistake for option values."""
     options: list[str] = []
     targets: list[str] = []
-    option = ""  # the last one, whose values may follow
+    option = ""  # the most recent option, whose values may follow
     is_target = True
     for word in arguments:
         if word == "--":
@@ -206,14 +205,14 @@ def _sorted_arguments(arguments: Sequence[str]) -> tuple[list[str], list[str]]:
             is_target = False
         elif is_target or not _may_be_value(word, option, is_first=options[-1] == option):
             targets.append(word)
-            is_target = True  # the words after a target are targets, too
+            is_target = True  # the arguments after a target are also targets
         else:
             options.append(word)
     return options, targets
 
 
 def _may_be_value(word: str, option: str, *, is_first: bool) -> bool:
-    """Whether a word can be a value of the option before it. If the option takes a single value, Snakemake knows."""
+    """Return whether ``word`` can be a value of the preceding option. Snakemake resolves single-valued options."""
     if option in _FILES:
         return is_first or _FILES[option].fullmatch(word) is not None
     if option in _QUIET:
@@ -237,9 +236,9 @@ def _run_snakemake(command: list[str]) -> Any:
 
 
 def _create_missing_logs(record: logging.LogRecord) -> bool:
-    """Create the logs that an error is about, since the logger `rich` fails without them.
+    """Create the missing log files of a failed job, because the `rich` logger fails without them.
 
-    A job that ends early, for example by Ctrl-C, has written none. Always true, as this is a filter of records.
+    A job that ends early, for example after Ctrl-C, has written no log. This logging filter always returns True.
     """
     from snakemake_interface_logger_plugins.common import LogEvent
 
@@ -253,7 +252,7 @@ def _create_missing_logs(record: logging.LogRecord) -> bool:
 
 
 def _has_current_report(results: Path) -> bool:
-    """Whether the report is younger than all tables, figures and pages."""
+    """Return whether the report is at least as recent as all tables, figures and pages."""
     shown = [
         *results.glob("*.html"),
         *results.glob("[!.]*.json"),
@@ -267,7 +266,7 @@ def _has_current_report(results: Path) -> bool:
 
 
 def _end_without_jobs(record: logging.LogRecord) -> bool:
-    """End Snakemake before its report if it has nothing to do. Always true, as this is a filter of records."""
+    """Logging filter that exits before Snakemake rebuilds the report if no job has to run. It drops no records."""
     from supcore.workflow.snakemake_internals import LOGGER, says_nothing_to_do
 
     if says_nothing_to_do(record):
@@ -278,7 +277,7 @@ def _end_without_jobs(record: logging.LogRecord) -> bool:
 
 
 def config_file(name: str | Path) -> str:
-    """Path of a configuration: the user's own, or a bundled one."""
+    """Return the path of a configuration file, which can be the user's file or a bundled file."""
     from supcore.files.package_files import resolve_path
 
     for path in map(resolve_path, (str(name), f"config/{name}")):
@@ -288,13 +287,13 @@ def config_file(name: str | Path) -> str:
 
 
 def _files_with_content(names: Sequence[str | Path]) -> list[str]:
-    """The paths of some configurations, without empty ones, which Snakemake refuses. If none is left, the demo's."""
+    """Return the paths of the non-empty configurations (Snakemake rejects empty files), or else the demo's path."""
     from supcore.files.package_files import shipped_file
     from supcore.files.yaml_files import read_yaml
 
     files = []
     for file in map(config_file, names):
-        with suppress(OSError, ValueError):  # the check of the files names the fault
+        with suppress(OSError, ValueError):  # `check_config_files` reports the problem
             if file.endswith((".yaml", ".yml")) and read_yaml(file) is None:
                 continue
         files.append(file)
@@ -302,9 +301,9 @@ def _files_with_content(names: Sequence[str | Path]) -> list[str]:
 
 
 def default_config() -> str:
-    """The configuration of a run that names none: that of this folder, or the demo's.
+    """Return the configuration to use without ``--configfile``: ``config/config.yaml``, or else the demo's.
 
-    Other projects have a file of this name, too. It counts only if it asks for SUPs.
+    Other projects use the same file name, so the file is used only if it contains the key ``sups``.
     """
     from supcore.files.package_files import shipped_file
     from supcore.files.yaml_files import read_yaml
@@ -325,12 +324,12 @@ def default_config() -> str:
 
 
 def _setting(files: Sequence[str], values: Sequence[str], *keys: str) -> str | None:
-    """One value of the configuration as text. If a file cannot be read, Snakemake reports that later.
+    """Return one configuration value as a string, or None if unset. Unreadable files are left to Snakemake.
 
     Args:
         files: the files of the configuration; later ones override earlier ones.
         values: the values of ``--config``, which override the files.
-        keys: the key, after those above it.
+        keys: the path of nested keys that leads to the value, outermost first.
     """
     import yaml
 
@@ -350,16 +349,16 @@ def _setting(files: Sequence[str], values: Sequence[str], *keys: str) -> str | N
 
 
 def _where_to_look(results: Path, targets: Sequence[str]) -> list[str]:
-    """The main numbers and pages of a whole run, or the files that were asked for."""
+    """Return the closing message: the main numbers and pages of a full run, or the paths of the requested targets."""
     from supcore.pages.rendering import closing_lines
 
     if not targets:
         return closing_lines(results)
-    if list(targets) == ["all"]:  # as for an experiment
+    if list(targets) == ["all"]:  # the default target of an experiment
         targets = [str(results / "index.html"), str(results / "tables/transfer.tex")]
     lines = []
     for target in targets:
-        # The results of the configuration may lie in another folder than results/.
+        # The configuration may set a results folder other than results/.
         places = [Path(target), results / target.removeprefix("results/")]
         existing = [path for path in places if path.exists()]
         if existing:
@@ -386,7 +385,7 @@ def plan(configs: tuple[str, ...]) -> None:
     from supcore.workflow.launch.listing import rows_of
 
     if not configs:
-        # A file of this name in the folder comes before the demo's.
+        # A config.yaml in the working directory takes precedence over the default configuration.
         configs = ("config.yaml",) if Path("config.yaml").is_file() else (default_config(),)
     files = _files_with_content(configs)
     check_config_files(files)

@@ -1,4 +1,4 @@
-"""Print a line for each finished job of ``supcore run``. The workflow itself reports on the running ones."""
+"""Print a line for each finished job of ``supcore run``. The workflow itself reports the progress of running jobs."""
 
 import logging
 import sys
@@ -10,7 +10,7 @@ from supcore.workflow.snakemake_internals import LOGGER
 
 
 class JobLines:
-    """Within its block, a filter of Snakemake's log."""
+    """Context manager that installs a filter on Snakemake's logger to print a line for each finished job."""
 
     def __init__(self) -> None:
         self._running: dict[int, str] = {}
@@ -23,7 +23,7 @@ class JobLines:
         LOGGER.removeFilter(self)
 
     def filter(self, record: logging.LogRecord) -> bool:
-        """Follow the jobs; every record passes."""
+        """Track started and finished jobs, and print the progress. Always return True, so that no record is dropped."""
         details = vars(record)
         match details.get("event"):
             case LogEvent.JOB_INFO:

@@ -1,4 +1,4 @@
-"""Print the jobs of a dry run by their rules, and why they run, for ``supcore run -n``."""
+"""Summarize a dry run (``supcore run -n``): count the jobs per rule and per reason for running."""
 
 import logging
 from collections import Counter
@@ -8,11 +8,11 @@ from tabulate import tabulate  # type: ignore[import-untyped]
 
 from supcore.workflow.snakemake_internals import logged_job, says_nothing_to_do
 
-_MOST_CHANGES = 6  # in one row
+_MOST_CHANGES = 6  # maximum number of changes listed in one table row
 
 
 class JobTable:
-    """A filter of Snakemake's log, which collects the jobs in place of printing them."""
+    """A filter for Snakemake's logger that collects the planned jobs instead of printing them."""
 
     def __init__(self) -> None:
         self._counts: Counter[tuple[str, str]] = Counter()
@@ -20,7 +20,7 @@ class JobTable:
         self._on_gpu = 0
 
     def filter(self, record: logging.LogRecord) -> bool:
-        """Whether to print a record: warnings are printed, and what the workflow itself says."""
+        """Collect the job records, and return True only for warnings and for the workflow's status messages."""
         job = logged_job(record)
         if job is not None:
             _, _, resources = job
@@ -36,7 +36,7 @@ class JobTable:
         return is_own or record.levelno > logging.INFO or says_nothing_to_do(record)
 
     def text(self) -> str:
-        """The jobs as a table with their sum below it; empty without jobs."""
+        """Format the jobs as a table followed by the total count. Return an empty string if there are no jobs."""
         if not self._counts:
             return ""
         rows = []

@@ -13,19 +13,19 @@ from supcore.errors import SupError
 from supcore.files.package_files import shipped_file
 from supcore.workflow.snakemake_internals import argument_parser, read_options
 
-# The options through which a command line can ask for SLURM. Each is followed by at most one value.
+# The options that can select SLURM on the command line. Each is followed by at most one value.
 _CLUSTER_OPTION = re.compile(r"(--workflow-profile|--profile|--executor|-e|--slurm-[\w-]+)(?P<value>=.*)?")
 
 
 class MissingPluginError(SupError):
-    """The command line or a profile asks for SLURM, but Snakemake's executor plugin is not installed."""
+    """The command line or a profile selects SLURM, but Snakemake's executor plugin is not installed."""
 
 
 def parsed_options(options: list[str]) -> Namespace:
     """Parse Snakemake's options, and check the profiles that they select. The result excludes the profiles' values."""
     parser = argument_parser()
     parser.prog = "supcore run"
-    parser.usage = "supcore run [TARGET]... [SNAKEMAKE'S OPTIONS]"  # Snakemake's own has a hundred lines
+    parser.usage = "supcore run [TARGET]... [SNAKEMAKE'S OPTIONS]"  # Snakemake's usage text has about 100 lines
     printed = StringIO()
     try:
         with redirect_stderr(printed):
@@ -37,7 +37,7 @@ def parsed_options(options: list[str]) -> Namespace:
 
     profile_error = ""
     if parsed.profile or parsed.workflow_profile:
-        with suppress(Exception):  # Snakemake reports errors other than those of usage briefly when it starts
+        with suppress(Exception):  # Snakemake itself reports non-usage errors concisely at startup
             profile_error = read_options(["--snakefile", str(shipped_file("Snakefile")), *options])._profile_error
     if ": error: " in profile_error:
         raise _usage_error(profile_error)
@@ -65,5 +65,5 @@ def without_cluster(options: Sequence[str]) -> list[str]:
         if not cluster_option and not is_value:
             kept.append(word)
         awaits_value = cluster_option is not None and cluster_option["value"] is None
-    # An environment variable can select a profile, too. With this executor, the run does not count as local.
+    # Override any profile that an environment variable selects. The `dryrun` executor avoids treating the run as local.
     return [*kept, "--profile", "none", "--executor", "dryrun"]

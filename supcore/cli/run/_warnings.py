@@ -12,7 +12,7 @@ from supcore.workflow.snakemake_internals import LOGGER
 
 
 class ShownWarnings:
-    """The warnings that a run has printed: one line each, in a file that its local jobs also read and extend."""
+    """The warnings printed so far, stored one per line in a file that local jobs also read and append to."""
 
     def __init__(self, file: Path) -> None:
         self._file = file
@@ -31,13 +31,13 @@ class ShownWarnings:
         return True
 
     def without_repetitions(self, lines: list[str]) -> list[str]:
-        """Remove the warnings that were already printed, possibly with the path of a log, from a summary."""
+        """Remove from a summary the warnings that were already printed, with or without the path of a log file."""
         shown = self._file.read_text(encoding="utf-8")
         return [line for line in lines if not (line.startswith("warning: ") and _plain(line) in shown)]
 
 
 def _plain(warning: str) -> str:
-    """A warning on one line and without its prefix, as jobs record it."""
+    """Normalize a warning to one line without the ``warning:`` prefix, which is the form that jobs store."""
     return " ".join(warning.split()).removeprefix("warning: ").removeprefix("Warning: ")
 
 
