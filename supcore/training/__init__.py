@@ -1,8 +1,8 @@
 """Train stereo networks from scratch, from other weights, or against perturbations.
 
-Begin with ``stereo``, the loop, which takes its ``options`` and ``batches``, and is ``supervised`` by ground truth.
-A ``finetuning/`` extends it by perturbations, and may learn from the network's own ``labels``. In a ``distillation/``,
-the labels are those of another network.
+Start reading at ``stereo``, the training loop. It uses ``options`` and ``batches``, and by default trains on ground
+truth (``supervised``). ``finetuning/`` adds perturbations, and can use the network's own predictions as ``labels``.
+``distillation/`` uses the predictions of another network as labels.
 """
 
 from supcore.training.finetuning import UniversalFinetuning

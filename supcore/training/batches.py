@@ -14,8 +14,8 @@ from supcore.training.options import TrainingOptions
 from supcore.training.processes import SINGLE_PROCESS, Shard
 
 Batch = tuple[Tensor, Tensor, Tensor]
-AugmentedPair = tuple[Tensor, Tensor, Tensor]  # without the first dimension
-LEAST_TRUTH = 1e-6  # px; replaces 0 where that is a true disparity, because losses ignore 0
+AugmentedPair = tuple[Tensor, Tensor, Tensor]  # like Batch, but without the batch dimension
+LEAST_TRUTH = 1e-6  # px; replaces a valid disparity of 0, because the losses treat 0 as missing
 
 
 @earlier_call("draw_batch_of_share", ("share",))
@@ -24,12 +24,12 @@ def draw_batch(pairs: Dataset[StereoPair], options: TrainingOptions, step: int, 
 
     Args:
         pairs: the pairs to draw from.
-        options: the options of the training.
+        options: the training options.
         step: the number of the step, from 0.
-        shard: the share of this process in the batch.
+        shard: this process's part of the batch.
 
     Returns:
-        Left and right views, N×3×h×w in [0, 1], and disparity, N×1×h×w in pixels; 0 does not count.
+        Left and right views, N×3×h×w in [0, 1], and disparity, N×1×h×w in pixels, where 0 marks missing values.
     """
     if options.epochs is None:
         augmented = _random_pairs(pairs, options, step)[shard.part]
@@ -51,7 +51,7 @@ def draw_batch(pairs: Dataset[StereoPair], options: TrainingOptions, step: int, 
 
 
 def _random_pairs(pairs: Dataset[StereoPair], options: TrainingOptions, step: int) -> list[AugmentedPair]:
-    """Pairs with replacement. They share one random stream, so every process draws the whole batch."""
+    """Sample and augment pairs with replacement. They share one random stream, so every process draws all of them."""
     generator = numpy_generator(options.seed, "batch", step)
     indices = generator.integers(len(pairs), size=options.batch)  # type: ignore[arg-type]
     return [augment(pairs[int(index)], options.augmentation, generator) for index in indices]
@@ -60,7 +60,7 @@ def _random_pairs(pairs: Dataset[StereoPair], options: TrainingOptions, step: in
 def _pairs_of_pass(
     pairs: Dataset[StereoPair], options: TrainingOptions, step: int, shard: Shard
 ) -> list[AugmentedPair]:
-    """This process's pairs of the current pass over all pairs. Each has its own random stream."""
+    """Return this process's augmented pairs for one step of an epoch. Each pair uses its own random stream."""
     indices = pass_indices(len(pairs), options, step)  # type: ignore[arg-type]
     augmented = []
     for place in range(len(indices))[shard.part]:
@@ -70,7 +70,7 @@ def _pairs_of_pass(
 
 
 def pass_indices(pairs: int, options: TrainingOptions, step: int) -> np.ndarray:
-    """Indices of the pairs of one step; each pair comes once per shuffled pass."""
+    """Return the indices of one step's pairs. Each pair occurs once per shuffled epoch."""
     steps_per_epoch = options.unit(pairs)
     epoch, step_of_epoch = divmod(step, steps_per_epoch)
     order = numpy_generator(options.seed, "pass", epoch).permutation(pairs)

@@ -1,4 +1,4 @@
-"""Labels for pairs without ground truth: a network's own clean predictions, where both views support them."""
+"""Label pairs without ground truth with a network's clean predictions, where these pass a left-right check."""
 
 import math
 import shutil
@@ -24,22 +24,22 @@ from supcore.networks.output_checks import network_name
 from supcore.networks.repetition import repeatable_prediction
 from supcore.running.progress import StepProgress
 
-MOST_PAIRS = 400  # a training draws few more crops than this, and each pair costs two predictions
-LEAST_LABELED = 0.1  # of the pixels
+MOST_PAIRS = 400  # a training run draws only slightly more crops than this, and each pair costs two predictions
+LEAST_LABELED = 0.1  # minimum fraction of pixels that must have a label
 _MATCHED_PAIRS = 8
-_MOST_BEYOND = 0.03  # of their matched points; repeated textures give a few wrong matches
+_MOST_BEYOND = 0.03  # tolerated fraction of matches beyond the range; repeated textures cause a few wrong matches
 _CHANCE_MATCHES = 5
 _MORE_ROOM = "set TMPDIR to a folder with more free space, or use fewer or smaller pairs"
 
 
 class LabeledPairs(StereoDataset):
-    """Up to :data:`MOST_PAIRS` of some pairs, spread evenly, with the labels of a network as it is now.
+    """A dataset of up to :data:`MOST_PAIRS` evenly spaced pairs, labeled by the network with its current weights.
 
-    They are kept in ``folder``, so that memory does not grow with their number.
+    The labeled pairs are stored in ``folder``, so that memory use does not grow with their number.
 
     Raises:
         DoubtError: hardly any pixel has a label.
-        SupError: the folder has no room for them.
+        SupError: the folder has too little free space for the labeled pairs.
     """
 
     def __init__(
@@ -55,7 +55,7 @@ class LabeledPairs(StereoDataset):
         super().__init__([pairs.samples[index] for index in chosen], pairs.image_size)
         self._folder = folder
 
-        # The copies, which may take gigabytes.
+        # Check the free disk space first, because the labeled copies may occupy gigabytes.
         size = len(chosen) * sum(part.nbytes for part in vars(pairs[chosen[0]]).values())
         problem = f"{folder.parent}: cannot store {tqdm.format_sizeof(size, 'B')} of labeled pairs"
         if shutil.disk_usage(folder).free < size:
@@ -83,7 +83,7 @@ class LabeledPairs(StereoDataset):
 
 
 def check_labeled_share(network: StereoNetwork, share: float) -> None:
-    """Doubt a network that has labeled only this share of the pixels, in [0, 1], if it is too small."""
+    """Fail a plausibility check if ``share``, the fraction of labeled pixels, is below ``LEAST_LABELED``."""
     if share < LEAST_LABELED:
         text = (
             f"{network_name(network)}: its predictions for the two views agree on only {share:.0%} of the pixels, too "
@@ -93,9 +93,10 @@ def check_labeled_share(network: StereoNetwork, share: float) -> None:
 
 
 def check_labeled_range(network: StereoNetwork, pairs: StereoDataset, count: int) -> None:
-    """Doubt labels of the first ``count`` pairs if distinct points in these lie beyond the network's range.
+    """Fail a plausibility check if keypoint matches in the first ``count`` pairs exceed the network's range.
 
-    The network errs alike in both views there, so the left-right check passes its wrong disparities.
+    Beyond its disparity range, the network makes the same error in both views, so its wrong disparities pass the
+    left-right check.
     """
     limit = disparity_limit(network)
     if limit == math.inf:
@@ -117,10 +118,10 @@ def check_labeled_range(network: StereoNetwork, pairs: StereoDataset, count: int
 
 
 def labeled(network: StereoNetwork, pair: StereoPair, *, uses_truth: bool = True) -> StereoPair:
-    """The pair with the network's supported disparities wherever it has no ground truth, or that is not used."""
+    """Label a pair with the predictions that pass a left-right check. With ``uses_truth``, ground truth is kept."""
     left, right = pair.views(network.device)
     of_left = repeatable_prediction(network, left, right)
-    # In a mirror, the right view is the left one.
+    # Mirroring and swapping the views yields the disparity of the right view.
     of_right = repeatable_prediction(network, right.flip(3), left.flip(3)).flip(3)
     label = supported(of_left, of_right)[0].cpu()
     if uses_truth:
@@ -129,7 +130,7 @@ def labeled(network: StereoNetwork, pair: StereoPair, *, uses_truth: bool = True
 
 
 def supported(of_left: Tensor, of_right: Tensor) -> Tensor:
-    """The left-right check of two N×1×H×W maps in pixels: the left one, with 0 where its match has another disparity.
+    """Apply a left-right check to two N×1×H×W maps in pixels: return the left map with inconsistent pixels set to 0.
 
     Examples:
         >>> left, right = torch.tensor([[1.0, 1, 1, 1], [1, 9, 1, 1]]).view(2, 1, 1, 1, 4)

@@ -16,13 +16,13 @@ from supcore.errors import SupError
 
 @dataclass(frozen=True)
 class OneCycle:
-    """Linear warm-up to ``learning_rate`` over a tenth of the steps, then a cosine to zero."""
+    """Warm-up to ``learning_rate`` over a tenth of the steps, followed by cosine decay to almost zero."""
 
     learning_rate: float
 
     @renamed_arguments(optimiser="optimizer")
     def scheduler(self, optimizer: torch.optim.Optimizer, steps: int, unit: int) -> LRScheduler:
-        """Set the optimizer's rate before each of ``steps`` steps; ``unit`` is not used."""
+        """Create the learning rate scheduler for ``steps`` steps. ``unit`` is unused."""
         warm_up = max(0.1, 2 / max(steps, 3))
         peaks = [self.learning_rate * group.get("rate_factor", 1.0) for group in optimizer.param_groups]
         return OneCycleLR(optimizer, peaks, total_steps=steps, pct_start=warm_up, cycle_momentum=False)
@@ -30,12 +30,12 @@ class OneCycle:
 
 @dataclass(frozen=True)
 class Piecewise:
-    """Constant rates one after the other, as in all published recipes.
+    """A piecewise constant learning rate schedule, as in all published recipes.
 
     Attributes:
-        learning_rates: the rates.
-        change_at: after how many epochs (or steps, if the training's length is in steps) the second and each further
-            rate begins; one fewer than ``learning_rates``, increasing.
+        learning_rates: the successive learning rates.
+        change_at: the increasing epochs (or steps, if the training length is given in steps) at which the next rate
+            begins. It has one entry fewer than ``learning_rates``.
     """
 
     learning_rates: tuple[float, ...]
@@ -52,14 +52,14 @@ class Piecewise:
 
     @property
     def learning_rate(self) -> float:
-        """The first rate."""
+        """The initial learning rate."""
         return self.learning_rates[0]
 
     @renamed_arguments(optimiser="optimizer")
     def scheduler(self, optimizer: torch.optim.Optimizer, steps: int, unit: int) -> LRScheduler:
-        """Set the optimizer's rate before each step; an epoch has ``unit`` steps."""
+        """Create the learning rate scheduler. ``unit`` is the number of steps per epoch."""
         for group in optimizer.param_groups:
-            group["lr"] = group["initial_lr"] = group.get("rate_factor", 1.0)  # LambdaLR multiplies this
+            group["lr"] = group["initial_lr"] = group.get("rate_factor", 1.0)  # the base value that LambdaLR scales
         changes = [unit * change for change in self.change_at]
         return LambdaLR(optimizer, lambda step: self.learning_rates[bisect_right(changes, step)])
 
@@ -70,26 +70,27 @@ class TrainingOptions:
 
     Attributes:
         batch: pairs per step, over all processes.
-        learning_rate: peak of a one-cycle schedule, or constant pieces.
+        learning_rate: the peak of a one-cycle schedule, or a piecewise constant schedule.
         augmentation: crops, geometric and photometric changes.
         steps: optimizer steps; each draws its pairs at random, with replacement.
-        epochs: instead of ``steps``: passes over all pairs in random order. If ``batch`` does not divide the pairs, the
-            last batch of a pass is smaller, as in all released trainers.
-        gradient_clip: largest norm of the gradient; None for no bound, as published.
-        max_target: ignore ground truth of at least this disparity, in pixels; None counts all.
+        epochs: the number of passes over all pairs in random order, as an alternative to ``steps``. If ``batch`` does
+            not divide the number of pairs, an epoch's last batch is smaller, as in all published training code.
+        gradient_clip: the maximum gradient norm; None disables clipping, as in the published recipes.
+        max_target: ignore ground truth of at least this disparity, in pixels; None uses all ground truth.
         freeze_batch_norm_from: the epoch (or step, if the length is in steps), counted from 0, from which batch-norm
             layers use their running statistics and no longer update them; None for never.
         batch_norm_groups: compute batch-norm statistics separately for this many equal parts of a batch, and update the
-            running ones with those of the first part, like PyTorch's DataParallel on this many GPUs. 1 or a multiple of
-            ``processes``.
-        zero_is_truth: count ground truth of 0, as the release does on Scene Flow; otherwise 0 means none.
+            running statistics from the first part, like PyTorch's DataParallel on this many GPUs. It must be 1 or a
+            multiple of ``processes``.
+        zero_is_truth: treat a ground truth of 0 as valid, as the published code does on Scene Flow. Otherwise, 0 marks
+            missing values.
         seed: the seed of batches, crops and augmentation.
         checkpoint_every: steps between checkpoints and rows of the history.
         processes: the number of processes that share each batch, on one GPU each if the network is on one.
-        workers: threads per process that decode and augment images ahead; 0 uses none. The result does not depend
-            on it.
-        optimizer: ``adam``, as published, or ``soap`` (Vyas et al., 2024), which is Adam in the eigenvectors of each
-            layer's gradients. Its steps take longer, but may suit a short training.
+        workers: the number of threads per process that decode and augment images in advance; 0 disables prefetching. It
+            does not affect the result.
+        optimizer: ``adam``, as published, or ``soap`` (Vyas et al., 2024), which runs Adam in the eigenbasis of each
+            layer's gradients. SOAP's steps are slower, but it may suit short training runs.
     """
 
     batch: int
@@ -123,7 +124,7 @@ class TrainingOptions:
 
     @property
     def schedule(self) -> OneCycle | Piecewise:
-        """The learning rates."""
+        """The learning rate schedule."""
         return self.learning_rate if isinstance(self.learning_rate, Piecewise) else OneCycle(self.learning_rate)
 
     def unit(self, pairs: int) -> int:
@@ -133,7 +134,7 @@ class TrainingOptions:
         return math.ceil(pairs / self.batch)
 
     def length(self, pairs: int) -> int:
-        """Steps of the whole training on ``pairs`` pairs."""
+        """Return the total number of training steps on ``pairs`` pairs."""
         return self.unit(pairs) * (self.steps or self.epochs or 0)
 
     def freezes_batch_norm(self, step: int, unit: int) -> bool:
@@ -142,7 +143,7 @@ class TrainingOptions:
 
     @classmethod
     def of_recipe(cls, recipe: Mapping[str, Any], **options: Any) -> "TrainingOptions":
-        """The options of a recipe in the configuration, with further ``options``."""
+        """Build the options from a recipe in the configuration, plus the additional keyword ``options``."""
         rates = recipe.get("learning_rate")
         if rates is None:
             rates = Piecewise(tuple(recipe["learning_rates"]), tuple(recipe.get("change_at", ())))
@@ -155,9 +156,9 @@ class TrainingOptions:
         return cls(**options)
 
     def identity(self) -> dict[str, Any]:
-        """Everything that the result depends on."""
+        """Return the options that affect the trained weights, for the checkpoint's fingerprint."""
         identity = asdict(self)
         del identity["workers"]
-        if self.optimizer == "adam":  # so that the checkpoints of earlier releases, which name none, resume
+        if self.optimizer == "adam":  # omitted, so that older checkpoints without this key still match
             del identity["optimizer"]
         return identity

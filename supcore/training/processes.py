@@ -1,8 +1,9 @@
-"""Train one network in several processes, each on its share of every batch, and batch norm in training.
+"""Data-parallel training in several processes, and batch normalization across processes or groups of pairs.
 
-The gradients are those of the whole batch: each process weights its loss by its share of the ground truth, and batch
-norm uses statistics over all processes, or over groups of pairs that do not depend on them. The number of processes
-therefore changes a result only by rounding, except for networks that draw random numbers (DeepPruner's PatchMatch).
+The gradients equal those of the whole batch: each process weights its loss by its fraction of the ground-truth pixels,
+and batch norm computes its statistics over all processes, or over groups of pairs that are independent of the process
+count. The number of processes therefore changes a result only by rounding, except for networks that draw random numbers
+(DeepPruner's PatchMatch).
 """
 
 import copy
@@ -37,14 +38,14 @@ from supcore.running.device import fix_arithmetic
 
 @dataclass(frozen=True)
 class Shard:
-    """The share of one process in each batch: number ``rank`` of ``count`` processes. Number 0 writes the files."""
+    """The part of each batch that belongs to process ``rank`` of ``count`` processes. Rank 0 writes the files."""
 
     rank: int = 0
     count: int = 1
 
     @classmethod
     def current(cls) -> "Shard":
-        """The share of this process."""
+        """Return the shard of the current process."""
         return cls(dist.get_rank(), dist.get_world_size()) if dist.is_initialized() else cls()
 
     @property
@@ -54,7 +55,7 @@ class Shard:
 
     @property
     def name(self) -> tuple[int, ...]:
-        """Names this process's random stream; empty if it is the only one."""
+        """The name suffix of this process's random stream; empty if there is only one process."""
         return () if self.count == 1 else (self.rank,)
 
     def distribute(self, network: nn.Module) -> nn.Module:
@@ -65,7 +66,7 @@ class Shard:
         return DistributedDataParallel(network, find_unused_parameters=True)
 
     def weigh(self, loss: Tensor, target: Tensor) -> Tensor:
-        """Scale a mean over this process's ground truth so that the mean over processes is that of the batch."""
+        """Weight this process's mean loss so that the average over processes equals the whole batch's mean loss."""
         if self.count == 1:
             return loss
         own_pixels = (target > 0).sum().to(torch.float64)
@@ -91,10 +92,10 @@ def run_processes(
 ) -> Generator[Any, None, None]:
     """Run ``work(network, *arguments, report)`` in ``count`` new processes; yield the arguments of rank 0's reports.
 
-    Each process gets a copy of the network, on its own GPU if the network is on one, and a part of this process's
-    threads. Checks that :func:`~supcore.files.checked_writes` has set here also hold there, and their doubts count as
-    this process's. The new processes end with this one, even if it is killed. All arguments and checks must be
-    picklable, and the main module importable.
+    Each process receives a copy of the network, its own GPU if the network is on a GPU, and a part of this process's
+    threads. Checks set by :func:`~supcore.files.checked_writes` also apply in the child processes, whose failed
+    plausibility checks are reported in this process. The child processes exit with this process, even if it is killed.
+    All arguments and checks must be picklable, and the main module must be importable.
     """
     device = next(network.parameters()).device.type
     if device == "cuda" and torch.cuda.device_count() < count:
@@ -112,7 +113,7 @@ def run_processes(
         run_arguments = (count, device, arithmetic, folder, checks_of_writes(), are_doubts_overruled(), reports)
         context = mp.start_processes(_run, run_arguments, nprocs=count, join=False, start_method="spawn")
         try:
-            # Once the processes have finished, read the reports that are left, without waiting for others.
+            # After the processes have finished, drain the remaining reports without waiting.
             finished = False
             while True:
                 try:
@@ -135,9 +136,9 @@ def run_processes(
 
 
 def _have_finished(context: Any) -> bool:
-    """Whether all processes have finished; raises the error of one that failed."""
+    """Return whether all processes have finished. Raise an error if a process failed or was killed."""
     statuses = [process.exitcode for process in context.processes]
-    for status in statuses:  # killed processes come first, because they cause the errors of the others
+    for status in statuses:  # check for killed processes first, because they make the other processes fail
         if status is not None and status < 0:
             raise SupError(
                 f"one of the {len(statuses)} training processes was killed ({signal.Signals(-status).name}), probably "
@@ -158,7 +159,7 @@ def _run(
     despite_doubts: bool,
     reports: Any,
 ) -> None:
-    """What each of the new processes does, see :func:`run_processes`; PyTorch gives it its ``rank``."""
+    """Run one child process of :func:`run_processes`. PyTorch passes ``rank``."""
     threading.Thread(target=_end_with_parent, daemon=True).start()
     fix_arithmetic(**arithmetic)
     if device == "cuda":
@@ -180,13 +181,13 @@ def _run(
         dist.barrier()
     except SupError as error:
         reports.put(error)
-        signal.pause()  # wait until the starting process ends all of them
+        signal.pause()  # wait until the parent process kills all child processes
     finally:
         dist.destroy_process_group()
 
 
 def _end_with_parent() -> None:
-    """End with the parent process. PyTorch only sends an interrupt, which background jobs of a shell script ignore."""
+    """Kill this process when its parent exits. PyTorch only sends SIGINT, which shell background jobs ignore."""
     parent = multiprocessing.parent_process()
     assert parent is not None
     parent.join()
@@ -195,7 +196,7 @@ def _end_with_parent() -> None:
 
 # ---- batch norm ------------------------------------------------------------------------------------------------------
 def freeze_batch_norm(network: nn.Module) -> None:
-    """Let every batch-norm layer use its running statistics; its weight and bias still learn."""
+    """Make every batch-norm layer use its running statistics. Weights and biases are still trained."""
     for module in network.modules():
         if isinstance(module, _BatchNorm):
             module.eval()
@@ -203,11 +204,11 @@ def freeze_batch_norm(network: nn.Module) -> None:
 
 @contextmanager
 def training_statistics(network: nn.Module, groups: int, processes: int) -> Iterator[None]:
-    """Within the block, let batch norm compute the statistics that a training asks for.
+    """Within the block, compute batch-norm statistics across all processes, or separately per group of pairs.
 
     Args:
         network: the network to train.
-        groups: parts of each batch with their own statistics; 1 for those of the whole batch.
+        groups: the number of parts of each batch that have separate statistics; 1 uses the whole batch.
         processes: the number of processes that share each batch. It must divide ``groups`` unless that is 1.
     """
     layers = []
@@ -215,7 +216,7 @@ def training_statistics(network: nn.Module, groups: int, processes: int) -> Iter
         layers = [module for module in network.modules() if isinstance(module, _BatchNorm)]
     for layer in layers:
         forward = partial(_synchronized, layer) if groups == 1 else partial(_grouped, layer, groups // processes)
-        vars(layer)["forward"] = forward  # replaces the method of the class
+        vars(layer)["forward"] = forward  # shadows the class's method on this instance
     try:
         yield
     finally:
@@ -226,8 +227,8 @@ def training_statistics(network: nn.Module, groups: int, processes: int) -> Iter
 def _grouped(layer: _BatchNorm, groups: int, input: Tensor) -> Tensor:
     """Batch norm, N×C×… to the same shape, with separate statistics for each group of pairs.
 
-    The running statistics are those of the first group. Every ``groups``-th pair is in the same group. Processes share
-    a batch in the same way, so the groups do not depend on their number.
+    The running statistics are updated from the first group. A group contains every ``groups``-th pair. Batches are
+    split across processes in the same way, so the groups do not depend on the number of processes.
     """
     if not layer.training:
         return _BatchNorm.forward(layer, input)
@@ -240,7 +241,7 @@ def _grouped(layer: _BatchNorm, groups: int, input: Tensor) -> Tensor:
 
 
 def _synchronized(layer: _BatchNorm, input: Tensor) -> Tensor:
-    """Batch norm, N×C×… to the same shape, over the batches of all processes; PyTorch's own needs a GPU."""
+    """Apply batch norm to N×C×… input, with statistics over all processes. PyTorch's SyncBatchNorm requires a GPU."""
     if not layer.training or layer.running_mean is None or layer.running_var is None or layer.momentum is None:
         return _BatchNorm.forward(layer, input)
     values = input.transpose(0, 1).flatten(1).to(torch.float32)
@@ -262,7 +263,7 @@ def _synchronized(layer: _BatchNorm, input: Tensor) -> Tensor:
 
 
 class _Sum(torch.autograd.Function):
-    """Sums over all processes. So does the backward pass, because every process's loss depends on the sum."""
+    """Sum over all processes. The backward pass also sums, because every process's loss depends on the result."""
 
     @staticmethod
     def forward(ctx: torch.autograd.function.FunctionCtx, values: Tensor) -> Tensor:

@@ -10,9 +10,9 @@ from supcore.networks.layers.layer_names import matching_names
 
 
 def freeze_all_but(network: nn.Module, layers: Sequence[str]) -> None:
-    """Freeze all weights outside the layers whose names match one of the patterns, in which ``*`` is any text.
+    """Freeze all weights except in the layers whose names match a pattern in ``layers``; ``*`` matches any text.
 
-    In a network of the library, the frozen convolutions then run our kernels on a CPU.
+    In built-in networks, the frozen convolutions then use supcore's compiled kernels on the CPU.
 
     Raises:
         SupError: a pattern matches no layer with weights.
@@ -26,7 +26,7 @@ def freeze_all_but(network: nn.Module, layers: Sequence[str]) -> None:
 
 
 def compile_frozen(network: nn.Module) -> None:
-    """Let the frozen convolutions of the library's networks run our kernels."""
+    """Switch the frozen convolutions of built-in networks to supcore's compiled kernels."""
     for part in networks_of_library(network):
         for layer in part.modules():
             if not any(weight.requires_grad for weight in layer.parameters()):

@@ -1,4 +1,4 @@
-"""The errors of a network on pairs with ground truth, during and after a training."""
+"""Measure a network's errors on pairs with ground truth, during and after training."""
 
 import math
 from collections.abc import Sequence
@@ -20,12 +20,12 @@ def validate(
     perturbation: StereoPerturbation | None = None,
     max_target: float = math.inf,
 ) -> dict[str, float]:
-    """Mean D1 (%) and EPE (px) over pairs with ground truth, and their number; leaves the network in evaluation mode.
+    """Return the mean D1 (%), mean EPE (px) and number of pairs with ground truth. Sets the network to eval mode.
 
     Args:
         network: a network on any device.
-        pairs: may differ in size.
-        perturbation: applied to every pair; must fit their size.
+        pairs: the validation pairs, which may differ in size.
+        perturbation: a SUP to apply to every pair. It must fit the size of the pairs.
         max_target: ignore ground truth of at least this disparity, in pixels.
     """
     condition = Condition(CLEAN) if perturbation is None else Condition("sup", perturb=universal(perturbation))
@@ -39,7 +39,7 @@ def mean_errors(
     *,
     max_target: float = math.inf,
 ) -> dict[str, float]:
-    """The same as :func:`validate`, under any condition."""
+    """Return the errors that :func:`validate` returns, but under an arbitrary image condition."""
     network.eval()
     records = evaluate(Target(network, pairs, max_truth=max_target), [condition])
     counted = records[(records["reference"] == "ground_truth") & (records["n_valid"] > 0)]
@@ -50,7 +50,7 @@ def mean_errors(
 
 
 def clean_and_perturbed(clean: dict[str, float], perturbed: dict[str, float]) -> dict[str, float]:
-    """The errors of both as columns: ``d1_clean``, ``epe_clean``, ``d1_perturbed``, ``epe_perturbed``."""
+    """Combine both results into the columns ``d1_clean``, ``epe_clean``, ``d1_perturbed`` and ``epe_perturbed``."""
     columns = {}
     for kind, errors in (("clean", clean), ("perturbed", perturbed)):
         for measure in ("d1", "epe"):

@@ -1,7 +1,7 @@
-"""Train a student on the disparities of a teacher, in few steps on small crops.
+"""Distill a network: train it on the disparities that a teacher predicts, in few steps on small crops.
 
-``_method`` is what the training loop calls. It draws ``_student_crops`` with the labels of a ``_teacher``.
-``_students`` and ``_aanet_student`` have what each architecture needs to learn so fast.
+``_method`` is the interface to the training loop. ``_student_crops`` draws the crops, and ``_teacher`` computes their
+labels. ``_students`` and ``_aanet_student`` contain the initialization and loss that make each architecture learn fast.
 """
 
 from supcore.training.distillation._copied_features import copy_features

@@ -1,4 +1,4 @@
-"""AANet as a student. No released features fit it, and from its published start, its loss stalls on small batches."""
+"""Distillation of AANet. No pretrained features fit it, and its published initialization stalls on small batches."""
 
 from contextlib import ExitStack
 from typing import Any
@@ -14,15 +14,16 @@ from supcore.networks.layers.losses import masked_smooth_l1
 from supcore.training.distillation._students import Student, cross_entropy
 from supcore.training.processes import freeze_batch_norm
 
-SCALE = 3  # pixels of a cell of the finest volume
-WEIGHT_OF_MAPS = 0.3  # of each, beside the cross-entropy
-# Each candidate has its own kernels, and a crop has few candidates. At the full rate, they would forget the others.
+SCALE = 3  # pixels per cell of the finest cost volume
+WEIGHT_OF_MAPS = 0.3  # loss weight of each disparity map, relative to the cross-entropy
+# Learning rate factor for the aggregation kernels. Each disparity candidate has its own kernels, and a crop contains
+# only a few candidates. At the full rate, the network would forget the other candidates.
 AGGREGATION_RATE = 0.05
-CHANCE_CORRELATION = 0.6  # of the initial features at a wrong match
+CHANCE_CORRELATION = 0.6  # correlation of the initial features at a wrong match
 
 
 class AANetStudent(Student):
-    """AANet, which starts as a block matcher: it correlates clipped edges, and blurs the costs."""
+    """Distillation adapter that initializes AANet to block matching: correlate clipped edges, and blur the costs."""
 
     def initialize(self) -> None:
         _start_with_clipped_edges(self.network.feature_extractor)
@@ -41,7 +42,7 @@ class AANetStudent(Student):
         undo.enter_context(aggregation.register_forward_hook(self._note_logits))
 
     def prepare(self, target: Tensor) -> None:
-        # The channels of the aggregation are disparities. So the mean of a small batch is the very signal.
+        # The aggregation's channels are disparities, so subtracting the mean of a small batch would remove the signal.
         freeze_batch_norm(self.network.aggregation)
         has_match = target <= torch.arange(target.shape[3], device=target.device)
         self._is_inner_crop = has_match.flatten(1).all(dim=1).view(-1, 1, 1, 1)
@@ -50,11 +51,11 @@ class AANetStudent(Student):
         return AGGREGATION_RATE if name.startswith("aggregation.") and weight.dim() == 4 else 1.0
 
     def loss(self, output: StereoOutput, target: Tensor) -> Tensor:
-        """A cross-entropy of the candidates, and the errors of all maps; the network's own loss has the finest one."""
+        """Sum a cross-entropy over disparities and the errors of all maps (AANet's own loss uses only the finest)."""
         target = torch.where(target < self.network.max_disparity, target, 0)
         labels = self.labels_of_cells(target, SCALE)
         candidates = torch.arange(self._logits.shape[1], device=target.device).view(-1, 1, 1)
-        probabilities = (1 - (candidates - labels).abs()).clamp(min=0)  # of the two candidates around a label
+        probabilities = (1 - (candidates - labels).abs()).clamp(min=0)  # linear weights of the two nearest candidates
         loss = cross_entropy(self._logits, probabilities, labels > 0)
         for disparity, scale in zip((output.disparity, *output.auxiliary), (1, SCALE, 2), strict=True):
             enlarged = scale * F.interpolate(disparity, target.shape[2:], mode="bilinear")
@@ -68,9 +69,10 @@ class AANetStudent(Student):
         self._logits = logits
 
     def _add_wrong_matches(self, fusions: nn.Module, inputs: tuple[list[Tensor]]) -> tuple[list[Tensor]]:
-        """Match the candidates left of a crop with its upside-down right view, except at the border of an image.
+        """Add wrong matches for disparity candidates left of the crop, using the vertically flipped right view.
 
-        With zeros there, the kernels of large disparities are never trained, and take over on whole images.
+        With zero padding instead, the kernels of large disparities are never trained, and dominate on whole images.
+        Crops that represent the image border keep the zeros.
         """
         volumes = []
         for volume, left, right in zip(inputs[0], *self._pyramids, strict=True):
@@ -83,12 +85,12 @@ class AANetStudent(Student):
 
 
 def _start_with_clipped_edges(features: Any) -> None:
-    """Let the features be mixtures of clipped edges. Unclipped, a correlation prefers strong edges to matches."""
+    """Initialize the features as mixtures of clipped edges. Without clipping, correlation favors strong edges."""
     convolution, norm, _ = features.conv1
     smooth = F.avg_pool2d(convolution.weight.mean(dim=1, keepdim=True), 3, stride=1, padding=1, divisor_override=1)
-    convolution.weight.copy_(smooth - smooth.mean(dim=(2, 3), keepdim=True))  # blind to color and brightness
+    convolution.weight.copy_(smooth - smooth.mean(dim=(2, 3), keepdim=True))  # invariant to color and brightness
 
-    # relu(10 x + 1) - relu(10 x - 1) clips x. The shortcut of the first block takes this difference.
+    # relu(10 x + 1) - relu(10 x - 1) clips x. The first block's shortcut computes this difference.
     half = convolution.out_channels // 2
     added = slice(half)
     subtracted = slice(half, 2 * half)
@@ -99,7 +101,7 @@ def _start_with_clipped_edges(features: Any) -> None:
     shortcut = features.layer1[0].downsample[0]
     shortcut.weight[:, subtracted] = -shortcut.weight[:, added]
 
-    # Deformable blocks start as their shortcuts, as the others do.
+    # Zero the residual branch of deformable blocks, so that they start as their shortcut, like the other blocks.
     for block in features.layer3:
         if isinstance(block.conv2, DeformableConvolution):
             _zero(block.bn3)
@@ -107,7 +109,7 @@ def _start_with_clipped_edges(features: Any) -> None:
 
 
 def _start_with_blur(aggregation: Any) -> None:
-    """Let each module add a blur of every candidate's correlations, and exchange nothing between the scales."""
+    """Initialize each aggregation module to add blurred correlations, with no exchange between the scales."""
     for module in aggregation.fusions:
         for (block,) in module.branches:
             nn.init.dirac_(block.conv1.weight)
@@ -122,7 +124,7 @@ def _start_with_blur(aggregation: Any) -> None:
 
     (head,) = aggregation.final_conv
     nn.init.dirac_(head.weight)
-    head.bias.copy_(-torch.arange(len(head.bias)) / 16)  # of equal matches, the farthest one wins
+    head.bias.copy_(-torch.arange(len(head.bias)) / 16)  # break ties in favor of the smallest disparity
 
 
 def _zero(layer: nn.Module) -> None:

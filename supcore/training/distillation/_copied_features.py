@@ -1,4 +1,4 @@
-"""Copy the features of one network into another one, which may have another architecture."""
+"""Copy the feature extractor of one network into another network, which may have a different architecture."""
 
 import torch
 
@@ -10,15 +10,15 @@ from supcore.networks.output_checks import network_name
 
 @torch.no_grad()
 def copy_features(source: StereoNetwork, target: StereoNetwork) -> None:
-    """Give the target the source's feature extractor. Offsets that the source lacks become zero, which changes nothing.
+    """Copy the source's feature extractor into the target. Offsets that only the target has are zeroed (no effect).
 
     Raises:
-        SupError: the two do not have the same layers.
+        SupError: the two feature extractors do not have the same layers.
     """
     originals = features_of(source, key="features").state_dict()
     copies = features_of(target, key="features").state_dict()
     new_offsets = [name for name in copies if "offset_conv" in name and name not in originals]
-    # PSMNet and DeepPruner have other names for their layers, but the same order.
+    # PSMNet and DeepPruner name their layers differently, but order them identically.
     shared = [tensor for name, tensor in copies.items() if name not in new_offsets]
     if [tensor.shape for tensor in shared] != [tensor.shape for tensor in originals.values()]:
         raise SupError(
@@ -32,7 +32,7 @@ def copy_features(source: StereoNetwork, target: StereoNetwork) -> None:
 
 
 def features_of(network: StereoNetwork, *, key: str) -> ResidualFeatures:
-    """The feature extractor of PSMNet's kind, which this key of a recipe needs."""
+    """Return the network's PSMNet-style feature extractor, or raise an error that mentions the recipe key ``key``."""
     features = getattr(network, "feature_extraction", None)
     if not isinstance(features, ResidualFeatures):
         raise SupError(f"{key}: {network_name(network)} does not have PSMNet's feature extractor; remove this key")

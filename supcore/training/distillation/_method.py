@@ -1,4 +1,4 @@
-"""How a distillation differs from a training on ground truth: its start, crops, loss and learning rates."""
+"""Distillation's changes to supervised training: the initialization, crops, loss and learning rates."""
 
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
@@ -31,12 +31,13 @@ STUDENTS: dict[type, type[Student]] = {PSMNet: PSMNetStudent, DeepPruner: DeepPr
 
 @dataclass
 class Distillation(Supervised):
-    """An extension of :func:`~supcore.training.train_stereo` for a short training on small crops of few scenes.
+    """An extension of :func:`~supcore.training.train_stereo` for short training runs on small crops of few scenes.
 
     Attributes:
-        feature_rate: the learning rate of PSMNet's feature extractor, as a share of that of the other layers; 0 freezes
-            it. Its batch norms then keep their statistics. With None, it learns as all layers do.
-        offset_rate: likewise for the offsets and masks of deformable convolutions, also within frozen features.
+        feature_rate: the learning rate of PSMNet's feature extractor, relative to the other layers; 0 freezes it. Any
+            number also freezes its batch-norm statistics. With None, it is trained like all other layers.
+        offset_rate: the relative learning rate of the offsets and masks of deformable convolutions. It applies even
+            inside a frozen feature extractor.
     """
 
     feature_rate: float | None = None
@@ -44,11 +45,11 @@ class Distillation(Supervised):
 
     @torch.no_grad()
     def initialize(self, network: StereoNetwork) -> None:
-        """Change the random weights of PSMNet, DeepPruner or AANet, so that it compares the views from the start."""
+        """Modify the random weights of PSMNet, DeepPruner or AANet so that it matches the views from the start."""
         _as_student(network).initialize()
 
     def identity(self) -> dict[str, Any]:
-        """Everything that the result depends on."""
+        """Return the settings that affect the trained weights, for the checkpoint's fingerprint."""
         return {"distillation": asdict(self)}
 
     @contextmanager
@@ -96,5 +97,5 @@ class Distillation(Supervised):
 
 
 def _as_student(network: StereoNetwork) -> Student:
-    """What its architecture needs. A user's subclass may have other layers, and counts as any network."""
+    """Wrap a network in its architecture's adapter. Subclasses may have other layers, and use the generic adapter."""
     return STUDENTS.get(type(network), Student)(network)

@@ -1,4 +1,4 @@
-"""A student's crops, with nearer objects and steeper roads than its few scenes have."""
+"""Training crops for distillation, augmented to contain nearer objects and steeper roads than the few scenes do."""
 
 from dataclasses import replace
 
@@ -11,28 +11,28 @@ from supcore.data.augmentation import augment
 from supcore.data.dataset import StereoPair
 from supcore.training.options import TrainingOptions
 
-STRETCHED_SHARE = 0.5  # of the crops
-LARGEST_STRETCH = 1.6  # of the width, and so of all disparities
-LARGEST_MOVE = 0.16  # is added to all disparities of a crop, as a share of its width
-# So many crops keep the labels whose match is left of the crop. They stand for the left border of an image, where a
-# network has to continue surfaces. In every crop, such labels would teach it to guess.
+STRETCHED_SHARE = 0.5  # fraction of the crops that are stretched horizontally
+LARGEST_STRETCH = 1.6  # maximum factor applied to the width, and thus to all disparities
+LARGEST_MOVE = 0.16  # maximum offset added to all disparities of a crop, as a fraction of its width
+# Fraction of the crops that keep labels whose match lies left of the crop. These crops simulate the left image border,
+# where a network must extrapolate surfaces. Keeping such labels in every crop would teach the network to guess.
 BORDER_SHARE = 0.2
 
 
 def student_crop(
     pair: StereoPair, options: TrainingOptions, generator: np.random.Generator
 ) -> tuple[Tensor, Tensor, Tensor]:
-    """Both views, 3×h×w in [0, 1], and their 1×h×w disparities in pixels, of which 0 does not count."""
+    """Return a random crop: both views, 3×h×w in [0, 1], and the 1×h×w disparity in pixels (0 means no label)."""
     height, width = options.augmentation.crop_size or pair.left.shape[1:]
     if height > pair.left.shape[1] or width > pair.left.shape[2]:
-        return augment(pair, options.augmentation, generator)  # which refuses it, with the true size of the images
+        return augment(pair, options.augmentation, generator)  # raises an error that reports the original image size
     top = int(generator.integers(max(0, pair.left.shape[1] - height) + 1))
     rows = slice(top, top + height)
     band = replace(pair, left=pair.left[:, rows], right=pair.right[:, rows], disparity=pair.disparity[:, rows])
     if generator.random() < STRETCHED_SHARE:
         band = _stretched(band, generator.uniform(1, LARGEST_STRETCH))
 
-    # The right window is moved against the left one. Otherwise a student learns the usual disparity of a road or a car.
+    # Shift the right window relative to the left, so that the network cannot memorize typical road or car disparities.
     spare = max(0, band.left.shape[2] - width)
     first = int(generator.integers(spare + 1))
     label = band.disparity[..., first : first + width]
@@ -53,7 +53,7 @@ def student_crop(
 
 
 def _stretched(pair: StereoPair, factor: float) -> StereoPair:
-    """The pair with ``factor`` times its width and its disparities."""
+    """Stretch a pair horizontally by ``factor``, and scale its disparities accordingly."""
     height, width = pair.left.shape[1:]
     size = (height, round(factor * width))
     views = torch.stack((pair.left, pair.right)).float()

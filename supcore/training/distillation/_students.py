@@ -1,6 +1,7 @@
-"""What a network needs to learn in a thousand steps: any network, PSMNet and DeepPruner.
+"""Adapters that let a network learn in about a thousand steps: a generic one, and those for PSMNet and DeepPruner.
 
-The published starts and losses are made for ten thousand times as many pixels. No layer changes here.
+The published initializations and losses are designed for 10,000 times as many training pixels. The adapters leave the
+architectures unchanged.
 """
 
 from contextlib import ExitStack
@@ -17,7 +18,7 @@ from supcore.training.processes import freeze_batch_norm
 
 
 class Student:
-    """A network that keeps its own start and loss."""
+    """Generic distillation adapter, which keeps the network's own initialization and loss."""
 
     def __init__(self, network: Any) -> None:
         self.network = network
@@ -26,37 +27,38 @@ class Student:
         """Change random weights so that the network compares the views from its first step on."""
 
     def attach(self, undo: ExitStack) -> None:
-        """Adapt the network to the training, until ``undo`` closes."""
+        """Adapt the network for training, and register callbacks on ``undo`` that revert the changes."""
 
     def prepare(self, target: Tensor) -> None:
-        """Get ready for a forward pass in training mode, whose N×1×h×w labels these are."""
+        """Prepare for a training forward pass with the N×1×h×w labels ``target``."""
 
     def rate_factor(self, name: str, weight: Tensor) -> float:
-        """The learning rate of a parameter, as a share of the recipe's."""
+        """Return a parameter's learning rate as a fraction of the recipe's learning rate."""
         return 1.0
 
     def loss(self, output: StereoOutput, target: Tensor) -> Tensor:
-        """The loss of the last forward pass, a mean over the N×1×h×w labels that are above 0."""
+        """Compute the loss of the last forward pass, averaged over the positive values of the N×1×h×w labels."""
         loss: Tensor = self.network.loss(output, target)
         return loss
 
     def labels_of_cells(self, target: Tensor, scale: int) -> Tensor:
-        """N×1×h×w labels in pixels, at the cells of a padded map that is ``scale`` times as coarse, and in cells."""
+        """Pad N×1×h×w labels like the input, subsample them by ``scale``, and convert them from pixels to cells."""
         padded = F.pad(target, self.network._padding(*target.shape[2:], extra_block=False))
         return padded[..., scale // 2 :: scale, scale // 2 :: scale] / scale
 
 
 class PyramidStudent(Student):
-    """A network with PSMNet's features, on crops that may be smaller than the windows of their pyramid.
+    """Adapter for networks with PSMNet's feature extractor, on crops that may be smaller than its pooling windows.
 
-    A cross-entropy tells each of its hourglasses which disparity is right. The error of their mean says it slowly.
+    Each hourglass is supervised with a cross-entropy over disparities, which converges faster than a loss on the
+    expected disparity.
     """
 
     weight_of_own_loss = 0.1
 
     def attach(self, undo: ExitStack) -> None:
-        # The published windows need 256 × 256 px, which take four times as long as two small crops. So a window ends
-        # at the border of the crop.
+        # The published pooling windows need crops of 256 × 256 px, which take four times as long as two small crops.
+        # Truncate the windows at the crop border instead.
         features = self.network.feature_extraction
         undo.callback(setattr, features, "smallest", features.smallest)
         features.smallest = 0
@@ -66,16 +68,16 @@ class PyramidStudent(Student):
             pooling.ceil_mode = True
 
     def prepare(self, target: Tensor) -> None:
-        # A branch may have one value for each crop, too few for statistics.
+        # A pooling branch may produce only one value per crop, which is too few for batch statistics.
         features = self.network.feature_extraction
         for name in features.branches:
             freeze_batch_norm(features.get_submodule(name))
 
 
 class PSMNetStudent(PyramidStudent):
-    """PSMNet, whose hourglasses each correct the logits of the one before."""
+    """Adapter for PSMNet, in which each hourglass adds a correction to the logits of the previous hourglass."""
 
-    width_of_peak = 0.4  # cells
+    width_of_peak = 0.4  # width of the target distribution around the label, in cost-volume cells
 
     def initialize(self) -> None:
         start_psmnet(self.network)
@@ -93,7 +95,7 @@ class PSMNetStudent(PyramidStudent):
         loss = self.weight_of_own_loss * super().loss(output, target)
         labels = self.labels_of_cells(target, 4)
 
-        # The disparity that the up-sampling makes of each logit, in cells.
+        # The disparity that each logit represents after upsampling, in cost-volume cells.
         count = self.network.options.max_disparity // 4
         margin = 0 if self.network.options.align_corners else 1.5
         disparities = torch.linspace(margin, 4 * count - 1 - margin, count, device=target.device).view(-1, 1, 1) / 4
@@ -106,16 +108,17 @@ class PSMNetStudent(PyramidStudent):
 
 
 class DeepPrunerStudent(PyramidStudent):
-    """DeepPruner, whose hourglasses choose the ends of a range, and then a sample within it."""
+    """Adapter for DeepPruner, whose hourglasses predict the bounds of a search range, then a disparity within it."""
 
-    # Of each hourglass: the distance of its best sample from the label, and the width of the peak there, in cells.
+    # For each hourglass: its name, and the target distribution's offset from the label and width, in cost-volume cells.
     peaks = (("min_disparity_predictor", -1, 1.5), ("max_disparity_predictor", 1, 1.5), ("cost_aggregator", 0, 0.4))
 
     def initialize(self) -> None:
         start_deeppruner(self.network)
 
     def rate_factor(self, name: str, weight: Tensor) -> float:
-        # The 25 weights of a smoothing move together. At the full rate, each step scales all disparities by percents.
+        # The 25 weights of a smoothing kernel move together, so a full-rate step would scale all disparities by several
+        # %.
         return 0.05 if "_disparity_conv." in name else 1.0
 
     def attach(self, undo: ExitStack) -> None:

@@ -1,4 +1,4 @@
-"""Training pairs with a teacher's labels, which are computed once for all of its students."""
+"""Training pairs labeled by a teacher network. The labels are computed once and shared by all distilled networks."""
 
 import hashlib
 from collections.abc import Callable
@@ -22,14 +22,15 @@ from supcore.training.labels import MOST_PAIRS, check_labeled_range, check_label
 
 
 class TaughtPairs(StereoDataset):
-    """All pairs with ground truth, and some of the others with a teacher's disparities that pass a left-right check.
+    """A dataset of all pairs with ground truth, plus other pairs labeled by a teacher with a left-right check.
 
     Args:
         teacher: any network.
-        pairs: with and without ground truth.
-        folder: keeps the labels of this teacher alone, a file for each pair. Only missing ones are computed.
-        most_pairs: the teacher labels at most so many pairs, spread evenly. The others are left out.
-        log: takes lines about the progress.
+        pairs: the training pairs, with or without ground truth.
+        folder: the label cache for this teacher only, with one file per pair. Only missing labels are computed.
+        most_pairs: the maximum number of pairs that the teacher labels, evenly spaced. Other unlabeled pairs are
+            dropped.
+        log: a function that logs progress lines.
 
     Raises:
         DoubtError: hardly any pixel has a label.
@@ -50,7 +51,7 @@ class TaughtPairs(StereoDataset):
         keeps_pairs = pairs._memory is not None
         super().__init__(taught + with_truth, pairs.image_size, keep_in_memory=keeps_pairs, known=pairs._known)
 
-        # A file is named after the content of its pair, so that recipes with other lists of pairs share it.
+        # Name each file by a hash of its pair's content, so that recipes with different pair lists share the labels.
         self._files = []
         for sample in taught:
             content = f"{pairs_digest([sample], self._known)} at {self.image_size}"
@@ -75,7 +76,7 @@ class TaughtPairs(StereoDataset):
             check_labeled_range(teacher, self, len(taught))
 
     def _label_missing(self, teacher: StereoNetwork, log: Callable[[str], object]) -> None:
-        """Write the labels that have no file yet."""
+        """Compute and save the labels that are not cached yet."""
         missing = [index for index, file in enumerate(self._files) if not file.is_file()]
         progress = StepProgress(len(missing), "labeling", log, seconds=20, unit="pair")
         for count, index in enumerate(missing, start=1):
@@ -91,12 +92,12 @@ class TaughtPairs(StereoDataset):
         return replace(pair, disparity=_read_label(self._files[index % len(self)]))
 
     def identity(self) -> dict[str, Any]:
-        """That of the pairs and a hash of their labels, so that no training resumes with another teacher."""
+        """Return the dataset's identity plus a hash of the labels, so that no run resumes with another teacher."""
         return super().identity() | {"labels": self._labels_digest}
 
 
 def _read_label(file: Path) -> Tensor:
-    """1×H×W disparities in pixels; 0 does not count."""
+    """Read a 1×H×W disparity map in pixels, where 0 means no label."""
     try:
         return load_file(file)["disparity"]
     except (SafetensorError, KeyError):

@@ -1,4 +1,4 @@
-"""SUPs and stripes that attack a network while it learns. They follow the training's passes, so they cost no other."""
+"""SUPs and stripes that attack a network during training. They reuse the training passes, and need no extra passes."""
 
 import math
 from dataclasses import dataclass, field
@@ -13,23 +13,23 @@ from supcore.compact_sups import COLORS, Wave
 
 MOMENTUM = 0.8
 SMALLEST_TILE = (16, 24)  # px
-WEIGHT_OF_START = 0.5  # in steps
+WEIGHT_OF_START = 0.5  # weight of the initial stripes in the momentum buffer, relative to one gradient step
 
-LEADERS = 8  # stripes that are remembered
-FADING = 0.96  # of their errors after each trial, since the network learns to ignore them
-NEW_SHARE = 0.35  # of the stripes, which are no neighbors of a leader
-COLORED_SHARE = 0.15  # of the new ones
-PERIODS = ((5, 80), (8, 128))  # px, of the new ones: from top to bottom, and from left to right
-REACH = 0.2  # the standard deviation of the logarithm of a neighbor's periods
+LEADERS = 8  # number of strongest stripe patterns that are kept
+FADING = 0.96  # decay of the stored errors per update, since the network learns to ignore these patterns
+NEW_SHARE = 0.35  # fraction of patterns drawn from scratch instead of near a stored pattern
+COLORED_SHARE = 0.15  # fraction of the newly drawn patterns that are colored
+PERIODS = ((5, 80), (8, 128))  # vertical and horizontal period ranges of newly drawn patterns, in px
+REACH = 0.2  # standard deviation of the log-periods when sampling near a stored pattern
 
 
 @dataclass
 class Adversary:
-    """A SUP under the rule ``spectral``.
+    """A SUP that is updated with the ``spectral`` optimizer during training.
 
     Attributes:
-        velocity: 2×3×h×w on the CPU, of which the tiles follow.
-        age: the number of its steps.
+        velocity: the 2×3×h×w momentum buffer on the CPU, from which the tiles are computed.
+        age: the number of updates so far.
     """
 
     velocity: Tensor
@@ -37,7 +37,7 @@ class Adversary:
 
     @classmethod
     def random(cls, crop_size: tuple[int, int], generator: np.random.Generator, age: int = 0) -> "Adversary":
-        """Random stripes, on a tile whose sides are multiples of 8 up to those of a crop; small ones are likelier."""
+        """Create a SUP of random stripes. Tile sides are multiples of 8 up to the crop size, favoring small tiles."""
         lowest = np.minimum(SMALLEST_TILE, crop_size)
         sides = lowest * (crop_size / lowest) ** generator.random(2)
         height, width = (int(side) for side in np.clip(8 * np.round(sides / 8), lowest, crop_size))
@@ -45,7 +45,7 @@ class Adversary:
         return cls(WEIGHT_OF_START * divide_by_l1_norm(stripes), age)
 
     def signs(self, crop_size: tuple[int, int], generator: np.random.Generator) -> Tensor:
-        """Move to a random place and perhaps change the sign, so that no network learns it by heart: 2×3×H×W of ±1."""
+        """Return the SUP as 2×3×H×W values of ±1, with a random shift and sign to prevent memorization."""
         rule = self._rule()
         place = generator.integers(rule.tile_size).tolist()
         self.velocity = int(generator.choice((-1, 1))) * self.velocity.roll(place, (2, 3))
@@ -54,7 +54,7 @@ class Adversary:
         return repeated[..., : crop_size[0], : crop_size[1]]
 
     def follow(self, gradients: Tensor) -> None:
-        """Take a step by the 2×3×H×W gradients of a crop that had the latest :meth:`signs`."""
+        """Update the SUP with the 2×3×H×W gradients of a crop that was perturbed with the latest :meth:`signs`."""
         self.velocity = MOMENTUM * self.velocity + self._rule().direction(list(gradients))
         self.age += 1
 
@@ -65,16 +65,16 @@ class Adversary:
 
 @dataclass
 class StripeAdversary:
-    """A running search for stripes of free periods, which tiles cannot have.
+    """An online search for stripes with arbitrary periods, which tiled SUPs cannot represent.
 
     Attributes:
-        leaders: the recently most harmful stripes, each after its faded share of wrong pixels; the worst first.
+        leaders: the strongest recent patterns as (decayed fraction of wrong pixels, pattern), strongest first.
     """
 
     leaders: list[tuple[float, Wave]] = field(default_factory=list)
 
     def draw(self, generator: np.random.Generator) -> Wave:
-        """New stripes, or some that are similar to a leader."""
+        """Draw a new random stripe pattern, or a variation of a pattern in ``leaders``."""
         slant = int(generator.choice((-1, 1)))
         phase = generator.random()
         if len(self.leaders) < LEADERS or generator.random() < NEW_SHARE:
@@ -88,6 +88,6 @@ class StripeAdversary:
         return Wave(slant * down, across, (wave.shift + shift / 3) % 1, phase, wave.color)
 
     def follow(self, trials: list[tuple[float, Wave]]) -> None:
-        """Take note of some stripes, each after the share of a crop's pixels that were wrong under it."""
+        """Update ``leaders`` with trials of the form (fraction of wrong pixels in the crop, pattern)."""
         faded = [(FADING * error, wave) for error, wave in self.leaders]
         self.leaders = sorted(faded + trials, key=lambda trial: -trial[0])[:LEADERS]

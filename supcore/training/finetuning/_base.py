@@ -1,4 +1,4 @@
-"""The base class of fine-tunings: trainings with perturbed pairs, which also validate under perturbations."""
+"""The base class for fine-tuning methods, which train and validate on perturbed pairs."""
 
 from abc import ABC, abstractmethod
 from collections.abc import Mapping
@@ -13,13 +13,13 @@ from supcore.training.supervised import Supervised
 
 
 class Finetuning(Supervised, ABC):
-    """Changes how :func:`~supcore.training.train_stereo` trains. Each subclass perturbs pairs in its own way.
+    """Base class for extensions of :func:`~supcore.training.train_stereo` that perturb the training pairs.
 
     Attributes:
-        extra_block: whether images whose size needs no padding get a whole block of it, if the network's published
-            evaluation does that.
+        extra_block: whether to add a full block of padding to images whose size requires none, for networks whose
+            published evaluation code does so.
         selection: keep the ``last`` weights, or the ``best``: lowest D1 on perturbed pairs.
-        original_share: share of the original weights in the result, in [0, 1).
+        original_share: the fraction of the original weights in the result, in [0, 1).
     """
 
     extra_block: ClassVar[bool] = True
@@ -39,9 +39,9 @@ class Finetuning(Supervised, ABC):
         Args:
             network: the network that is trained.
             step: the number of the batch.
-            left: N×3×h×w in [0, 1]; with several processes, the pairs of this one.
+            left: N×3×h×w in [0, 1]. With several processes, only this process's pairs.
             right: the same shape.
-            truth: N×1×h×w disparity in pixels; 0 does not count.
+            truth: N×1×h×w disparity in pixels, where 0 marks missing values.
 
         Returns:
             Both views, in [0, 1].
@@ -53,7 +53,7 @@ class Finetuning(Supervised, ABC):
 
     @abstractmethod
     def identity(self) -> dict[str, Any]:
-        """Everything that the result depends on."""
+        """Return the settings that affect the trained weights, for the checkpoint's fingerprint."""
 
 
 def mixed_weights(
@@ -62,15 +62,15 @@ def mixed_weights(
     """A weighted mean of fine-tuned and original weights (Wortsman et al., CVPR 2022).
 
     Args:
-        tuned: the state dict after a fine-tuning.
-        original: the state dict before it.
-        share: of the original weights in the result, in [0, 1].
-        present_share: which they have in ``tuned`` already, in [0, 1). It may be larger than ``share``.
+        tuned: the state dict after fine-tuning.
+        original: the state dict before fine-tuning.
+        share: the fraction of the original weights in the result, in [0, 1].
+        present_share: the fraction of the original weights already in ``tuned``, in [0, 1). It may exceed ``share``.
     """
     weight = (share - present_share) / (1 - present_share)
     mixed = {}
     for name, value in tuned.items():
-        # Integers are counters, such as those of batch norm. An unchanged buffer may be infinite, as a mask is.
+        # Skip integers (such as batch-norm counters) and unchanged buffers, which may be infinite (such as masks).
         is_mixed = isinstance(value, Tensor) and value.is_floating_point() and not value.equal(original[name])
         mixed[name] = value.lerp(original[name], weight) if is_mixed else value
     return mixed

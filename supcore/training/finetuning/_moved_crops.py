@@ -1,4 +1,4 @@
-"""Training crops whose right view is moved sideways, so that a network cannot guess disparities from one view."""
+"""Training crops whose right view is shifted horizontally, so that a network cannot guess disparities from one view."""
 
 from dataclasses import replace
 
@@ -10,27 +10,27 @@ from supcore.data.augmentation import augment
 from supcore.data.dataset import StereoPair
 from supcore.training.options import TrainingOptions
 
-MOVES = (-0.02, 0.05)  # the range of what is added to all disparities of a crop, as shares of its width
-# On near scenes alone, a network forgets small disparities. So this share of the crops is moved until their background
-# has a disparity of 0, at the cost of up to the second share of their labels.
+MOVES = (-0.02, 0.05)  # range of the offset added to all disparities of a crop, as fractions of its width
+# A network trained only on near scenes forgets small disparities. Therefore, a fraction FAR_SHARE of the crops is
+# shifted until the background has a disparity of 0, which discards up to a fraction MOST_LOST of their labels.
 FAR_SHARE = 1 / 3
 MOST_LOST = 0.3
-BORDER_SHARE = 0.35  # of a crop's height, by which it is drawn beyond the image and then pushed back
+BORDER_SHARE = 0.35  # crop positions are drawn up to this fraction of the crop height outside the image, then clamped
 
 
 def moved_crop(
     pair: StereoPair, options: TrainingOptions, gray_share: float, generator: np.random.Generator
 ) -> tuple[Tensor, Tensor, Tensor]:
-    """Both views, 3×h×w in [0, 1], and their 1×h×w disparities in pixels, which are 0 where the crop has no match."""
+    """Return a shifted crop: both views, 3×h×w in [0, 1], and the 1×h×w disparity in pixels (0 without a match)."""
     image_height, image_width = pair.left.shape[1:]
     height, width = options.augmentation.crop_size or (image_height, image_width)
 
-    # Evenly placed crops would seldom have the top and the bottom rows.
+    # Uniformly placed crops would rarely include the top and bottom rows.
     spare = max(0, image_height - height)
     top = int(np.clip(generator.uniform(-BORDER_SHARE * height, spare + BORDER_SHARE * height), 0, spare))
     rows = slice(top, top + height)
 
-    # Ground truth also covers pixels whose match is left of the image. A move would lead them into its padding.
+    # Drop ground truth whose match lies left of the image, because a shift would move that match into the padding.
     disparity = pair.disparity[:, rows]
     disparity = torch.where((torch.arange(image_width) - disparity).round() >= 0, disparity, 0)
     move = round(width * generator.uniform(*MOVES))

@@ -1,4 +1,4 @@
-"""Fine-tune a network against SUPs that learn with it, without ground truth."""
+"""Fine-tune a network against SUPs that are optimized together with it. No ground truth is required."""
 
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
@@ -29,10 +29,10 @@ from supcore.training.options import TrainingOptions
 from supcore.training.processes import Shard
 from supcore.training.validation import validate
 
-REPLAYS = 3  # steps on each batch
-LIFETIME = 40  # steps of a SUP, after which the network has learned to ignore it
+REPLAYS = 3  # number of consecutive training steps on each batch
+LIFETIME = 40  # updates after which a SUP is replaced, since the network has learned to ignore it
 SUPS_PER_CROP = 2
-WEIGHT_OF_OTHER_MAPS = 0.6  # together, beside the finest one
+WEIGHT_OF_OTHER_MAPS = 0.6  # total loss weight of the auxiliary disparity maps, relative to the final map
 _UNIT = 3.0  # px, the threshold of D1
 
 
@@ -40,22 +40,25 @@ _UNIT = 3.0  # px, the threshold of D1
 class UniversalFinetuning(Finetuning):
     """Universal adversarial training (Shafahi et al., AAAI 2020) for :func:`~supcore.training.train_stereo`.
 
-    The labels are the network's predictions before the training, where they pass a left-right check. Each crop gets one
-    of a few SUPs, which take a step by the gradient that trains the weights. A batch serves three steps, between which
-    its perturbations adapt to these very crops (Shafahi et al., NeurIPS 2019). Right views are moved at random, or the
-    network would learn to guess depth from one view.
+    The labels are the network's predictions before training, at the pixels that pass a left-right check. Each perturbed
+    crop receives one of a few SUPs, which are updated in the same backward pass as the weights. Each batch is used for
+    three steps, between which its perturbations are adapted to its crops (Shafahi et al., NeurIPS 2019). The right
+    views are shifted at random, so that the network does not learn to guess depth from one view.
 
     Attributes:
-        epsilons: bounds of a change, in intensity units. Each perturbed crop gets one of them at random.
-        probability: that a crop is perturbed. A higher one lowers the worst error, and raises the clean one.
-        gray_share: of the crops that lose their colors, in [0, 1].
-        ground_truth: whether it replaces the network's labels at the pixels that have it.
-        validation: pairs whose clean errors go to the history, if they have ground truth.
-        seed: of the SUPs.
-        log: takes lines about the labeling, which comes before the first step.
-        stripe_share: of the perturbed crops that begin with stripes of free periods in place of a SUP, in [0, 1].
-        original_share: of the original weights in the result, in [0, 1). More lowers the clean error, and raises the
-            worst one. No step depends on it, so an interrupted training may go on with another share.
+        epsilons: the perturbation bounds, for images in [0, 1]. Each perturbed crop uses one of them at random.
+        probability: the probability that a crop is perturbed. Higher values reduce the worst-case error but increase
+            the clean error.
+        gray_share: the fraction of crops that are converted to grayscale, in [0, 1].
+        ground_truth: whether ground truth, where available, replaces the network's predictions as labels.
+        validation: pairs whose clean errors are added to the history, if they have ground truth.
+        seed: the random seed for the SUPs.
+        log: a function that logs the progress of labeling, which precedes the first step.
+        stripe_share: the fraction of perturbed crops that start from stripes of arbitrary periods instead of a SUP, in
+            [0, 1].
+        original_share: the fraction of the original weights in the result, in [0, 1). Higher values reduce the clean
+            error but increase the worst-case error. It does not affect the training steps, so an interrupted run can
+            resume with a different value.
     """
 
     extra_block: ClassVar[bool] = False
@@ -82,9 +85,9 @@ class UniversalFinetuning(Finetuning):
             raise SupError(f"original_share must be at least 0 and below 1, got {self.original_share}")
 
     def identity(self) -> dict[str, Any]:
-        """Everything that the steps depend on."""
+        """Return the settings that affect the training steps, for the checkpoint's fingerprint."""
         settings = {name: getattr(self, name) for name in ("probability", "gray_share", "ground_truth", "seed")}
-        if self.stripe_share:  # so that trainings without it resume from earlier checkpoints
+        if self.stripe_share:  # omitted if zero, so that older checkpoints without this key still match
             settings["stripe_share"] = self.stripe_share
         return {"universal": {"epsilons": list(self.epsilons), **settings}}
 
@@ -95,7 +98,7 @@ class UniversalFinetuning(Finetuning):
         errors = validate(network, self.validation)
         return {"d1_clean": errors["d1"], "epe_clean": errors["epe"]}
 
-    # ---- what the network learns -------------------------------------------------------------------------------------
+    # ---- training data and loss --------------------------------------------------------------------------------------
 
     @contextmanager
     def _training_pairs(self, network: StereoNetwork, pairs: StereoDataset) -> Iterator[StereoDataset]:
@@ -111,9 +114,9 @@ class UniversalFinetuning(Finetuning):
         return left, right, label
 
     def _loss_of(self, network: StereoNetwork, output: StereoOutput, target: Tensor) -> Tensor:
-        """The logarithm of the error, since D1 does not care how wrong a wrong pixel is."""
+        """Compute a logarithmic loss, which damps large errors, because D1 counts all wrong pixels equally."""
         others = [disparity for disparity in output.auxiliary if disparity.shape == target.shape]
-        if network.family == "PatchMatch":  # some of whose maps are the ends of a search range
+        if network.family == "PatchMatch":  # some of its auxiliary maps are search-range bounds, not disparities
             others = []
         is_labeled = target > 0
         if self._striped:
@@ -127,7 +130,7 @@ class UniversalFinetuning(Finetuning):
 
         return mean_error(output.disparity) + WEIGHT_OF_OTHER_MAPS * sum(map(mean_error, others)) / max(1, len(others))
 
-    # ---- what attacks it. Every process keeps the perturbations of the whole batch -----------------------------------
+    # ---- perturbations: every process keeps those of the whole batch -------------------------------------------------
 
     def _begin(self, options: TrainingOptions, state: dict[str, Any] | None) -> None:
         if options.augmentation.crop_size is None:
@@ -156,8 +159,8 @@ class UniversalFinetuning(Finetuning):
         is_perturbed = generator.random(count) < self.probability
         epsilons = torch.tensor(generator.choice(self.epsilons, count) * is_perturbed, dtype=torch.float32)
 
-        self._attacking: dict[int, Adversary] = {}  # by the place of a crop that has the SUP as it is
-        self._striped: dict[int, Wave] = {}  # likewise
+        self._attacking: dict[int, Adversary] = {}  # batch index -> SUP, for crops that use the unmodified SUP
+        self._striped: dict[int, Wave] = {}  # batch index -> stripes, for crops that use the unmodified stripes
         if step % REPLAYS == 0:
             of_stripes = numpy_generator(self.seed, "stripes", step)
             for place, number in enumerate(generator.permutation(len(self._sups))[:count]):

@@ -1,4 +1,4 @@
-"""Did a fine-tuning do harm, or nothing? The errors on clean images before and after it tell."""
+"""Detect harmful or ineffective fine-tuning by comparing the clean errors before and after training."""
 
 import math
 
@@ -9,17 +9,17 @@ from supcore.evaluation.disparity_range import range_remedy
 from supcore.networks import StereoNetwork
 from supcore.training.validation import validate
 
-# The error on clean images is much worse if it exceeds this multiple of the earlier one, and these points more.
+# Warn if the clean D1 after training exceeds MOST_TIMES_BEFORE * (D1 before training) + MOST_POINTS_MORE.
 MOST_TIMES_BEFORE = 1.5
 MOST_POINTS_MORE = 1.0
 
 
 class ResultCheck:
-    """Measures a network before its training, and again after it.
+    """Measure a network's clean errors before and after training.
 
     Args:
-        network: with its original weights. It is trained in place afterwards.
-        pairs: with ground truth, and not among those that it is trained on.
+        network: the network with its original weights. It is trained in place afterwards.
+        pairs: held-out pairs with ground truth.
         max_target: ground truth of at least this disparity is beyond the network's range, in pixels; None for no limit.
     """
 
@@ -33,7 +33,7 @@ class ResultCheck:
         self._before = validate(network, pairs) if len(self._truth) and self._weights else None
 
     def after_training(self) -> tuple[str, list[str]]:
-        """The errors before and after in words, and a line for each sign that the result is of no use."""
+        """Return a text summary of the errors before and after training, and a list of warnings about the result."""
         warnings = []
         if all(map(torch.equal, self._weights, self.network.parameters())):
             warnings.append(

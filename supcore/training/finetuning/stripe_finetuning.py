@@ -1,4 +1,4 @@
-"""Fine-tune a network on pairs with random stripes or one step of FGSM. No SUP has to be made for it."""
+"""Fine-tune a network on pairs perturbed by random stripes or one FGSM step. No SUP needs to be optimized."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -32,16 +32,16 @@ class StripeFinetuning(Finetuning):
     Images are padded as in an evaluation.
 
     Attributes:
-        epsilons: bounds of a change, in intensity units. Each perturbed pair gets one of them at random.
+        epsilons: the perturbation bounds, for images in [0, 1]. Each perturbed pair uses one of them at random.
         probability: the probability that a pair is perturbed.
-        fgsm: share of the perturbed pairs, in [0, 1], that get the fast gradient sign method instead of stripes. Each
-            of them takes one more gradient of the network.
-        validation: pairs with ground truth; None skips the validation. Every pair has other stripes, and the same ones
-            in each validation. They have the largest epsilon.
-        seed: the seed of all random choices. A choice depends on the seed, the step and the place in the batch alone.
+        fgsm: the fraction of perturbed pairs, in [0, 1], that are attacked with the fast gradient sign method instead
+            of stripes. Each such pair costs an additional gradient computation.
+        validation: pairs with ground truth; None skips the validation. Each pair receives a different stripe pattern
+            with the largest epsilon, and keeps that pattern in every validation.
+        seed: the seed of all random choices. Each choice depends only on the seed, the step and the batch index.
         selection: keep the ``last`` weights, or the ``best``: lowest D1 under stripes.
-        original_share: share of the original weights in the result, in [0, 1). Such a mix is more accurate on clean
-            images, and hardly less robust (Wortsman et al., "Robust fine-tuning of zero-shot models", CVPR 2022).
+        original_share: the fraction of the original weights in the result, in [0, 1). Blended weights are more accurate
+            on clean images and almost as robust (Wortsman et al., "Robust fine-tuning of zero-shot models", CVPR 2022).
     """
 
     epsilons: Sequence[float] = (0.01, 0.02, 0.03)
@@ -69,19 +69,19 @@ class StripeFinetuning(Finetuning):
         Args:
             network: the network that is trained. FGSM follows its gradient.
             step: the number of the batch.
-            left: N×3×h×w in [0, 1]; with several processes, the pairs of this one.
+            left: N×3×h×w in [0, 1]. With several processes, only this process's pairs.
             right: the same shape.
-            truth: N×1×h×w disparity in pixels; 0 does not count.
+            truth: N×1×h×w disparity in pixels, where 0 marks missing values.
 
         Returns:
-            Both views, in [0, 1] and within the largest epsilon of the given ones.
+            Both views, in [0, 1], changed by at most the largest epsilon.
         """
         shard = Shard.current()
         left_images = []
         right_images = []
         for index in range(len(left)):
             pair = slice(index, index + 1)
-            number = shard.rank + index * shard.count  # in the whole batch
+            number = shard.rank + index * shard.count  # index in the whole batch, across processes
             views = self._perturb_pair(network, (step, number), left[pair], right[pair], truth[pair])
             left_images.append(views[0])
             right_images.append(views[1])
@@ -90,16 +90,16 @@ class StripeFinetuning(Finetuning):
     def _perturb_pair(
         self, network: StereoNetwork, place: tuple[int, int], left: Tensor, right: Tensor, truth: Tensor
     ) -> Views:
-        """One pair: unchanged, changed by FGSM, or with stripes. ``place`` is its step and its number in the batch."""
+        """Randomly apply FGSM, stripes or no perturbation to one pair. ``place`` is (step, index in the batch)."""
         generator = numpy_generator(self.seed, "perturbed pair", *place)
         epsilon = float(generator.choice(self.epsilons))
         if generator.random() >= self.probability:
             return left, right
         if generator.random() < self.fgsm:
-            if not truth.any():  # there is no loss to follow
+            if not truth.any():  # without ground truth, FGSM has no loss to maximize
                 return left, right
             attack = PerImageAttack(network, epsilon, _FGSM, seed=derived_seed(self.seed, "fgsm", *place))
-            return attack(left, right, images=[0], target=truth)  # any number: the seed tells the pairs apart
+            return attack(left, right, images=[0], target=truth)  # the index is arbitrary: the seed differs per pair
         striped_left, striped_right = add_random_stripes(left[0], right[0], epsilon, generator)
         return striped_left[None], striped_right[None]
 
@@ -112,7 +112,7 @@ class StripeFinetuning(Finetuning):
         return clean_and_perturbed(clean, striped)
 
     def _add_fixed_stripes(self, batch: Batch) -> Views:
-        """Add stripes to each pair. Pair number n gets entry n of :func:`fixed_stripes`."""
+        """Add stripes to each pair, using entry n of :func:`fixed_stripes` for pair n."""
         height, width = batch.left.shape[-2:]
         tiles = []
         for number in batch.images:
@@ -122,7 +122,7 @@ class StripeFinetuning(Finetuning):
         return (batch.left + stripes[:, 0]).clamp(0, 1), (batch.right + stripes[:, 1]).clamp(0, 1)
 
     def identity(self) -> dict[str, Any]:
-        """Everything that the result depends on."""
+        """Return the settings that affect the trained weights, for the checkpoint's fingerprint."""
         settings = {
             "epsilons": list(self.epsilons),
             "probability": self.probability,

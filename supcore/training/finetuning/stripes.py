@@ -10,15 +10,15 @@ from supcore.attack.stripe.stripes import draw_stripes
 def add_random_stripes(
     left: Tensor, right: Tensor, epsilon: float, generator: np.random.Generator
 ) -> tuple[Tensor, Tensor]:
-    """Add one random wave of stripes, which is moved sideways in the right view.
+    """Add one random stripe pattern to both views, with a horizontal shift in the right view.
 
-    A search for the strongest stripes tries the same waves.
+    The stripe search draws its candidates from the same family of patterns.
 
     Args:
         left: 3×h×w in [0, 1], of any size.
         right: the same shape.
         epsilon: every value changes by this much, unless it would leave [0, 1].
-        generator: draws the wave.
+        generator: the random number generator for the pattern.
 
     Returns:
         The striped views, in [0, 1].

@@ -25,7 +25,7 @@ class AdversarialFinetuning(Finetuning):
     Images are padded as in an evaluation, because the paper's authors fine-tune with their evaluation code.
 
     Attributes:
-        sups: a perturbed batch gets one of them at random. Their tiles must fit into the batch's images.
+        sups: each perturbed batch receives one of these SUPs at random. Their tiles must fit into the batch's images.
         validation: pairs with ground truth; None skips the validation.
         probability: the probability that a batch is perturbed.
         seed: the seed of all random choices. A choice depends on the seed and the step alone.
@@ -59,7 +59,7 @@ class AdversarialFinetuning(Finetuning):
         return self.sups[int(random.integers(len(self.sups)))]
 
     def perturb(self, network: StereoNetwork, step: int, left: Tensor, right: Tensor, truth: Tensor) -> Views:
-        """The batch under the SUP of this step, if there is one. Fixed SUPs need neither ``network`` nor ``truth``."""
+        """Apply this step's SUP, if any, to the batch. ``network`` and ``truth`` are unused."""
         return self.change(step, left, right)
 
     def change(self, step: int, left: Tensor, right: Tensor) -> Views:
@@ -84,7 +84,7 @@ class AdversarialFinetuning(Finetuning):
         return clean_and_perturbed(clean, perturbed)
 
     def identity(self) -> dict[str, Any]:
-        """Everything that the result depends on."""
+        """Return the SUP hashes and settings that affect the trained weights, for the checkpoint's fingerprint."""
         # A hash of all SUPs: the epsilon, the shape and the values of both tiles.
         digest = hashlib.sha256()
         for sup in self.sups:
