@@ -1,5 +1,5 @@
-"""What every long computation needs, whether it attacks, trains or evaluates.
+"""Utilities shared by all long computations: attacks, training and evaluation.
 
-In the order of a job: ``device`` and ``seeding`` make it repeatable, ``progress`` shows it, ``resume`` lets it go on
-after an interruption, and ``provenance`` records how its result was made.
+``device`` and ``seeding`` make a job reproducible, ``progress`` reports its progress, ``resume`` lets it continue after
+an interruption, and ``provenance`` records how its result was produced.
 """

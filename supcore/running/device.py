@@ -1,4 +1,4 @@
-"""The processor or GPU: whether it can be used, reproducible sums, and the precision of computations.
+"""CPU and GPU utilities: availability checks, reproducible arithmetic, and floating-point precision.
 
 The workflow runs this file as a script to check the GPUs before its first job, so it must not import supcore.
 """
@@ -18,28 +18,28 @@ from torch import Tensor
 
 
 def fix_arithmetic(threads: int, *, deterministic: bool = False) -> None:
-    """Make results reproducible to the bit, as far as PyTorch can; call this before using CUDA.
+    """Make results bitwise reproducible, as far as PyTorch allows. Call this function before using CUDA.
 
     Args:
         threads: CPU threads of this process.
-        deterministic: also use a fixed order of sums on a GPU, which is slower. PyTorch warns of operations that have
-            none.
+        deterministic: also use deterministic GPU algorithms, which are slower. PyTorch warns about operations that have
+            no deterministic implementation.
     """
     torch.set_num_threads(threads)
     use_full_float32()
-    # Since PyTorch 2.16, setting the mode imports the compiler, which would take 1.7 s of every job.
+    # Since PyTorch 2.16, setting the mode imports the compiler, which would add 1.7 s to every job.
     if deterministic or torch.are_deterministic_algorithms_enabled():
         torch.set_deterministic_debug_mode("warn" if deterministic else "default")
-    # That mode also fills every new tensor, a thousand times a step, in case that it is read before it is written.
+    # Deterministic mode would also fill each new tensor (a thousand per step) to guard against uninitialized reads.
     torch.utils.deterministic.fill_uninitialized_memory = False  # type: ignore[attr-defined]
     if deterministic:
         os.environ.setdefault("CUBLAS_WORKSPACE_CONFIG", ":4096:8")
 
 
 def use_full_float32() -> None:
-    """Switch TensorFloat-32 off, which rounds the inputs of a GPU's operations to 10 bits of mantissa.
+    """Disable TensorFloat-32, which rounds the inputs of GPU operations to a 10-bit mantissa.
 
-    It is PyTorch's default for convolutions, and that of NVIDIA's containers for matrix products.
+    PyTorch enables it by default for convolutions, and NVIDIA's containers enable it for matrix products.
     """
     torch.backends.cudnn.allow_tf32 = False
     torch.backends.cuda.matmul.allow_tf32 = False
@@ -55,8 +55,8 @@ def driver_problem(index: int = 0) -> str | None:
         The cause and the remedy, or None if the GPU is usable or does not exist.
     """
     with warnings.catch_warnings():
-        warnings.simplefilter("ignore")  # PyTorch's own warnings, which have several lines
-        # PyTorch counts GPUs without starting CUDA, so the number may be 1 where none can be used.
+        warnings.simplefilter("ignore")  # suppress PyTorch's multi-line warnings
+        # PyTorch counts GPUs without initializing CUDA, so a counted GPU may still be unusable.
         if index >= torch.cuda.device_count():
             return None
         if torch.cuda.is_available():
@@ -68,14 +68,14 @@ def driver_problem(index: int = 0) -> str | None:
 
 
 def _kernel_problem(index: int) -> str | None:
-    """Explain that the installed PyTorch has no kernels for a GPU; None if it has them."""
-    builds = re.findall(r"sm_(\d+)(\d)", " ".join(torch.cuda.get_arch_list()))  # none for AMD's GPUs
+    """Return an error message if the installed PyTorch has no kernels for the GPU, and otherwise None."""
+    builds = re.findall(r"sm_(\d+)(\d)", " ".join(torch.cuda.get_arch_list()))  # empty for AMD GPUs
     if not builds:
         return None
     major, minor = torch.cuda.get_device_capability(index)
     if any(int(built_major) == major and int(built_minor) <= minor for built_major, built_minor in builds):
         return None
-    # The driver may be able to compile the kernels for a newer GPU, so only a failed call is proof.
+    # The driver may be able to compile the kernels for a newer GPU, so run an operation to find out.
     try:
         torch.ones(1, device=f"cuda:{index}").add(1).item()
     except RuntimeError:
@@ -89,9 +89,9 @@ def _kernel_problem(index: int) -> str | None:
 
 @contextmanager
 def forked_random_state(device: torch.device, seed: int | None = None) -> Iterator[None]:
-    """After the block, the random numbers of PyTorch, NumPy and Python are as before. Within it, they follow a seed.
+    """Restore the random states of PyTorch, NumPy and Python after the block, and optionally seed them inside it.
 
-    Of PyTorch's, these are the numbers on the CPU and on this device; it starts no other.
+    For PyTorch, the states of the CPU and of ``device`` are restored. No other device is initialized.
     """
     of_python = random.getstate()
     of_numpy = np.random.get_state()  # noqa: NPY002
@@ -106,35 +106,35 @@ def forked_random_state(device: torch.device, seed: int | None = None) -> Iterat
 
 
 def seed_everything(seed: int) -> None:
-    """Seed the global random numbers of PyTorch, NumPy and Python, which a user's code may draw from."""
+    """Seed the global random number generators of PyTorch, NumPy and Python, which a user's code may use."""
     torch.manual_seed(seed % 2**64)
     random.seed(seed)
     np.random.seed(seed % 2**32)  # noqa: NPY002
 
 
 def is_exporting() -> bool:
-    """Whether PyTorch is recording a graph for other programs, which needs plain operators instead of faster code."""
-    by_export = getattr(torch.compiler, "is_exporting", torch.compiler.is_compiling)  # older versions lack the first
+    """Return whether PyTorch is exporting or tracing a graph, which needs standard operators, not custom kernels."""
+    by_export = getattr(torch.compiler, "is_exporting", torch.compiler.is_compiling)  # for older PyTorch versions
     return bool(by_export() or torch.jit.is_tracing())
 
 
 def fast_precision(device: torch.device) -> Literal["float32", "bfloat16"]:
-    """The precision in which a device convolves fastest.
+    """Return the precision in which convolutions run fastest on a device.
 
-    That is bfloat16 where the hardware multiplies it: on NVIDIA GPUs since Ampere, and on processors with AMX or
-    AVX512-BF16. Elsewhere, bfloat16 takes up to a hundred times as long as float32.
+    The result is bfloat16 on hardware that supports it natively: NVIDIA GPUs since Ampere, and CPUs with AMX or
+    AVX512-BF16. On other hardware, bfloat16 is up to a hundred times slower than float32.
     """
     is_fast = False
     if device.type == "cuda":
         is_fast = torch.cuda.get_device_capability(device) >= (8, 0)
-    elif device.type == "cpu" and hasattr(torch.cpu, "get_capabilities"):  # which older versions of PyTorch lack
+    elif device.type == "cpu" and hasattr(torch.cpu, "get_capabilities"):  # missing in older PyTorch versions
         capabilities = torch.cpu.get_capabilities()
         is_fast = bool(capabilities.get("amx_bf16") or capabilities.get("avx512_bf16"))
     return "bfloat16" if is_fast else "float32"
 
 
 def full_precision(tensor: Tensor) -> Any:
-    """Context without autocast on the tensor's device, so that operations keep the precision of their inputs."""
+    """Return a context that disables autocast on the tensor's device, so operations keep their input precision."""
     device = tensor.device.type
     if not torch.amp.is_autocast_available(device):
         return nullcontext()
@@ -142,7 +142,7 @@ def full_precision(tensor: Tensor) -> Any:
 
 
 def at_least_float32(tensor: Tensor) -> Tensor:
-    """The tensor, with half-precision values widened to float32."""
+    """Convert a half-precision tensor to float32. Return float32 and float64 tensors unchanged."""
     return tensor.to(torch.promote_types(tensor.dtype, torch.float32))
 
 

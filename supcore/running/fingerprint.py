@@ -1,7 +1,7 @@
-"""The one rule for finished and unfinished work: it is kept if its fingerprint equals that of today's job.
+"""Fingerprints: a result or checkpoint is reused only if its fingerprint equals the current job's fingerprint.
 
-A fingerprint has all that decides a result, as plain values: settings, hashes of contents, and versions of stages.
-The workflow stores it beside each result. ``supcore attack``, ``benchmark`` and ``defend`` store it in checkpoints.
+A fingerprint contains everything that determines a result, as plain values: settings, file hashes and stage versions.
+The workflow stores it next to each result. ``supcore attack``, ``benchmark`` and ``defend`` store it in checkpoints.
 """
 
 import json
@@ -15,18 +15,18 @@ _VERSION = re.compile(r"(\w+) (\d+)")
 
 
 def fingerprint_of(description: Mapping[str, Any]) -> dict[str, Any]:
-    """The description of a job as JSON would return it, without what changes no result.
+    """Convert a job description to a JSON-compatible fingerprint, dropping entries that cannot affect the result.
 
     Examples:
         >>> fingerprint_of({"device": "cuda", "threads": 4, "size": (8, 16), "versions": ["images 1", "attack 2"]})
         {'device': 'cuda', 'size': [8, 16], 'versions': {'attack': 2}}
     """
     text = json.dumps(_decisive(description), default=str)
-    return dict(json.loads(text, parse_constant=str))  # NaN would not equal itself
+    return dict(json.loads(text, parse_constant=str))  # keep NaN as text, because NaN != NaN
 
 
 def differences(recorded: Any, present: Any, name: str = "") -> list[str]:
-    """Each entry in which two fingerprints differ, with its values if these are short. Equal ones have none.
+    """List the entries that differ between two fingerprints, including the old and new values if they are short.
 
     Examples:
         >>> differences({"attack": {"steps": 2}, "seed": 0}, {"attack": {"steps": 4}, "seed": 0})
@@ -36,7 +36,7 @@ def differences(recorded: Any, present: Any, name: str = "") -> list[str]:
 
 
 def _decisive(value: Any) -> Any:
-    """A description, or a value in it, without what changes no result."""
+    """Recursively remove the entries that cannot affect the result from a job description."""
     if isinstance(value, Set):
         return sorted(map(_decisive, value), key=str)
     if isinstance(value, list | tuple):
@@ -45,10 +45,10 @@ def _decisive(value: Any) -> Any:
         return value
 
     entries = {str(key): _decisive(item) for key, item in value.items()}
-    # Every checkpoint is a candidate for the best result. For the last one, their distance does not matter.
+    # The checkpoint interval affects the result only if the best checkpoint is selected instead of the last.
     if "checkpoint_every" in entries and not _selects_best(entries):
         del entries["checkpoint_every"]
-    # A GPU computes the same with any number of CPU threads.
+    # GPU results do not depend on the number of CPU threads.
     if entries.get("device") == "cuda":
         entries.pop("threads", None)
     if isinstance(entries.get("versions"), list):
@@ -68,7 +68,7 @@ def _selects_best(value: Any) -> bool:
 
 
 def _raised(versions: list[Any]) -> dict[str, Any]:
-    """The versions beyond the first, by stage. So a result stays when its job begins to name a further stage."""
+    """Map stages to their versions, omitting version 1, so that listing an additional stage invalidates no result."""
     raised: dict[str, Any] = {}
     for text in map(str, versions):
         stage, _, version = text.partition(" ")
@@ -78,18 +78,18 @@ def _raised(versions: list[Any]) -> dict[str, Any]:
 
 
 def _forget_place_of_network(network: dict[str, Any]) -> None:
-    """Take paths out of the description of a network, whose files count by their contents."""
+    """Remove file paths from a network description, because the network's files are identified by their contents."""
     architecture = str(network["architecture"])
     if not architecture.lower().endswith(".onnx"):
         network["architecture"] = architecture.rpartition("/")[2]
         return
     network["architecture"] = "ONNX"
-    if str(network["options"].get("path")).endswith(".checkpoint"):  # a download of the workflow
+    if str(network["options"].get("path")).endswith(".checkpoint"):  # a file that the workflow downloaded
         del network["options"]["path"]
 
 
 def _forget_names_of_splits(recipe: dict[str, Any]) -> None:
-    """Take the names of data sets out of a training's recipe, whose pairs count by their contents."""
+    """Remove dataset and split names from a training recipe, because the pairs are identified by their contents."""
     for splits in (recipe["datasets"], recipe["validation"]):
         for split in splits if isinstance(splits, list) else [splits]:
             if isinstance(split, dict):

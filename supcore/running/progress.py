@@ -7,11 +7,11 @@ from tqdm import tqdm
 
 
 class Pace:
-    """When the next line of a log is due, and how fast the work goes.
+    """Limit the frequency of log lines, and measure the rate of progress.
 
     Args:
-        seconds: between two lines, at least.
-        clock: time in seconds.
+        seconds: the minimum time between two lines.
+        clock: a function that returns the current time in seconds.
     """
 
     def __init__(self, seconds: float, clock: Callable[[], float]) -> None:
@@ -20,12 +20,12 @@ class Pace:
         self.begin()
 
     def begin(self) -> None:
-        """Count the time from now on."""
+        """Restart the timer."""
         self._begin = self._clock()
         self._last_line = self._begin
 
     def takes_line(self, is_urgent: bool = False) -> bool:
-        """Whether to log a line now. If so, the wait for the next one begins."""
+        """Return whether a line should be logged now. If so, restart the waiting time for the next line."""
         now = self._clock()
         if not is_urgent and now - self._last_line < self._seconds:
             return False
@@ -33,21 +33,21 @@ class Pace:
         return True
 
     def rate(self, work: float) -> float:
-        """Work per second, if this much was done until the latest line."""
+        """Return ``work`` divided by the seconds between the start and the most recent log line."""
         return work / (self._last_line - self._begin)
 
 
 class StepProgress:
-    """Call it after steps: it moves a bar if stderr is a terminal, and sometimes logs a line with rate and time left.
+    """Callable that updates a progress bar (if stderr is a terminal) and periodically logs the rate and time left.
 
     Args:
         total: number of steps.
-        description: of the bar.
-        log: takes a line.
-        interval: steps between two calls.
-        seconds: between two lines without a note.
-        clock: time in seconds.
-        unit: what a step is called.
+        description: the label of the progress bar.
+        log: a function that logs one line.
+        interval: the number of steps between two calls.
+        seconds: the minimum time between two log lines, unless a line has a note.
+        clock: a function that returns the current time in seconds.
+        unit: the name of a step in messages.
     """
 
     def __init__(
@@ -68,11 +68,11 @@ class StepProgress:
         self._bar = tqdm(total=total, desc=description, unit=unit, disable=None)
         self._pace = Pace(seconds, clock)
         self._clock = clock
-        self._earlier_steps = 0  # of an interrupted run; known after the first call
-        self._first_report: tuple[int, float] | None = None  # its step and its time
+        self._earlier_steps = 0  # steps completed before an interruption; set by the first call
+        self._first_report: tuple[int, float] | None = None  # (step, time) of the first call
 
     def begin(self) -> None:
-        """Count the time from now on, since what came before the first step says nothing of their rate."""
+        """Restart the timer, so that the setup time before the first step does not distort the rate."""
         self._pace.begin()
         self._bar.reset()
 
@@ -80,12 +80,12 @@ class StepProgress:
         """Report that ``step`` steps are done. A ``note`` is logged at once; ``stage`` is shown next to the step."""
         if self._first_report is None:
             self._first_report = (step, self._clock())
-            # The last call comes early if the interval does not divide the total.
+            # The last call covers fewer steps if the interval does not divide the total.
             recent_steps = (step - 1) % self._interval + 1 if step == self._total else self._interval
             self._earlier_steps = max(step - recent_steps, 0)
             if self._earlier_steps > 0:
                 self._log(f"resuming from step {self._earlier_steps}")
-            # The bar, too, measures its rate from here on.
+            # Reset the bar, so that its rate is also measured from this call on.
             self._bar.reset()
             self._bar.initial = self._bar.n = self._bar.last_print_n = step
             self._bar.refresh()
@@ -113,7 +113,7 @@ class StepProgress:
         return self._pace.rate(step - self._earlier_steps)
 
     def _line(self, step: int, rate: float | None) -> str:
-        """The line of a step, with the rate in steps per second if that is known."""
+        """Format the log line for a step, including the rate (steps per second) if it is known."""
         if rate is None:
             return f"{self._unit} {step} of {self._total}"
         speed = f"{rate:.2f} {self._unit}s/s" if rate >= 1 else f"{1 / rate:.1f} s/{self._unit}"
@@ -126,15 +126,15 @@ class StepProgress:
 def pair_progress(
     total: int, log: Callable[[str], object], *, seconds: float = 60, clock: Callable[[], float] = time.monotonic
 ) -> Callable[[int], None]:
-    """A function of the number of finished pairs, which logs this number now and then. A short job logs nothing.
+    """Return a callback that periodically logs the number of finished pairs. Short jobs log nothing.
 
-    There is no bar and no time left, because an evaluation may go through its pairs several times.
+    No bar or remaining time is shown, because an evaluation may iterate over its pairs several times.
 
     Args:
         total: number of pairs.
-        log: takes a line.
-        seconds: between two lines, at least.
-        clock: time in seconds.
+        log: a function that logs one line.
+        seconds: the minimum time between two lines.
+        clock: a function that returns the current time in seconds.
     """
     pace = Pace(seconds, clock)
 

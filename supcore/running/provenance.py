@@ -1,4 +1,4 @@
-"""Provenance: a JSON file beside each result that records how it was made."""
+"""Provenance: a JSON metadata file next to each result that describes how the result was produced."""
 
 import logging
 import platform
@@ -20,7 +20,7 @@ logger = logging.getLogger(__name__)
 PACKAGES = ("supcore", "torch", "torchvision", "numpy", "opencv-python-headless", "pillow", "snakemake")
 
 USED_BACKENDS: dict[str, str] = {}
-"""The implementation of each operator that this process has called, by its key in the provenance."""
+"""The backend used by each operator that this process has called, keyed by its name in the metadata file."""
 
 
 def write_provenance(
@@ -37,12 +37,12 @@ def write_provenance(
 
     Args:
         path: the JSON file.
-        artifacts: name to path of each result; hashed.
-        inputs: name to path of each input; hashed, except for folders.
+        artifacts: the path of each result, by name. The files are hashed.
+        inputs: the path of each input, by name. Files are hashed; folders are not.
         settings: configuration, wildcards, parameters and seed.
-        device: what the job computed on; None for a job that runs no network.
+        device: a description of the device that the job used; None for a job that runs no network.
         seconds: duration of the job.
-        fingerprint: by which the workflow tells whether the results are current.
+        fingerprint: the fingerprint that the workflow uses to decide whether the results are up to date.
     """
     content = _origin(artifacts, inputs)
     content["settings"] = settings
@@ -56,7 +56,7 @@ def write_provenance(
 
 
 def _origin(artifacts: Mapping[str, str], inputs: Mapping[str, str]) -> dict[str, Any]:
-    """The hashes of results and inputs, and what is installed."""
+    """Return the hashes of the results and inputs, the machine type, and the installed package versions."""
     return {
         "artifacts": _hashes(artifacts),
         "inputs": _hashes(inputs),
@@ -76,10 +76,11 @@ def _hashes(files: Mapping[str, str]) -> dict[str, dict[str, str]]:
 
 
 def operator_backends(artifacts: Iterable[str | Path]) -> dict[str, list[str]]:
-    """Sort results by the implementation of the deformable convolution that made them.
+    """Group results by the deformable convolution backend that computed them.
 
     Returns:
-        The results of each implementation; ``unknown`` are those whose JSON is missing or names none.
+        The result paths for each backend. Results whose metadata file is missing or specifies no backend are listed
+        under ``unknown``.
     """
     backends: dict[str, list[str]] = {}
     for artifact in artifacts:
@@ -87,13 +88,13 @@ def operator_backends(artifacts: Iterable[str | Path]) -> dict[str, list[str]]:
             name = str(read_json(Path(artifact).with_suffix(".json"))["device"]["deform_conv_backend"])
         except (OSError, ValueError, TypeError, KeyError):
             name = "unknown"
-        if name != "None":  # a job without such a layer
+        if name != "None":  # "None" means that the job used no deformable convolution
             backends.setdefault(name, []).append(str(artifact))
     return backends
 
 
 def mixed_backends(backends: Mapping[str, list[str]]) -> str | None:
-    """One line that warns of several implementations in :func:`operator_backends`; None for a single one."""
+    """Return a one-line warning if :func:`operator_backends` found several backends, and otherwise None."""
     if len(backends) < 2:
         return None
     parts = []
@@ -106,7 +107,7 @@ def mixed_backends(backends: Mapping[str, list[str]]) -> str | None:
 
 
 def sup_precisions(sups: Iterable[str | Path]) -> list[str]:
-    """The precisions in which SUPs were optimized, as far as the JSON beside them tells."""
+    """Return the precisions in which the SUPs were optimized, according to their metadata files."""
     precisions = set()
     for sup in sups:
         with suppress(OSError, ValueError, TypeError, KeyError):
@@ -116,15 +117,15 @@ def sup_precisions(sups: Iterable[str | Path]) -> list[str]:
 
 
 def code_version() -> dict[str, str]:
-    """The commit of this code or, where that is unknown, the version of the package, to show on a page."""
+    """Return the Git commit of this code, or the package version if the commit is unknown, for display on pages."""
     commit = git_commit()
     return {"commit": commit} if commit else {"version": __version__}
 
 
 def git_commit() -> str | None:
-    """Commit of this code, with ``+changes`` if files differ from it; None outside its repository.
+    """Return the Git commit of this code, with ``+changes`` if tracked files are modified.
 
-    An environment with this package may lie in the repository of another project.
+    Return None outside supcore's repository, even if the package is installed inside another project's repository.
     """
     try:
         _git("ls-files", "--error-unmatch", Path(__file__).name)  # fails in the repository of another project
@@ -138,16 +139,16 @@ def git_commit() -> str | None:
 
 
 def _git(*arguments: str) -> str:
-    """What Git prints about the repository of this file."""
-    # Git refuses a clone that somebody else owns, as in containers and shared folders. The settings of a clone can name
-    # programs, which Git would run. Python runs the code of this clone anyway, so this one is trusted, and no other.
+    """Run Git in the repository that contains this file, and return its output."""
+    # Git rejects a clone owned by another user (common in containers and shared folders), because a clone's settings
+    # can make Git run programs. Python already runs this clone's code, so mark only this clone as safe.
     command = ["git", "-c", f"safe.directory={SHIPPED}", "-C", str(Path(__file__).parent), *arguments]
     return subprocess.run(command, capture_output=True, text=True, check=True).stdout.strip()
 
 
 @cache
 def _warn_of_owner() -> None:
-    """Say once why results have no commit. Versions of Git before 2.38 ignore the exception above."""
+    """Warn once that the commit cannot be recorded. Git before 2.38 ignores the ``safe.directory`` command option."""
     logger.warning(
         f"{SHIPPED}: belongs to another user, so Git does not report its commit, and results will not record it; run "
         f"git config --global --add safe.directory {SHIPPED}"
@@ -155,7 +156,7 @@ def _warn_of_owner() -> None:
 
 
 def versions(packages: Iterable[str]) -> dict[str, str | None]:
-    """Installed versions by package; None for one that is not installed."""
+    """Return the installed version of each package, or None for a package that is not installed."""
     installed: dict[str, str | None] = {}
     for package in packages:
         try:
@@ -168,24 +169,24 @@ def versions(packages: Iterable[str]) -> dict[str, str | None]:
 # ---- reading ---------------------------------------------------------------------------------------------------------
 @adapted_by("provenance.read_earlier_provenance")
 def read_provenance(path: str | Path) -> dict[str, Any]:
-    """The content of a provenance file.
+    """Read a metadata (provenance) file.
 
     Raises:
-        OSError: it cannot be read.
-        ValueError: it is not JSON.
+        OSError: the file cannot be read.
+        ValueError: the file is not valid JSON.
     """
     content: dict[str, Any] = read_json(path)
     return content
 
 
 def settings_of(path: str | Path) -> dict[str, Any]:
-    """Settings, inputs and versions that made a SUP or weights; empty without matching provenance."""
+    """Return the settings, inputs and versions that produced a SUP or weights file; empty without its metadata."""
     path = Path(path)
     try:
         content = read_provenance(path.with_suffix(".json"))
         hashes = [artifact.get("sha256") for artifact in content["artifacts"].values()]
         if sha256(path) not in hashes:
-            return {}  # the provenance of another file
+            return {}  # the metadata file describes a different file
         settings = dict(content["settings"])
     except (OSError, ValueError, TypeError, KeyError, AttributeError):
         return {}
@@ -196,7 +197,7 @@ def settings_of(path: str | Path) -> dict[str, Any]:
 
 
 def network_options(path: str | Path) -> dict[str, Any]:
-    """Options of the network that weights were made for, which the header of weights may lack."""
+    """Return the network options from a weights file's metadata file, since the weights header may omit them."""
     network = settings_of(path).get("params", {}).get("network", {})
     if not isinstance(network, dict):
         return {}

@@ -1,7 +1,7 @@
-"""Checkpoints, with which an interrupted job resumes.
+"""Checkpoints from which an interrupted job resumes.
 
-The format needs no pickle and opens in any version of PyTorch. It is a zip of JSON and safetensors, because a zip has
-checksums.
+A checkpoint is a zip archive of JSON and safetensors data, so it needs no pickle and loads in any PyTorch version. The
+archive's checksums reveal damaged files.
 """
 
 import hashlib
@@ -35,18 +35,18 @@ from supcore.running.stage_versions import VERSIONS
 logger = logging.getLogger(__name__)
 
 OWN_CODE_KEY = "source_files"
-_FIRST_RECORDED = {"zoo": 3}  # a checkpoint that names no version of its network has this one, or else 1
+_FIRST_RECORDED = {"zoo": 3}  # version assumed if a checkpoint stores no network version; 1 for other stages
 # The files in the zip.
 _VALUES = "values.json"
 _TENSORS = "tensors.safetensors"
 
 
 def network_identity(network: nn.Module) -> dict[str, Any]:
-    """Class, options, precision, and hashes of the weights and of a user's code: what a result belongs to."""
+    """Identify a network by its class, options, precision, and the hashes of its weights and of any user code."""
     if hasattr(network, "_foreign"):
         cast(Any, network)._foreign.complete_options(network)
     digest = hashlib.sha256()
-    weights = vars(network).get("identifying_weights") or network.state_dict()  # see `accelerate`
+    weights = vars(network).get("identifying_weights") or network.state_dict()  # set by `accelerate`
     for name, value in _on_cpu(weights).items():
         digest.update(name.encode())
         digest.update(_bytes_of(value))
@@ -71,7 +71,7 @@ def network_identity(network: nn.Module) -> dict[str, Any]:
 
 
 def _stage_of(network: nn.Module, has_own_code: bool) -> str | None:
-    """The stage that runs a network from outside the library; None for the library's networks."""
+    """Return the key in ``VERSIONS`` for an external network (ONNX, zoo or user code); None for built-in networks."""
     module = type(network).__module__
     if module.startswith("supcore.networks.exported."):
         return "onnx"
@@ -81,7 +81,7 @@ def _stage_of(network: nn.Module, has_own_code: bool) -> str | None:
 
 
 def _on_cpu(weights: Mapping[str, Any]) -> dict[str, Any]:
-    """A state dict with the plain tensors of a GPU on the CPU, by one transfer for each type in place of hundreds."""
+    """Copy a state dict's dense GPU tensors to the CPU, flattened, in one transfer per dtype instead of hundreds."""
     groups: dict[Any, list[str]] = {}
     for name, value in weights.items():
         if isinstance(value, Tensor) and not value.is_cpu and value.layout == torch.strided and not value.is_quantized:
@@ -94,7 +94,7 @@ def _on_cpu(weights: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _bytes_of(entry: Any) -> bytes:
-    """The content of an entry of a state dict. Those of quantized layers and of extra states need not be tensors."""
+    """Serialize a state dict entry to bytes. Entries of quantized layers and extra states may not be tensors."""
     if isinstance(entry, Tensor):
         values = entry.detach().cpu()
         values = values.dequantize() if values.is_quantized else values.to_dense()
@@ -109,19 +109,19 @@ def _bytes_of(entry: Any) -> bytes:
 
 
 def _decisive_options(options: Any) -> dict[str, Any]:
-    """The plain values of a dataclass of options, without the defaults of those that earlier checkpoints lack."""
+    """Convert an options dataclass to plain values, omitting the defaults of fields that older checkpoints lack."""
     values = {}
     for option in fields(options):
         value = getattr(options, option.name)
         if not option.metadata.get("only if set") or value != option.default:
             values[option.name] = _plain(value)
     if "reference_width" in values and values["reference_width"] == abs(values.get("factor") or 0):
-        del values["reference_width"]  # in earlier checkpoints, such a factor alone means a share of the width
+        del values["reference_width"]  # older checkpoints express a fraction of the width by `factor` alone
     return values
 
 
 def _plain(value: Any) -> Any:
-    """Any value as one that JSON can hold, that equals itself, and that is the same in every process."""
+    """Convert a value to a JSON-serializable form that equals itself (unlike NaN) and is stable across processes."""
     if isinstance(value, float) and math.isnan(value):
         return "NaN"
     if value is None or isinstance(value, str | int | float):
@@ -147,7 +147,7 @@ def save_checkpoint(path: str | Path, state: Mapping[str, Any]) -> None:
 
     Raises:
         SupError: the file cannot be written.
-        TypeError: the state has other values.
+        TypeError: the state contains a value of another type.
     """
     tensors: dict[int, tuple[str, Tensor]] = {}
     values = json.dumps(_encoded(state, tensors))
@@ -161,12 +161,13 @@ def save_checkpoint(path: str | Path, state: Mapping[str, Any]) -> None:
 
 
 def load_checkpoint(path: str | Path, job: dict[str, Any]) -> dict[str, Any] | None:
-    """The state that a job has stored at ``path``; None if there is none.
+    """Load the state that this job saved at ``path``. Return None if there is no matching checkpoint.
 
-    The checkpoint of another job is kept in a hidden file beside it, and comes back when that job is started again.
+    A checkpoint of a different job is archived in a hidden location next to ``path``, and is restored when that job is
+    restarted.
 
     Args:
-        path: of the checkpoint.
+        path: the checkpoint file.
         job: everything that the result depends on, compared with the state's entry ``job``. Differences are logged.
     """
     path = Path(path)
@@ -180,7 +181,7 @@ def load_checkpoint(path: str | Path, job: dict[str, Any]) -> dict[str, Any] | N
         with file_errors(f"{path}: cannot be kept aside", "make room, or delete it"):
             duplicate(path, shelf.place(digest_of(fingerprint_of(state["job"]))), may_link=False)
 
-    # Another process of the same training may be doing the same, so the right one may be back in its place by now.
+    # Another process of the same training run may already have restored the matching checkpoint, so check `path` too.
     for file in [*shelf.copies(), path]:
         with suppress(SupError):
             state = _read_checkpoint(file)
@@ -211,16 +212,16 @@ def _changes(stored_job: dict[str, Any], job: dict[str, Any]) -> list[str]:
 
 
 def read_state(path: Path) -> Any:
-    """The content of a checkpoint, also of one by ``torch.save``.
+    """Read a checkpoint written by :func:`save_checkpoint` or by ``torch.save``.
 
     Raises:
-        SupError: it has other values.
+        SupError: the file contains unsupported values.
         Exception: of almost any kind, if the file is damaged.
     """
     refuse_zip_bomb(path)
     with zipfile.ZipFile(path) as archive:
         damaged_part = archive.testzip()
-        if damaged_part is not None:  # PyTorch would read wrong numbers
+        if damaged_part is not None:  # PyTorch would load corrupted values without an error
             raise zipfile.BadZipFile(f"its part {damaged_part} is damaged")
         if _VALUES not in archive.namelist():
             return read_torch(path)
@@ -230,11 +231,11 @@ def read_state(path: Path) -> Any:
 
 
 def _encoded(value: Any, tensors: dict[int, tuple[str, Tensor]]) -> Any:
-    """The value as JSON, which has neither tuples nor keys other than text.
+    """Encode a value for JSON, tagging its type, because JSON supports neither tuples nor non-string keys.
 
     Args:
-        value: from a state.
-        tensors: collects the name and content of each tensor by its identity, so that none is stored twice.
+        value: a checkpoint state, or a part of it.
+        tensors: collects (name, tensor) under the ``id`` of each tensor, so that no tensor is stored twice.
     """
     if isinstance(value, Tensor):
         next_name = str(len(tensors))
@@ -253,7 +254,7 @@ def _encoded(value: Any, tensors: dict[int, tuple[str, Tensor]]) -> Any:
 
 
 def _decoded(value: Any, tensors: Mapping[str, Tensor]) -> Any:
-    """The value of which :func:`_encoded` made this JSON."""
+    """Restore a value that was encoded by :func:`_encoded`."""
     if not isinstance(value, dict):
         return value
     ((kind, content),) = value.items()

@@ -1,7 +1,7 @@
 """Independent random streams from one seed and a name.
 
-Everything random (a batch order, an image's noise, an attack) has its own stream, so that a new one never changes the
-numbers of the others.
+Each use of randomness (a batch order, an image's noise, an attack) has its own stream, so that adding a stream never
+changes the numbers of the other streams.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
-"""The versions of the code, which are a part of the fingerprint of every result and checkpoint.
+"""Stage versions, which are part of the fingerprint of every result and checkpoint.
 
-If a change of the code changes the results of a stage, raise its number. Then the jobs of this stage run again, and all
-jobs that need their results. For other changes, such as faster code, the numbers stay.
-``tests/unit/workflow/test_stage_versions.py`` fails if numbers move and their version does not.
+If a code change alters the results of a stage, increase the stage's version. Its jobs then rerun, along with all jobs
+that depend on them. Keep the version for changes that preserve the results, such as speedups.
+``tests/unit/workflow/test_stage_versions.py`` fails if results change without a new version.
 """
 
 VERSIONS = {
@@ -12,18 +12,18 @@ VERSIONS = {
     "attack": 1,
     "evaluation": 1,  # errors of every image
     "studies": 1,  # per-image attacks, corruptions and other conditions
-    "overlap": 1,  # the one table that needs the images
+    "overlap": 1,  # the overlap table, which is the only table that reads images
     "tables": 11,
-    "figures": 11,  # pages, too
-    "benchmark": 1,  # the steps within one version of its protocol
-    "rows": 2,  # which steps and checks a result of the benchmark has. Finished steps stay valid
+    "figures": 11,  # figures and HTML pages
+    "benchmark": 1,  # the benchmark's steps, within one protocol version
+    "rows": 2,  # the steps and checks included in a benchmark result; finished steps remain valid
     # How networks from outside the library are run. Only results of such networks depend on these three.
-    "modules": 1,  # users' code
+    "modules": 1,  # networks defined in user code
     "onnx": 1,
     "zoo": 3,  # the package stereo-matching
 }
 
 
 def versions_of(*stages: str) -> list[str]:
-    """The entry ``versions`` of a job whose result these stages decide, such as ``["images 1", "attack 1"]``."""
+    """Return the ``versions`` entry of a job that depends on these stages, such as ``["images 1", "attack 1"]``."""
     return [f"{stage} {VERSIONS[stage]}" for stage in stages]
