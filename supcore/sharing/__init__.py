@@ -1,4 +1,4 @@
-"""Share results: ``cards`` describes a SUP or weights, ``bundles`` packs a run, and ``stored_run`` stores one."""
+"""Share results as model cards (``cards``), archives (``bundles``) or reusable stored runs (``stored_run``)."""
 
 from typing import TYPE_CHECKING
 

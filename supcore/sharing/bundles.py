@@ -18,20 +18,21 @@ CONFIGURATION = "configuration.yaml"
 METADATA = "ro-crate-metadata.json"
 
 _CONTEXT = ["https://w3id.org/ro/crate/1.1/context", {"sha256": "https://w3id.org/ro/terms/workflow-run#sha256"}]
-# Formats that Python does not know by their endings.
+# Media types that `mimetypes` cannot guess from the file extension.
 _FORMATS = {".safetensors": "application/vnd.safetensors", ".md": "text/markdown", ".tex": "application/x-tex"}
-_EARLIEST = (1980, 1, 1, 0, 0, 0)  # zip's first date, so that the same files give the same bytes
+_EARLIEST = (1980, 1, 1, 0, 0, 0)  # the earliest zip timestamp; a fixed date makes archives reproducible
 
 
 def write_bundle(
     path: str | Path, files: Iterable[str | Path], root: str | Path, configuration: Mapping[str, Any]
 ) -> int:
-    """Write files of a run, its configuration, and metadata with the hash of every file.
+    """Write an archive with a run's files, its configuration, and metadata that includes every file's hash.
 
     Args:
         path: where to write the zip archive.
         files: results, their provenance and SUPs.
-        root: folder that the names in the archive are relative to. A file outside of it loses the ``..`` of its name.
+        root: the folder that archive names are relative to. For files outside this folder, ``..`` is removed from the
+            name.
         configuration: the complete configuration of the run.
 
     Returns:
@@ -47,11 +48,11 @@ def write_bundle(
         name = "/".join(part for part in parts if part != "..")
         file_of_name[name] = Path(path_text)
 
-    # By way of JSON, since YAML would write a list that occurs twice as a reference, which people cannot read.
+    # Round-trip through JSON, because YAML would write a repeated list as an alias, which is hard to read.
     plain_configuration = json.loads(json.dumps(configuration))
     configuration_text = yaml.safe_dump(plain_configuration, sort_keys=True, allow_unicode=True)
 
-    # The date of the run is that of its newest file, so that the same files give the same bytes.
+    # Date the run by its newest file, so that the same files produce a byte-identical archive.
     descriptions = [_described(name, file) for name, file in file_of_name.items()]
     newest = max((file.stat().st_mtime for file in file_of_name.values()), default=0.0)
     metadata = crate(descriptions, datetime.fromtimestamp(newest, UTC))
@@ -66,12 +67,12 @@ def write_bundle(
 
 
 def _add(archive: zipfile.ZipFile, name: str, content: str | bytes) -> None:
-    """Add a file without its date."""
+    """Add a file to the archive with a fixed timestamp."""
     archive.writestr(zipfile.ZipInfo(name, _EARLIEST), content, zipfile.ZIP_DEFLATED)
 
 
 def crate(files: list[dict[str, Any]], published: datetime) -> dict[str, Any]:
-    """The metadata of an archive: its content, the run and the program that made it, and its license.
+    """Build the RO-Crate metadata, which describes the archive's files, the run, the software and the license.
 
     Args:
         files: a description of each result.
@@ -117,7 +118,7 @@ def crate(files: list[dict[str, Any]], published: datetime) -> dict[str, Any]:
 
 
 def _described(name: str, file: Path) -> dict[str, Any]:
-    """The metadata of one file.
+    """Return the RO-Crate metadata entry of one file.
 
     Args:
         name: its name in the archive.

@@ -1,4 +1,4 @@
-"""Write the card of a SUP or of weights: what the file is, how it was made, and how to use and cite it."""
+"""Write a model card for a SUP or weights: what the file contains, how it was produced, and how to use and cite it."""
 
 import re
 from collections.abc import Collection, Mapping, Sequence
@@ -49,15 +49,15 @@ _LISTED_ELSEWHERE = ("steps", "step_rule", "target", "checkpoint_every", "snapsh
 
 @dataclass(frozen=True)
 class Description:
-    """What a card says about a file.
+    """The information that a model card presents about a file.
 
     Attributes:
         kind: the kind of file, for the title.
         name: the name of the SUP's source, or of the network; empty if unknown.
         facts: the rows of the first table. Unknown facts are empty.
-        use: a program that uses the file.
-        terms: what to check before the file is shared.
-        cells: the cells by which transfer tables identify the file, by column.
+        use: example code that uses the file.
+        terms: a licensing note to consider before sharing the file.
+        cells: the column values that identify the file's rows in a transfer table.
     """
 
     kind: str
@@ -69,7 +69,7 @@ class Description:
 
 
 def card(path: str | Path, transfer: str | Path | None = None, terms: str | None = None) -> str:
-    """The card of a file as Markdown.
+    """Return the model card of a file as Markdown.
 
     Args:
         path: a SUP (safetensors, or the authors' ``.pth``), or weights as :func:`~supcore.networks.save_weights` writes
@@ -100,7 +100,7 @@ def card(path: str | Path, transfer: str | Path | None = None, terms: str | None
 
 
 def _escaped(text: str) -> str:
-    """Text that stays as it is in Markdown."""
+    """Escape the characters that Markdown would interpret."""
     return re.sub(r"([\\`*\[\]<|])", r"\\\1", text)
 
 
@@ -108,10 +108,10 @@ def _describe(path: Path) -> Description:
     """Describe a file by its header and its provenance.
 
     Raises:
-        SupError: it is neither a SUP nor weights that name their network.
+        SupError: the file is neither a SUP nor a weights file that specifies its network.
     """
     if not is_safetensors(path):
-        return _describe_sup(path, {})  # a file of the authors
+        return _describe_sup(path, {})  # a .pth file in the format of the paper's authors
     tensors, header = read_tensors(path)
     if not tensors or tensors.keys() in ({"left", "right"}, {"signs"}):
         return _describe_sup(path, header)
@@ -131,7 +131,7 @@ def _describe_sup(path: Path, header: Mapping[str, Any]) -> Description:
 
     Args:
         path: the file of the SUP.
-        header: the header of this file; empty for a file of the authors.
+        header: the header of this file; empty for a ``.pth`` file in the format of the paper's authors.
     """
     sup = StereoPerturbation.load(path)
     made = settings_of(path)
@@ -174,7 +174,7 @@ def _describe_sup(path: Path, header: Mapping[str, Any]) -> Description:
 
 
 def _weights_files(inputs: Mapping[str, Any]) -> str:
-    """The files of weights among the inputs of a job, with the beginnings of their hashes."""
+    """List the weights files among a job's inputs, with abbreviated hashes."""
     files = []
     for name, file in inputs.items():
         if name.startswith("weights["):
@@ -184,8 +184,8 @@ def _weights_files(inputs: Mapping[str, Any]) -> str:
 
 
 def _training_pairs(inputs: Mapping[str, Any], header: Mapping[str, Any]) -> str:
-    """The pairs that a SUP was optimized on: a split of the workflow, or a number of the user's pairs."""
-    manifest = Path(inputs.get("training_manifest", {}).get("path", ""))  # …/manifests/<data set>/<split>.csv
+    """Describe the pairs that a SUP was optimized on: the dataset and split, or the number of user-provided pairs."""
+    manifest = Path(inputs.get("training_manifest", {}).get("path", ""))  # …/manifests/<dataset>/<split>.csv
     if manifest.name:
         return f"dataset {manifest.parent.name}, split {manifest.stem}"
     if "pairs" in header:
@@ -200,7 +200,7 @@ def _describe_weights(path: Path, header: Mapping[str, Any], count: int) -> Desc
     Args:
         path: the file of the weights.
         header: the header of this file.
-        count: how many numbers the file has.
+        count: the total number of tensor elements in the file.
     """
     made = settings_of(path)
     params = made.get("params", {})
@@ -227,9 +227,9 @@ def _describe_weights(path: Path, header: Mapping[str, Any], count: int) -> Desc
     )
 
 
-# ---- facts about both ------------------------------------------------------------------------------------------------
+# ---- facts about SUPs and weights ------------------------------------------------------------------------------------
 def _miniatures(networks: Sequence[Mapping[str, Any]]) -> str:
-    """A sentence for each network whose ``options`` make it another one than the published ``architecture``."""
+    """Return a note for each network whose ``options`` make it differ from the published ``architecture``."""
     notes = []
     for network in networks:
         architecture = str(network.get("architecture"))
@@ -240,11 +240,11 @@ def _miniatures(networks: Sequence[Mapping[str, Any]]) -> str:
 
 
 def _origin(path: Path, made: Mapping[str, Any]) -> dict[str, str]:
-    """The versions and the device that made a file, and its hash.
+    """Return the software versions and the device that produced a file, and the file's hash.
 
     Args:
         path: path of the file.
-        made: how the file was made, see :func:`~supcore.running.provenance.settings_of`.
+        made: the file's provenance; see :func:`~supcore.running.provenance.settings_of`.
     """
     versions = made.get("versions", {})
     device = made.get("device", {})
@@ -259,7 +259,7 @@ def _origin(path: Path, made: Mapping[str, Any]) -> dict[str, str]:
 
 
 def _listed(options: Any, without: Collection[str] = ()) -> str:
-    """Options as ``name value, …``, without empty ones; empty for what is no mapping."""
+    """Format the non-empty options as ``name value, …``. Return an empty string if ``options`` is not a mapping."""
     if not isinstance(options, Mapping):
         return ""
     words = []
@@ -275,20 +275,20 @@ def _measured_errors(path: Path, cells: Mapping[str, Any], transfer: str | Path)
 
     Args:
         path: the file of the SUP or the weights.
-        cells: the cells by which the table identifies the file, see :class:`Description`.
+        cells: the column values that identify the file's rows in the table; see :class:`Description`.
         transfer: the transfer table.
 
     Raises:
         SupError: the table cannot be used, or has no row about the file.
     """
-    # These need the packages of the workflow.
+    # Imported here because these modules require the optional workflow dependencies.
     from supcore.evaluation.columns import CLEAN, NOISE
     from supcore.reporting.statistics.summary import read_table
     from supcore.reporting.tabular.selection import average_seeds, is_attack
 
     table = read_table(transfer)
     miniatures = settings_of(transfer).get("params", {}).get("miniatures", {})
-    if "seed" in cells:  # noise stays the mean over its seeds
+    if "seed" in cells:  # select this SUP's seed; the noise control remains averaged over all seeds
         has_seed = (table["seed"] == cells["seed"]).fillna(False)
         table = table[~is_attack(table) | has_seed]
     averaged = average_seeds(table)
@@ -326,13 +326,13 @@ def _measured_errors(path: Path, cells: Mapping[str, Any], transfer: str | Path)
 
 
 def _network_name(name: str, miniatures: Mapping[str, Mapping[str, Any]]) -> str:
-    """The printed name of a network or source, in a table whose provenance lists these miniatures."""
+    """Return the display name of a network or source, given the miniatures listed in the table's metadata file."""
     network = miniatures.get(name, {})
     return network_label(name, stored_miniature(str(network.get("architecture")), network.get("options")))
 
 
 def _mean(rows: pd.DataFrame, metric: str) -> str:
-    """The mean error with its interval, from a table of one row. A dash if the table is empty."""
+    """Format the mean error and its confidence interval from a one-row table. Return a dash if the table is empty."""
     if rows.empty:
         return "-"
     row = rows.iloc[0]

@@ -1,6 +1,7 @@
-"""The small files of an experiment's results in ``reference_results/``, in which other runs look for theirs.
+"""Store the small result files of an experiment in ``reference_results/``, so that other runs can reuse them.
 
-They are a results folder without images, weights and predictions. Their records decide what is current, as anywhere.
+A stored run is a results folder without images, weights and predictions. As in any results folder, the metadata files
+determine which results are up to date.
 """
 
 import hashlib
@@ -36,11 +37,11 @@ class StoredRun:
 
     Args:
         config: a complete configuration with the key ``experiment``.
-        results: its folder of results.
-        shared: its folder of weights and SUPs.
+        results: the run's results folder.
+        shared: the run's folder for weights and SUPs.
 
     Attributes:
-        folder: where the run is stored, or would be.
+        folder: the location of the stored run, which may not exist yet.
     """
 
     def __init__(self, config: Mapping[str, Any], results: str, shared: str) -> None:
@@ -49,7 +50,7 @@ class StoredRun:
         self.folder = Path("reference_results", config["experiment"], "run")
 
     def write(self, tables: Iterable[str]) -> int:
-        """Store the finished work, with some tables beside it, and return the number of its files."""
+        """Store the finished results, copy ``tables`` next to them, and return the number of stored result files."""
         files = {}
         for name, patterns in (_SHARED | _RESULTS).items():
             for pattern in patterns:
@@ -57,7 +58,7 @@ class StoredRun:
                     if file.name.startswith(".") == pattern.startswith("."):
                         files[file.relative_to(self._places[name])] = file
 
-        # A table that loses paths gets another hash, which the records must have. So these come last.
+        # Rewriting paths changes a table's hash. Write the metadata files last, so that they contain the new hashes.
         replacements = self._relative_paths()
         with atomic_files(self.folder) as unfinished:
             for path, file in sorted(files.items(), key=lambda item: _is_record(item[0])):
@@ -74,7 +75,7 @@ class StoredRun:
         return len(files)
 
     def _relative_paths(self) -> dict[str, str]:
-        """What replaces the absolute folders of this run, the longest first."""
+        """Map this run's absolute folder paths to relative replacements, longest path first."""
         folders = {Path.cwd(): "", SHIPPED: ""}
         folders |= dict.fromkeys(self._places.values(), f"results/experiments/{self._config['experiment']}/")
         folders[Path(self._config["downloads"])] = "downloads/"
@@ -92,21 +93,21 @@ def _is_record(path: Path) -> bool:
 
 
 def _opened_files(record: str) -> list[str]:
-    """The absolute paths of the files that a user's code has read."""
+    """Return the absolute paths of the files that a user's code read, according to a metadata file's text."""
     with suppress(ValueError, LookupError, TypeError):
         return [path for path in json.loads(record)["fingerprint"]["opened"] if Path(path).is_absolute()]
     return []
 
 
 def _relative(path: Path) -> str:
-    """A path that still leads to a file outside the project, so that a later run notices a change of that file."""
+    """Return a relative path to a file outside the project, so that later runs can still detect changes to it."""
     if path.is_relative_to(Path.home()) and not Path.cwd().is_relative_to(Path.home()):
         return f"~/{path.relative_to(Path.home())}"  # without the user's name
     return os.path.relpath(path)
 
 
 def _portable(file: Path, replacements: Mapping[str, str]) -> str:
-    """The text of a file without absolute paths. Of one outside the known folders, only the name is left."""
+    """Return a file's text without absolute paths. A path outside the known folders is reduced to its file name."""
     text = file.read_bytes().decode()
     for path in _opened_files(text) if _is_record(file) else ():
         text = text.replace(json.dumps(path), json.dumps(_relative(Path(path))))
