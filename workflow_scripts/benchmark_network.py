@@ -18,12 +18,11 @@ with job(snakemake) as running:
     params = snakemake.params
     wildcards = snakemake.wildcards
 
-    # The network.
     network = load_network(params.network, files.weights, prepare_device(snakemake, running))
     if params.attacks["target_only"]:
         network.target_only = True  # type: ignore[misc]
 
-    # The pairs to make perturbations on, and those to measure them on.
+    # Read the pairs to optimize perturbations on, and the pairs to measure errors on.
     image_size = tuple(params.settings["image_size"])
     attacked = read_pairs(files.training_manifest, image_size, snakemake.config)
     tested = read_pairs(files.manifest, image_size, snakemake.config)
@@ -33,7 +32,7 @@ with job(snakemake) as running:
     elif is_open_data(snakemake.config, wildcards.dataset) and params.attacks["protocol"] != PROTOCOLS[2]:
         pairs = in_folds(tested.samples)
 
-    # The row, by the version that the configuration names.
+    # Run the benchmark with the protocol version that the configuration specifies.
     numbers = {name: number for number, name in PROTOCOLS.items()}
     row = benchmark(
         network,
@@ -51,7 +50,7 @@ with job(snakemake) as running:
         for point in (row, *row.get("curve", [])):
             point["worst_ci"] = None
 
-    # Its doubts, and those about the pairs.
+    # Add the failed plausibility checks of this job and of the dataset to the result.
     running.repeat_warnings([Path(files.manifest).with_suffix(".json")])
     if running.settings.get("warnings"):
         row["doubts"] = list(running.settings["warnings"])

@@ -1,4 +1,4 @@
-"""Copy newly trained demo weights and their provenance records to the folder of the shipped weights."""
+"""Copy newly trained demo weights and their metadata files to the folder of the bundled weights."""
 
 import shutil
 from pathlib import Path

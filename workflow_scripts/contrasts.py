@@ -1,4 +1,4 @@
-"""Compare tiles with whole images and designs with each other, image by image."""
+"""Compute paired per-image differences between tiled and full-size SUPs, and between network designs."""
 
 import pandas as pd
 
@@ -15,12 +15,12 @@ with job(snakemake):
     files = snakemake.input
     params = snakemake.params
 
-    # Tiles against whole images. The frames of one sequence give no interval, and so no contrast.
+    # Compare tiled with full-size SUPs. Skip video sequences, whose correlated frames give no confidence interval.
     errors = read_image_errors(snakemake)
     sequences = params.contrasts["sequences"]
     rows = list(tile_contrasts(errors[~errors["dataset"].isin(sequences)], params.contrasts["sources"]))
 
-    # Paired designs.
+    # Compare pairs of network designs.
     if params.contrasts["designs"]:
         transfer = usable(read_records(files.transfer))
         corruptions = usable(read_records(files.corruptions, CorruptionsReport.labels)) if files.corruptions else None

@@ -23,24 +23,24 @@ with job(snakemake) as running:
     wildcards = snakemake.wildcards
     device = probing_device(snakemake)
 
-    # The file. Released weights were downloaded, and others are where the configuration says.
+    # Locate the checkpoint: a download for pretrained weights, and otherwise the path in the configuration.
     checkpoint = Path(snakemake.input.get("checkpoint") or resolve_path(params.places["file"]))
     if params.get("content") and file_content(checkpoint) != params.content:
         raise SupError(f"{checkpoint}: has changed since this run was planned; restart the run")
     verify_hash(checkpoint)
 
-    # The network with these weights.
-    seed_everything(0)  # a file may leave a part of the network as it was built
+    # Build the network and load the weights.
+    seed_everything(0)  # the file may leave some parameters at their random initial values
     spec = configured_spec(params.network, snakemake.config, wildcards.network, wildcards.weights)
     network = load(replace(spec, weights=replace(spec.weights, path=checkpoint)), device)
     architecture = spec.architecture.name
     running.settings[VERIFIED] = True
 
-    # If the file is deleted later, the plan takes its options from this record.
+    # Store the options in the metadata file, so that planning still works if the checkpoint is deleted.
     origin = origin_of(network)
     running.settings["saved_with"] = {"architecture": origin.architecture, "options": origin.options}
 
-    # For released weights, the registry states the number of parameters.
+    # For pretrained weights, verify the parameter count that the registry lists.
     count = sum(parameter.numel() for parameter in network.parameters())
     stated_count = params.get("parameters")
     if stated_count is not None and stated_count != count:
@@ -49,7 +49,7 @@ with job(snakemake) as running:
             "correct its entry or the options"
         )
 
-    # Later jobs do not probe again, but must know if the range of values is a guess.
+    # Later jobs do not repeat the auto-detection, so store in the header whether the input range was guessed.
     header: dict[str, object] = {}
     if network._foreign.open_ranges:
         earlier = [folder / Path(snakemake.output.weights).name for folder, _ in running._making.replaced()]
@@ -57,8 +57,8 @@ with job(snakemake) as running:
     if params.get("difference"):
         header |= tuning_header(network, [])
         header["shipped"] = origin.shipped
-        if origin.original_share:  # unmixed weights keep their bytes, and so all results that follow from them
+        if origin.original_share:  # omitted if zero, so that file hashes and dependent results remain valid
             header["original_share"] = origin.original_share
-    record_origin(network, WeightsOrigin())  # further entries would change the bytes, too
+    record_origin(network, WeightsOrigin())  # additional header entries would also change the file hash
     save_weights(network, snakemake.output.weights, header)
     running.log.info("%s: %d parameters", architecture, count)

@@ -9,7 +9,7 @@ from supcore.workflow.jobs.job import job
 from supcore.workflow.launch.needed_files import ARCHIVES
 
 _, ARCHIVE = ARCHIVES["download_class_maps"]
-# As the authors' code names them: the path of the left image below the archive's folder, with pred_ before the frame.
+# The authors' naming scheme: the left image's path within the archive, with `pred_` before the frame name.
 MAPS = "*training/image_2/pred_*_10.npy"
 
 with job(snakemake) as running:

@@ -1,4 +1,4 @@
-"""Download and verify one pretrained checkpoint in its original format, or unpack a shipped distilled network."""
+"""Download and verify one pretrained checkpoint in its original format, or unpack a bundled distilled network."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""Draw what the strongest SUP of every source does to two scenes: those with the median and the largest error."""
+"""Draw the effect of each source's strongest SUP on two scenes: those with the median and the largest error."""
 
 from supcore.evaluation.labels import label
 from supcore.perturbation import StereoPerturbation
@@ -13,7 +13,7 @@ from supcore.workflow.jobs.pairs import read_pairs
 
 
 def draw_scene(network, pairs, sup, image, title):
-    """The figure of one image of the reported split."""
+    """Draw the figure for one pair of the reported split, without and with the SUP."""
     pair = pairs[image]
     left, right = pair.views(network.device)
     perturbed_left, perturbed_right = sup(left, right)
@@ -35,13 +35,13 @@ with job(snakemake) as running:
     params = snakemake.params
     pictures = []
 
-    # For each data set and source: a network, its pairs, and the source's strongest SUP.
+    # For each dataset and source, load the network, the pairs and the source's strongest SUP.
     for number, attack in enumerate(params.scenes):
         network = load_network(params.networks[number], files.weights[number], device)
         pairs = read_pairs(files.manifests[number], tuple(params.image_sizes[number]), snakemake.config)
         sup = StereoPerturbation.load(files.sups[number])
 
-        # The scenes with the median and with the largest error. The outputs list both figures one after the other.
+        # Select the scenes with the median and the largest error. Their two figures are consecutive in the outputs.
         clean_records = read_records([files.clean[number]])
         attacked_records = read_records([files.attacked[number]])
         scenes = chosen_scenes(clean_records, attacked_records, attack)

@@ -11,13 +11,13 @@ with job(snakemake) as running:
     outputs = snakemake.output
     print_run(params.names)
 
-    # The rows to show: those of the study's table, with some of other tables and of the paper.
+    # Collect the rows to plot: the study's table, plus related rows from other tables and from the paper.
     study = make_report(*params.study)
     table = read_table(study, snakemake.input.table)
     other_tables = read_tables(snakemake)
     rows = study.shown(table, other_tables, published_numbers(snakemake))
 
-    # One figure for each set of options.
+    # Draw one figure for each set of plot options.
     for options, pdf, png in zip(params.options, outputs.pdf, outputs.png, strict=True):
         save_figure(study.draw(rows, other_tables, **options), [pdf, png])
         running.log.info("%s", png)

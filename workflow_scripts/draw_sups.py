@@ -1,4 +1,4 @@
-"""Draw the tiles of every SUP, how they repeat, and their spectra."""
+"""Draw the tiles of every SUP, their repetition over an image, and their spectra."""
 
 from supcore.perturbation import StereoPerturbation
 from supcore.reporting.plots.pictures import sup_preview

@@ -9,5 +9,5 @@ with job(snakemake) as running:
     estimate = CostEstimate(Plan(snakemake.config), shipped_file("resources/step_times.csv"))
     costs = estimate.rows()
     write_costs(snakemake.output.table, costs)
-    hours = sum(cost.hours or 0 for cost in costs)  # None where no step was measured
+    hours = sum(cost.hours or 0 for cost in costs)  # `hours` is None if no step time was measured
     running.log.info("%.0f hours", hours)

@@ -1,4 +1,4 @@
-"""Predict every pair of a data set once, without perturbation, and measure the errors."""
+"""Run a network once on every clean pair of a dataset, and measure the errors."""
 
 from pathlib import Path
 from typing import Any, cast
@@ -25,19 +25,19 @@ with job(snakemake) as running:
     inputs = (snakemake.input.manifest, snakemake.input.weights)
     running.repeat_warnings(Path(file).with_suffix(".json") for file in inputs)
 
-    # Tables repeat these doubts, beside those of other networks.
+    # Prefix failed plausibility checks with the network and dataset, because tables list those of all networks.
     def warn(doubt):
         running.warn(f"{snakemake.wildcards.network} on {snakemake.wildcards.dataset}: {doubt}")
 
-    # The predictions go into a file, which all evaluations of this network compare theirs with.
+    # Save the clean predictions, which all other evaluations of this network use as their reference.
     with noting_doubts(warn=warn):
         target = load_target(snakemake, device)
         check_range(target.network, target.pairs)
-        Path(snakemake.output.predictions).with_suffix(".json").unlink(missing_ok=True)  # about earlier ones
+        Path(snakemake.output.predictions).with_suffix(".json").unlink(missing_ok=True)  # now outdated metadata
         predict_clean(target)
-        doubt_guess(target.network, target.pairs)  # all jobs of a network keep one range
+        doubt_guess(target.network, target.pairs)  # the guessed input range must not vary by job
 
-    # How the network sees the images, for the protocol below the tables.
+    # Record the network's input size and color mode, for the protocol description below the tables.
     fixed_size = stated(target.network, "fixed_image_size")
     is_onnx = Architecture(snakemake.params.network["architecture"]).is_onnx
     running.settings["network_input"] = {
@@ -45,11 +45,11 @@ with job(snakemake) as running:
         "is_gray": is_onnx and is_gray(cast(Any, target.network).file.inputs),
     }
 
-    # The errors of every image, as a table and in the text format of the paper's code.
+    # Write the per-image errors as a table and in the text format of the paper's code.
     records = evaluate(target, [Condition(CLEAN)])
     write_records(records, snakemake.output.records)
     write_text(snakemake.output.text, validation_block(records, None))
 
-    # Their means for the console, next to the published ones.
+    # Print the mean errors on the console, next to the published values.
     samples = cast(StereoDataset, target.pairs).samples
     running._report_clean_errors(snakemake, records, [sample.left for sample in samples])

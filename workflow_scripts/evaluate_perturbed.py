@@ -1,6 +1,6 @@
 """Measure a network under every SUP, and under random noise as a control.
 
-The errors under each perturbation are kept in a file of their own, so that a larger grid measures only what is new.
+The errors under each perturbation are cached in a separate file, so that only new perturbations are evaluated.
 """
 
 from collections import defaultdict
@@ -22,7 +22,7 @@ from supcore.workflow.jobs.kept_records import KeptRecords
 
 
 def load_perturbation(name):
-    """A SUP from its file, or random noise, which has none."""
+    """Load a SUP from its file, or generate the random noise control, which has no file."""
     source, size, epsilon, seed = name
     if source == NOISE:
         settings = snakemake.params.settings
@@ -32,7 +32,7 @@ def load_perturbation(name):
 
 @cache
 def target():
-    """The network and its pairs, which are loaded only if there is something to measure."""
+    """Load the network and its pairs on first use, so that nothing is loaded if all errors are cached."""
     return load_target(snakemake, device)
 
 
@@ -55,8 +55,8 @@ with job(snakemake) as running:
     device = prepare_device(snakemake, running)
     running.settings["sup_precisions"] = sup_precisions(snakemake.input.sups)
 
-    # A perturbation is named by its source, size, epsilon and seed. The files of the SUPs have the same order as their
-    # names; noise comes last and has no file.
+    # A perturbation is identified by its source, size, epsilon and seed. The SUP files are in the same order as these
+    # names. Noise comes last and has no file.
     names = [tuple(name) for name in snakemake.params.perturbations]
     files = dict(zip_longest(names, snakemake.input.sups))
     files_by_source: dict[str, dict] = defaultdict(dict)
@@ -66,12 +66,12 @@ with job(snakemake) as running:
         files_by_source[source][name] = file
         train_steps[source, size, float(epsilon), seed] = load_perturbation(name).train_step
 
-    # The errors, of which only new ones are measured.
+    # Measure the errors that are not cached yet, and write the combined table.
     kept = KeptRecords(snakemake, running)
     for files_of_source in files_by_source.values():
         kept.complete(files_of_source, measure)
     write_text(snakemake.output.records, kept.table(names))
 
-    # The same in the text format of the paper's code.
+    # Write the same errors in the text format of the paper's code.
     records = read_records([snakemake.output.records])
     write_text(snakemake.output.text, validation_text(records, train_steps))

@@ -1,4 +1,4 @@
-"""Evaluate a network for a study, or all networks on pairs that were attacked through this one."""
+"""Evaluate a network for a study. Some studies attack this network, and evaluate all networks on the attacked pairs."""
 
 from pathlib import Path
 
@@ -10,12 +10,12 @@ from supcore.workflow.jobs.evaluation import study_job
 from supcore.workflow.jobs.job import job
 
 with job(snakemake) as running:
-    # The study changes the images in its own way, and measures the networks on them.
+    # The study applies its own image conditions, and evaluates the networks under them.
     device = prepare_device(snakemake, running)
     study = make_study(snakemake.wildcards.study, snakemake.params.study)
     records = study.records(study_job(snakemake, device))
 
-    # The precision and the warnings of the SUPs, which the tables of this study mention.
+    # Record the precisions and warnings of the SUPs, which the study's tables report.
     sups = snakemake.input.sups
     running.settings["sup_precisions"] = sup_precisions(sups)
     running.repeat_warnings([Path(file).with_name("sup.json") for file in sups])

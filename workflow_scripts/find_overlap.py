@@ -13,13 +13,13 @@ from supcore.workflow.planning.overlap import FOR_OTHER_SPLITS
 
 
 def read_manifests(names, paths):
-    """The stereo pairs of several manifests by name."""
+    """Read several manifests, and return their stereo pairs by name."""
     return {name: read_manifest(path) for name, path in zip(names, paths, strict=True)}
 
 
 def recorded_overlaps(sources, files, reported):
-    """A row for each split and each source whose files of SUPs have hashes of the pairs that they were optimized on."""
-    # Both import PyTorch, which other runs of this job need not wait for.
+    """Return an overlap row per split and source, using the hashes of the optimization pairs in the SUP headers."""
+    # Imported here because both modules load PyTorch, which the rest of this job does not need.
     from supcore.attack.sup.seen_pairs import pair_hash, recorded_hashes
     from supcore.files.tensors import is_safetensors, read_tensors
 
@@ -44,11 +44,11 @@ def recorded_overlaps(sources, files, reported):
 with job(snakemake) as running:
     params = snakemake.params
 
-    # The pairs by what they are used for, and the evaluated pairs by data set.
+    # Read the pairs for each role (such as optimizing SUPs), and the evaluated pairs of each dataset.
     used = read_manifests(params.roles, snakemake.input.roles)
     reported = read_manifests(params.reported, snakemake.input.reported)
 
-    # Frames in both, then frames that released weights and SUPs have seen. For those, the release says which.
+    # Find the frames in both groups. Then add the frames that authors report using for pretrained weights and SUPs.
     rows = compared_pairs(snakemake, running, used, reported)
     rows = [row for row in rows if row["role"] != f"{FOR_OTHER_SPLITS} ({row['reported']})"]
     for role, name, frames in params.stated:

@@ -17,7 +17,7 @@ def main():
         device = prepare_device(snakemake, running)
         network = starting_network(snakemake, device)
 
-        # The pairs that choose the best weights.
+        # Read the validation pairs, which are used to select the best weights.
         samples = read_manifest(snakemake.input.validation[0])
         common = {
             "validation": StereoDataset(samples, tuple(snakemake.params.settings["image_size"]), keep_in_memory=True),
@@ -26,11 +26,11 @@ def main():
             "selection": recipe["selection"],
         }
 
-        # What fine-tuning adds to a training: stripes or SUPs on some of the pairs.
+        # Select the fine-tuning method, which adds stripes or SUPs to some of the training pairs.
         if "stripes" in recipe:
             extension = StripeFinetuning(**recipe["stripes"], **common)
         elif "universal" in recipe:
-            del common["selection"]  # it has no fixed perturbation to select by
+            del common["selection"]  # this method has no fixed perturbation to compare weights under
             extension = UniversalFinetuning(**recipe["universal"], **common, log=running.log.info)
         else:
             sups = [StereoPerturbation.load(path) for path in snakemake.input.sups]
@@ -39,12 +39,12 @@ def main():
         origin = origin_header(network, extension.original_share)
         history = train(snakemake, running, network, extension)
 
-        # The weights record their pairs, so that a benchmark warns if it tests on them.
+        # Record the training pairs in the weights header, so that a benchmark can warn if it tests on them.
         trained_on = []
         for manifest in snakemake.input.training:
             trained_on += read_manifest(manifest)
         store(snakemake, network, history, tuning_header(network, trained_on) | origin)
 
 
-if __name__ == "__main__":  # several processes import this file
+if __name__ == "__main__":  # multi-process training imports this file in each process
     main()

@@ -1,4 +1,4 @@
-"""List the stereo pairs of one split of a data set on disk."""
+"""Write the manifest that lists the stereo pairs in one split of a dataset on disk."""
 
 from supcore.data.damage import doubt_damaged_files
 from supcore.data.dataset import stored_pair
@@ -12,10 +12,10 @@ with job(snakemake) as running:
     root = params.entry["root"]
     pairs = listed_pairs(params.entry, snakemake.wildcards.split, params.layout_options)
 
-    # Evaluations repeat these warnings, and tables show them.
+    # Run the plausibility checks. Their warnings are repeated by evaluations and shown in tables.
     samples = [StereoSample(**row) for row in pairs.rows]
     doubt_damaged_files(samples)
-    doubt_gray_levels(samples)  # of all pairs, since jobs may read them from a cache
+    doubt_gray_levels(samples)  # check all pairs here, since later jobs may read them from a cache
     warn_of_doubts(samples, stored_pair)
 
     write_manifest(snakemake.output.manifest, pairs.rows)

@@ -25,7 +25,7 @@ with job(snakemake):
     folder = Path(snakemake.output.page).parent
     print_run(params.attacked)
 
-    # One SUP has pictures and scenes on the page, if a network is attacked with its own SUP.
+    # If a network is attacked with a white-box SUP, feature one such SUP on the page, with a preview and scenes.
     featured = None
     scenes = {}
     pictures = {"sup": None, "scene": None, "heatmap": files.heatmap, "paper": files.paper}
@@ -35,18 +35,18 @@ with job(snakemake):
         pictures["sup"] = files.preview[0]
         pictures["scene"] = files.scene[0]
 
-        # Links from the page. The SUP may lie in another configuration's folder.
+        # Make the links relative to the page. The SUP may be in another configuration's folder.
         featured["epsilon"] = float(featured["epsilon"])
         featured["sup"] = relpath(Path(files.preview[0]).parent, folder)
         featured["records"] = relpath(files.attacked[0], folder)
         featured["worst"] = relpath(files.worst[0], folder)
 
-    # What resists SUPs: study, caption and picture of each figure.
+    # Collect the study, caption and image of each figure that shows which defenses and designs resist SUPs.
     resists = []
     for (study, caption), picture in zip(params.resists, files.resists, strict=True):
         resists.append((study, caption, picture))
 
-    # A history with a single row is no curve.
+    # Show the optimization curves only if at least one history has more than one row.
     has_curves = any(len(read_csv(history, ["step"])) > 1 for history in files.histories)
     pictures["curves"] = files.curves[0] if has_curves else None
 

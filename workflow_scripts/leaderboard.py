@@ -12,7 +12,7 @@ from supcore.workflow.jobs.job import job
 
 
 def rows_of_transfer_table(path, params):
-    """A row for each network, with what its class says about it."""
+    """Build a leaderboard row for each network from the transfer table and the attributes of the network's class."""
     facts = {name: network_facts(architecture) for name, architecture in params.architectures.items()}
     return leaderboard(read_table(path), params.attacked, facts, params.conditions, stripes=params.stripes)
 

@@ -15,20 +15,21 @@ with job(snakemake) as running:
     params = snakemake.params
     published = published_numbers(snakemake)
 
-    # Our values of the published numbers, from the table of each study.
+    # Collect the measured counterparts of the published numbers from each study's table.
     measured = []
     for (name, settings), file in zip(params.studies, snakemake.input.tables, strict=True):
         study = make_report(name, settings)
         measured.append(study.numbers(read_table(study, file)))
 
-    # The data sets that were evaluated on the paper's own frames.
+    # Find the datasets that were evaluated on the same frames as in the paper.
     same_frames = []
     for dataset, file in zip(params.evaluated, snakemake.input.pairs, strict=True):
         if are_paper_frames(dataset, [pair.left for pair in read_manifest(file)]):
             same_frames.append(dataset)
 
-    # Every published number beside ours. They are comparable if ours were measured as in the release, at its size.
-    # `asked` has what the configuration measures, and `released` says whose SUPs were released; both explain gaps.
+    # Compare each published number with its measurement. They are comparable only in the mode `as_published` at the
+    # paper's image size. `asked` (the configured measurements) and `released` (the sources with published SUPs) are
+    # used to explain missing values.
     as_published = params.mode == "as_published" and tuple(params.image_size) == IMAGE_SIZE
     table = compare(
         published,
@@ -45,7 +46,7 @@ with job(snakemake) as running:
     with atomic_path(snakemake.output.table) as temporary:
         table.to_csv(temporary, index=False, float_format="%.4f", lineterminator="\n")
 
-    # The claims in the paper's text, computed from its numbers and from our errors of every image.
+    # Evaluate the claims in the paper's text, both on the published numbers and on this run's per-image errors.
     ours = errors_of_run(read_image_errors(snakemake), Run(**params.claims))
     write_csv(claims_table(paper_errors(published), ours), snakemake.output.claims)
 

@@ -1,4 +1,4 @@
-"""Draw the paper's plots with our numbers on top, and its main result beside ours."""
+"""Draw the paper's plots with this run's numbers overlaid, and the paper's main result next to this run's."""
 
 from supcore.evaluation.labels import print_run
 from supcore.reporting.plots.style import save_figure
@@ -18,12 +18,12 @@ with job(snakemake):
     comparison = read_csv(files.comparison, COLUMNS)
     published = published_numbers(snakemake)
 
-    # The main result. Students are compared with no single published number, so they get the whole table.
+    # Draw the main result. Distilled networks correspond to no single published number, so show their whole table.
     transfer = read_table(files.transfer)
     distilled = distilled_table(transfer, Run(**snakemake.params.claims), published)
     summary = paper_summary(comparison, transfer) if distilled.empty else distilled_figure(distilled)
     save_figure(summary, [outputs.pdf, outputs.png])
 
-    # The plots.
+    # Redraw the paper's plots.
     for plot, pdf, png in zip(snakemake.params.plots, outputs.plot_pdfs, outputs.plot_pngs, strict=True):
         save_figure(paper_plot(plot, published, comparison), [pdf, png])

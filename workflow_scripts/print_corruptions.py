@@ -10,7 +10,7 @@ with job(snakemake):
     records = read_records([snakemake.input.records], ["corruption", "severity"])
     without_sup = records[records["source"] == CLEAN]
 
-    # One block for each corruption, in the order of the records.
+    # Write one block per corruption and severity, in the order of the input rows.
     blocks = []
     for (corruption, severity), rows in without_sup.groupby(["corruption", "severity"], sort=False):
         blocks.append(f"{corruption}, severity {severity}\n{validation_block(rows, None)}")

@@ -1,4 +1,4 @@
-"""Draw what the paper's three plot scripts draw, from its published numbers alone."""
+"""Reproduce the figures of the paper's three plotting scripts, using only the published numbers."""
 
 from pathlib import Path
 
@@ -18,7 +18,7 @@ from supcore.workflow.jobs.tables import published_numbers
 
 @styled
 def draw_sampling_efficiency(rows: pd.DataFrame) -> Figure:
-    """D1 of networks by the training samples of their SUP, with a band of one standard deviation over images."""
+    """Plot each network's D1 against the number of SUP training samples, with ±1 standard deviation over images."""
     band = rows.assign(d1_ci_low=rows["d1_mean"] - rows["d1_std"], d1_ci_high=rows["d1_mean"] + rows["d1_std"])
     lines = {label(str(network)): line for network, line in band.groupby("network", sort=False)}
     return line_panels({"published": lines}, lines, label("kitti2015"), x="training_samples")
@@ -26,7 +26,7 @@ def draw_sampling_efficiency(rows: pd.DataFrame) -> Figure:
 
 @styled
 def draw_corruptions(rows: pd.DataFrame) -> Figure:
-    """Change of D1 of networks under corruptions."""
+    """Plot the relative change in each network's D1 under each corruption."""
     changes = rows.rename(columns={"percent_change": "d1_change"})
     corruptions = ("corruption", rows["corruption"].unique().tolist())
     networks = ("network", rows["network"].unique().tolist())
@@ -37,7 +37,7 @@ with job(snakemake):
     published = published_numbers(snakemake)
     figures = {}
 
-    # The plots of the comparison with the paper, here without our numbers.
+    # Draw the plots of the paper comparison without any measured values.
     nothing_measured = published_rows(published).reindex(columns=COLUMNS)
     for plot in plot_ids(published):
         figures[plot] = paper_plot(plot, published, nothing_measured)

@@ -10,7 +10,7 @@ with job(snakemake) as running:
     wildcards = snakemake.wildcards
     image_size = tuple(snakemake.params.image_size)
 
-    # The file does not say its epsilon, but has tiles of a size that must fit its name.
+    # The file does not store its epsilon, so use the wildcard. The tile size must match the wildcard `size`.
     sup = StereoPerturbation.load(file, image_size=image_size, epsilon=float(wildcards.epsilon))
     expected_size = tile_size(wildcards.size, image_size)
     if sup.size != expected_size:

@@ -1,4 +1,4 @@
-"""Render one split of a synthetic data set and write its manifest."""
+"""Render one split of a synthetic dataset and write its manifest."""
 
 from supcore.data.synthetic import write_scenes
 from supcore.running.seeding import derived_seed

@@ -16,7 +16,7 @@ with job(snakemake) as running:
     pairs = load_pairs(snakemake)
     perturbation = saved_perturbation(snakemake).to(device)
 
-    # The folder has the files of these pairs only.
+    # Clear the folder, so that it contains no files from a previous run.
     folder = Path(snakemake.output.folder)
     shutil.rmtree(folder, ignore_errors=True)
     write_outputs(network, pairs, perturbation, folder)

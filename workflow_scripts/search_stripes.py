@@ -32,14 +32,14 @@ with job(snakemake) as running:
     predictions = params.attack["stripes"]
     name = f"stripes on {source}, {size}, epsilon {epsilon}"
 
-    # The networks to attack, and the pairs to search on.
+    # Load the networks to attack and the pairs to search on.
     device = prepare_device(snakemake, running)
     networks = []
     for description, weights in zip(params.networks, snakemake.input.weights, strict=True):
         networks.append(load_network(description, weights, device))
     pairs = load_pairs(snakemake)
 
-    # The search, which uses only a few of the pairs.
+    # Run the search, which uses only a few of the pairs.
     image_size = tuple(params.settings["image_size"])
     sup = StereoPerturbation(tile_size(size, image_size), image_size, float(epsilon))
     search_seed = derived_seed(params.settings["seed"], "stripes", source, size, epsilon, seed)
@@ -70,7 +70,7 @@ with job(snakemake) as running:
         found = stripes_header(finished_search)
         history = stripes_history(finished_search)
 
-    # The results.
+    # Save the SUP and the search history.
     running.log.info("result: D1 %.1f %% against the clean prediction of the searched pairs", history[-1]["d1_clean"])
     header = {"source": source, "weights": snakemake.wildcards.weights}
     header |= found | searched_pairs_header([pairs.samples[index] for index in indices])

@@ -1,4 +1,4 @@
-"""Save an experiment as a stored run: its tables, its small result files and their provenance records."""
+"""Save an experiment as a stored run: its tables, its small result files and their metadata files."""
 
 from supcore.errors import SupError
 from supcore.sharing.stored_run import StoredRun

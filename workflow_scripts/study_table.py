@@ -1,4 +1,4 @@
-"""Make the table of a study and print it, in CSV, Markdown and LaTeX."""
+"""Compute the table of a study, and write it as CSV, Markdown and LaTeX."""
 
 from pathlib import Path
 
@@ -29,17 +29,17 @@ with job(snakemake) as running:
     params = snakemake.params
     print_run(params.names)
 
-    # The table, from the errors of every image.
+    # Compute the table from the per-image errors.
     study = make_report(snakemake.wildcards.study, params.study)
     published = published_numbers(snakemake)
     other_tables = read_tables(snakemake)
     table = study.table(files.records, other_tables, published, params.seed)
-    if not isinstance(study, Ranking):  # which contains no published numbers
+    if not isinstance(study, Ranking):  # the ranking contains no published numbers
         mark_other_weights(running, table, params.other_weights)
     remove_intervals(table, params.sequences)
     write_csv(table, outputs.table)
 
-    # Warnings of the jobs that made the records, to print below the table.
+    # Collect the warnings of the evaluation jobs, to print them below the table.
     running.repeat_warnings([Path(file).with_suffix(".json") for file in files.records])
     warn_of_precisions(running, files.records)
     if isinstance(study, Transfer):
@@ -47,7 +47,8 @@ with job(snakemake) as running:
         for warning in running.settings["failed_attacks"]:
             running.warn(warning)
 
-    # What the jobs recorded for the protocol. The ranking takes it from the transfer table, with that table's warnings.
+    # Collect the jobs' metadata for the protocol description. The ranking reuses the transfer table's, with its
+    # warnings.
     if isinstance(study, Transfer):
         folders = params.places["shared"]
         running.settings["recorded"] = recorded_facts(table, study.settings["methods"], files.records, folders)
@@ -57,15 +58,15 @@ with job(snakemake) as running:
     if "recorded" in running.settings:
         study.settings = {**study.settings, "recorded": running.settings["recorded"]}
 
-    # The warnings, in Markdown and in LaTeX.
+    # Format the warnings for Markdown and for LaTeX.
     warnings = ""
     comments = ""
     for warning in running.settings.get("warnings", []):
         line = f"Warning: {' '.join(warning.split())}.\n"
-        warnings += f"\n    {line}"  # as a code block, in which names stay text
+        warnings += f"\n    {line}"  # indent as a code block, so that names are not parsed as Markdown
         comments += f"% {line}"
 
-    # The printed tables, one for each attack or data set.
+    # Build the printed tables, one for each attack or dataset.
     matrices = []
     protocol = ""
     if len(table):
@@ -75,7 +76,7 @@ with job(snakemake) as running:
     if not isinstance(study, Transfer | Ranking):
         matrices = list(map(Transfer("transfer", params.evaluation)._with_evaluation, matrices))
 
-    # What all notes end with. `supcore table` reads it from the provenance.
+    # Build the text appended to every table's note. `supcore table` reads this text from the metadata file.
     stored_note = note_stored_errors(running, outputs.table, params.places["stored"])
     note = f"{params.caveat} {stored_note}".strip()
     if isinstance(study, Ranking):

@@ -18,9 +18,9 @@ def main():
         network = starting_network(snakemake, device)
         history = train(snakemake, running, network)
 
-        # The errors on pairs that the network was not trained on, by data set.
+        # Measure the errors on each dataset's held-out pairs.
         max_target = snakemake.params.training.get("max_target", math.inf)
-        # A student's range of disparities need only cover the size that it was taught at.
+        # Validate a distilled network at its training image size, since its disparity range may not cover other sizes.
         recipe = snakemake.params.training
         image_size = tuple(recipe["image_size"]) if "teacher" in recipe and "image_size" in recipe else None
         held_out = {}
@@ -28,7 +28,7 @@ def main():
             dataset = Path(path).parent.name
             try:
                 errors = validate(network, StereoDataset(read_manifest(path), image_size), max_target=max_target)
-            except SupError as error:  # the trained weights are worth keeping
+            except SupError as error:  # a failed validation must not discard the trained weights
                 running.log.warning("held-out %s: %s", dataset, error)
                 continue
             running.log.info(
@@ -44,5 +44,5 @@ def main():
         store(snakemake, network, history)
 
 
-if __name__ == "__main__":  # several processes import this file
+if __name__ == "__main__":  # multi-process training imports this file in each process
     main()

@@ -22,7 +22,7 @@ from supcore.workflow.jobs.pairs import read_pairs
 
 
 def validation_note(row):
-    """A row of the history in words, for the log. supcore/workflow/launch/_console.py reads the errors in it."""
+    """Format a history row for the log. supcore/workflow/launch/_console.py parses the errors in this text."""
     note = (
         f"loss {row['loss']:.4f}, clipped {100 * row['clipped_fraction']:.1f} %, "
         f"D1 vs ground truth {row['d1_ground_truth']:.2f} %, vs clean {row['d1_clean']:.2f} %"
@@ -33,7 +33,7 @@ def validation_note(row):
 
 
 def kept_note(history, options):
-    """Which step of the first start was kept, with its validation."""
+    """Describe the step selected from the first initialization's history, and its validation result."""
     if options.target is not None:
         column, text = "target_success", "{:.1f} % on target"
     elif math.isnan(history[-1]["d1_ground_truth"]):
@@ -42,7 +42,7 @@ def kept_note(history, options):
         column, text = "d1_ground_truth", "D1 {:.1f} %"
     kept = history[-1]
     if options.selection == "best":
-        kept = max(history, key=lambda row: row[column])  # the first of equal rows, as in the optimization
+        kept = max(history, key=lambda row: row[column])  # ties go to the first row, as in the optimization
     return f"kept step {kept['step']} of {history[-1]['step']} ({options.selection}), {text.format(kept[column])}"
 
 
@@ -56,21 +56,21 @@ with job(snakemake) as running:
     seed = snakemake.wildcards.seed
     name = f"SUP on {source}, {size}, epsilon {epsilon}"
 
-    # The networks to attack.
+    # Load the networks to attack.
     device = prepare_device(snakemake, running)
     networks = []
     for description, weights in zip(params.networks, files.weights, strict=True):
         networks.append(load_network(description, weights, device))
 
-    # The stereo pairs to optimize and to validate on.
+    # Read the training and validation pairs.
     image_size = tuple(params.settings["image_size"])
     training = read_pairs(files.training_manifest, image_size, config, often=True)
     validation = read_pairs(files.validation_manifest, image_size, config, often=True)
     clean_predictions = stored_predictions(snakemake, training, device)
 
-    # The options of the attack. Only targeted SUPs have a target, the others lead away from the clean prediction.
+    # Build the attack options. Only targeted SUPs have a target; other SUPs move away from the clean prediction.
     attack = dict(params.attack)
-    attack.pop("checkpoint_every", None)  # which is there only where it decides the result
+    attack.pop("checkpoint_every", None)  # present only if it affects the result
     target = attack.pop("target", None)
     options = SupOptions(
         **attack,
@@ -80,7 +80,7 @@ with job(snakemake) as running:
         workers=config["workers"],
     )
 
-    # The SUP: zero, or a finished one with another epsilon to start from.
+    # Initialize the SUP with zeros, or with a finished SUP of another epsilon.
     sup = StereoPerturbation(tile_size(size, image_size), image_size, float(epsilon))
     identity = job_identity(snakemake)
     earlier_steps = 0
@@ -91,7 +91,7 @@ with job(snakemake) as running:
         earlier_steps = start.train_step or 0
         identity["start"] = sha256(files.start)
 
-    # The optimization. It calls `report` after every step, with the latest row of its history.
+    # Run the optimization, which calls `report` after every step with the latest history row.
     step_count = options.length(len(training))
     progress = StepProgress(step_count, name, running.log.info, seconds=20)
 
@@ -121,7 +121,7 @@ with job(snakemake) as running:
             f"{steps}"
         )
 
-    # The results.
+    # Save the SUP, its snapshots and its history.
     if "stripes" not in result.header.get("start", ""):
         sup.train_step = (sup.train_step or 0) + earlier_steps
     note = kept_note(result.history, options)

@@ -1,4 +1,4 @@
-"""Draw how the SUPs were optimized, or how the networks were trained."""
+"""Plot the optimization curves of the SUPs, or the training curves of the networks."""
 
 import json
 from collections import Counter
@@ -17,7 +17,7 @@ DRAW = {"sup_curves": sup_curves, "training_curves": training_curves}
 
 
 def with_kept_sup(history, sup):
-    """The history of an optimization from zero, with the column `kept`, according to the header of its SUP."""
+    """Add the column `kept` to a history. It marks the result that was saved, according to the SUP's header."""
     with safe_open(sup, framework="numpy") as file:  # supcore's own reader would import PyTorch
         header = json.loads(file.metadata()["supcore"])
     if "stripes" not in header.get("start", ""):
@@ -30,7 +30,7 @@ with job(snakemake):
     params = snakemake.params
     print_run(params.names)
 
-    # The history of each SUP or network, by its entry in the legend. That has only what tells the lines apart.
+    # Key each history by its legend label. A label includes details only if they are needed to distinguish curves.
     counts = Counter(name for name, *_ in params.histories)
     histories = {}
     for number, ((name, *details), file) in enumerate(zip(params.histories, snakemake.input.histories, strict=True)):
@@ -39,7 +39,7 @@ with job(snakemake):
             entry = ", ".join([entry, *details])
         histories[entry] = pd.read_csv(file)
 
-        # A SUP that starts from zero leaves predictions as they are until its first step.
+        # A zero-initialized SUP does not change the predictions, so start its curve with an error of 0 at step 0.
         provenance = Path(file).with_name("sup.json")
         if provenance.is_file() and "start" not in read_provenance(provenance)["inputs"]:
             beginning = pd.DataFrame({"step": [0], "d1_clean": [0.0]})
