@@ -2,7 +2,7 @@
 # functions are defined in common.smk.
 #
 # The params `versions` and `own_code` exist only to enter the fingerprint, so that code changes rerun a job. `versions`
-# holds stage versions, which a maintainer raises when a code change alters results. `own_code` holds hashes of the
+# lists stage versions, which a maintainer raises when a code change alters results. `own_code` lists hashes of the
 # user's code.
 
 # USED_PAIRS maps each role, such as "optimizing SUPs", to the split that is used for it. REPORTED_PAIRS lists the
@@ -128,7 +128,7 @@ rule study_table:
         other_weights=lambda wc: other_weights(PLAN),
         miniatures=MINIATURES,
         sequences=sequence_datasets(PLAN),
-        # `shared` lists the folders in which the job looks for the headers of the SUPs, which are no inputs.
+        # `shared` lists the folders in which the job looks for SUP headers. The SUPs are not declared as inputs.
         places=lambda wc, output: {
             "stored": stored_table(wc.study),
             "shared": [SHARED, *map(str, PLAN._stored_runs)],
