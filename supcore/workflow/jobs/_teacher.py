@@ -20,7 +20,7 @@ from supcore.workflow.jobs.networks import load_network
 
 
 def taught_pairs(snakemake: Any, running: Job, pairs: StereoDataset, device: torch.device) -> TaughtPairs:
-    """The pairs with the teacher's labels, which are kept in ``<shared>/labels``."""
+    """Return the training pairs labeled by the teacher network. The labels are cached in ``<shared>/labels``."""
     params = snakemake.params
     teacher = params.training["teacher"]
     weights = snakemake.input.teacher

@@ -22,16 +22,16 @@ from supcore.workflow.jobs.networks import load_network
 
 logger = logging.getLogger(__name__)
 
-# How long a job with a GPU waits for another one that predicts the same pairs. A large data set takes more than the ten
+# How long a GPU job waits for another job that is predicting the same pairs. A large dataset takes longer than the ten
 # minutes of `job.MINUTES_WITH_GPU`.
 MINUTES_WITH_GPU = 60
 
 
 def stored_predictions(snakemake: Any, pairs: StereoDataset, device: torch.device) -> list[np.ndarray]:
-    """The clean predictions of each attacked network, float32 N×1×H×W; no entry if the job uses none.
+    """Return the cached clean predictions (float32, N×1×H×W) of each attacked network; [] if caching is disabled.
 
     Args:
-        snakemake: the object ``snakemake`` of the rule ``train_sup``, whose param ``clean`` names a file for each
+        snakemake: the ``snakemake`` object of the rule ``train_sup``. Its param ``clean`` lists one cache file per
             network.
         pairs: the pairs that the SUP is optimized on.
         device: the device of the job.
@@ -42,7 +42,7 @@ def stored_predictions(snakemake: Any, pairs: StereoDataset, device: torch.devic
     predictions = []
     # If the source does not store clean predictions, `clean` is empty, and so is the result.
     for network, weights, file in zip(params.networks, snakemake.input.weights, params.clean, strict=False):
-        # Float32, as in evaluations. A SUP may be optimized in another precision, the machine's fastest one.
+        # Predict in float32, as evaluations do, even if the SUP is optimized in a faster precision.
         if network["precision"] == "auto":
             network = network | {"precision": "float32"}
         origin = {
@@ -77,12 +77,12 @@ def _origin_file(predictions: str) -> Path:
 
 
 def _is_made(predictions: str, origin: dict[str, Any], manifest: str) -> bool:
-    """Whether the file has predictions, and they were made from this origin.
+    """Return whether the cache file exists and was computed from the inputs that ``origin`` describes.
 
     Args:
-        predictions: their file.
-        origin: what they have to be made from.
-        manifest: the list of their pairs.
+        predictions: the path of the cache file.
+        origin: the required network, weights, pairs, image size and stage versions.
+        manifest: the path of the manifest that lists the pairs.
     """
     try:
         stored = read_json(_origin_file(predictions))
@@ -91,7 +91,7 @@ def _is_made(predictions: str, origin: dict[str, Any], manifest: str) -> bool:
     if stored == origin:
         return Path(predictions).is_file()
 
-    # Up to 0.3.0, a rule made them and left another record. It is compared here, where the list of pairs is known.
+    # Metadata files up to version 0.3.0 have another format. Checking them requires the manifest.
     from supcore.earlier.results import are_earlier_predictions
 
     return are_earlier_predictions(predictions, origin, manifest)

@@ -1,4 +1,4 @@
-"""The device that a job computes on."""
+"""Select and configure the device on which a job computes."""
 
 import os
 import platform
@@ -14,20 +14,20 @@ from supcore.workflow.jobs.gpu_slots import VISIBLE, claim_gpus
 from supcore.workflow.jobs.job import Job
 from supcore.workflow.jobs.memory import keep_freed_memory
 
-# The rules that only predict. In a module of another workflow, their names have a prefix.
+# The rules that need no gradients. If the workflow is imported as a Snakemake module, these names have a prefix.
 _PREDICTING = ("evaluate_clean", "evaluate_perturbed")
 
 
 def prepare_device(snakemake: Any, running: Job) -> torch.device:
-    """Fix the arithmetic, choose the device of the configuration, and note both for the provenance."""
+    """Configure reproducible arithmetic, select the configured device, and store both in the job's provenance."""
     params = snakemake.params
     settings = params.settings
-    # The number of threads is a setting. It changes the last digits of results, and snakemake.threads depends on the
-    # machine's cores.
+    # The thread count affects the last digits of results, so it is read from the configuration. `snakemake.threads`
+    # would depend on the machine's number of cores.
     fix_arithmetic(snakemake.config["threads"], deterministic=settings["deterministic"])
-    seed_everything(settings.get("seed", 0))  # for a user's network; ours have streams of their own
+    seed_everything(settings.get("seed", 0))  # for user-defined networks; built-in ones have their own generators
     keep_freed_memory(of_any_size=snakemake.rule.endswith(_PREDICTING))
-    # Each process of a training needs a GPU. Snakemake may have lowered resources.gpu, so it is not used.
+    # Each training process needs a GPU. `resources.gpu` is not used, because Snakemake may have lowered it.
     process_count = params.get("training", {}).get("processes", 1)
     device = claim_device(settings["device"], process_count)
 
@@ -35,7 +35,7 @@ def prepare_device(snakemake: Any, running: Job) -> torch.device:
     precision = networks[0]["precision"]
     if precision == "auto":
         precision = faster_precision(device, is_accelerated=not snakemake.rule.endswith("_stereo"))
-    # Asking for a backend compiles it, so only jobs that may use one do.
+    # Querying the convolution backend compiles its kernels, so only jobs that may use the kernels query it.
     may_use_kernels = precision == "float32" and not params.get("training")
     running.device = {
         "type": str(device),
@@ -43,14 +43,14 @@ def prepare_device(snakemake: Any, running: Job) -> torch.device:
         "processor": _processor(),
         "threads": torch.get_num_threads(),
         "precision": precision,
-        "deform_conv_backend": None,  # until the job calls the operator, see `Job._used_device`
+        "deform_conv_backend": None,  # set once the job calls the operator; see `Job._used_device`
         "convolution_backend": convolution_backend(device) if may_use_kernels else "torch",
     }
     return device
 
 
 def probing_device(snakemake: Any) -> torch.device:
-    """Where a job builds a network to store its weights: a user's code on the run's device, all else on the CPU."""
+    """Return the device for converting weights: the configured device for user-defined networks, otherwise the CPU."""
     if not Architecture(snakemake.params.network["architecture"]).runs_user_code:
         return torch.device("cpu")
     use_full_float32()
@@ -58,18 +58,18 @@ def probing_device(snakemake: Any) -> torch.device:
 
 
 def _processor() -> str:
-    """The kind of processor, such as ``x86_64 AVX2``, which decides how sums are rounded."""
+    """Return the CPU type, such as ``x86_64 AVX2``, which determines how sums are rounded."""
     return f"{platform.machine()} {torch.backends.cpu.get_cpu_capability()}"
 
 
 def claim_device(name: str, gpus: int = 1) -> torch.device:
-    """The device called ``cpu`` or ``cuda``; ``gpus`` cards of the machine are then this process's own.
+    """Return the device ``cpu`` or ``cuda``. For ``cuda``, reserve ``gpus`` GPUs for this process.
 
     Raises:
-        SupError: there is no GPU, or there are fewer.
+        SupError: fewer than ``gpus`` GPUs are usable.
     """
-    # If CUDA_VISIBLE_DEVICES is set, PyTorch must not count the cards. That can start CUDA, and then the variable has
-    # no effect any more.
+    # If CUDA_VISIBLE_DEVICES is set, PyTorch must not count the GPUs. Counting can initialize CUDA, after which
+    # changing the variable has no effect.
     if name == "cuda" and (VISIBLE in os.environ or torch.cuda.device_count()):
         claim_gpus(gpus)
     problem = driver_problem() if name == "cuda" else None

@@ -28,7 +28,7 @@ _LOG = logging.getLogger("supcore")
 
 
 def load_target(snakemake: Any, device: torch.device) -> Target:
-    """The attacked network, the pairs of the reported split, and where its clean predictions are."""
+    """Load the attacked network and the pairs of the reported split, and locate the file of clean predictions."""
     files = snakemake.input
     network = load_network(snakemake.params.network, files.weights, device)
     target = _target(snakemake, snakemake.wildcards.network, network, load_pairs(snakemake))
@@ -44,7 +44,7 @@ def _target(snakemake: Any, name: str, network: StereoNetwork, pairs: StereoData
 
 
 def _with_predictions(target: Target, clean_errors: str) -> Target:
-    """The target with the predictions beside its clean errors. If they are absent, only they are made again."""
+    """Attach the clean predictions stored next to ``clean_errors`` to the target, recomputing them if missing."""
     file = Path(clean_errors).with_name("clean_predictions.npy")
     target = replace(target, clean_predictions=str(file))
 
@@ -52,7 +52,7 @@ def _with_predictions(target: Target, clean_errors: str) -> Target:
         _LOG.info("%s: is missing; recomputing the clean predictions", file)
         with forked_random_state(target.network.device):
             predict_clean(target)
-        # Another processor rounds differently, which must not count as damage.
+        # Another CPU may round differently. Save the new hash so that the file is not considered damaged.
         with suppress(OSError, ValueError, LookupError):
             (first,) = read_json(file.with_name("clean.json"))["fingerprint"]["outputs"]["predictions"]
             note = {"replaces": {sha256(file): first or sha256(file)}, "processor": _processor()}
@@ -63,9 +63,9 @@ def _with_predictions(target: Target, clean_errors: str) -> Target:
 
 
 def target_options(snakemake: Any) -> dict[str, Any]:
-    """How pairs are read, and what is measured.
+    """Return the batch size, the number of data loader workers and the metrics of an evaluation.
 
-    The number of workers changes nothing in the results, so it is no parameter of a rule.
+    The number of workers does not affect results, so it is read from the configuration instead of the rule's params.
     """
     settings = snakemake.params.settings
     return {
@@ -76,7 +76,7 @@ def target_options(snakemake: Any) -> dict[str, Any]:
 
 
 def study_job(snakemake: Any, device: torch.device) -> StudyJob:
-    """The evaluation job of a study, from the rule ``evaluate_study``."""
+    """Build the :class:`StudyJob` for a job of the rule ``evaluate_study``."""
     files = snakemake.input
     params = snakemake.params
     pairs = load_pairs(snakemake)
@@ -85,7 +85,7 @@ def study_job(snakemake: Any, device: torch.device) -> StudyJob:
         return load_network(params.network, files.weights, device)
 
     def load_targets() -> Iterator[Target]:
-        """Load one network after the other, because all together may need too much memory."""
+        """Load the networks one at a time, because they may not all fit in memory."""
         for number, name in enumerate(params.targets):
             network = load_network(params.target_specs[number], files.targets[number], device)
             clean = files.get("clean_errors") or files.predictions
@@ -108,7 +108,7 @@ def study_job(snakemake: Any, device: torch.device) -> StudyJob:
 
 
 def saved_perturbation(snakemake: Any) -> StereoPerturbation:
-    """The perturbation of a rule that saves outputs: a SUP, noise of its size, or zeros for clean images."""
+    """Return the perturbation for a rule that saves network outputs: a SUP, noise, or zeros for clean images."""
     wildcards = snakemake.wildcards
     settings = snakemake.params.settings
     image_size = tuple(settings["image_size"])

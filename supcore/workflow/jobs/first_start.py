@@ -17,9 +17,10 @@ from supcore.workflow.jobs.job import Job
 
 
 def finished_first_start(running: Job) -> tuple[StereoPerturbation, SupResult] | None:
-    """The replaced SUP of a job of ``train_sup``, if it lacks only the second start; see ``optimize_sup``.
+    """Return the SUP that this ``train_sup`` job replaces, if it can serve as the first initialization's result.
 
-    The provenance of the job then says in ``first_start`` where that SUP was made, and in how many seconds.
+    The device, commit and run time of that SUP are added to the job's provenance as ``first_start``. Returns None if no
+    SUP can be reused. See also ``optimize_sup``.
     """
     assert running._making is not None
     present = running._making.fingerprint()
@@ -36,7 +37,7 @@ def finished_first_start(running: Job) -> tuple[StereoPerturbation, SupResult] |
         if [[sha256(table)], [sha256(snapshots)]] != [earlier["outputs"]["history"], earlier["outputs"]["snapshots"]]:
             continue
         history: list[Any] = pd.read_csv(table).to_dict("records")
-        # Only the last row can be measured again on other pairs.
+        # If the validation pairs have changed, only the last row of the history can be recomputed.
         if len(history) > 1 and earlier["inputs"] != present["inputs"]:
             continue
         provenance = read_json(folder / "sup.json")
@@ -47,6 +48,6 @@ def finished_first_start(running: Job) -> tuple[StereoPerturbation, SupResult] |
 
 
 def _decisive(fingerprint: Mapping[str, Any]) -> list[Any]:
-    """The part of a fingerprint that decides the tiles after the last step."""
+    """Return the part of a fingerprint that determines the final tiles of a SUP."""
     inputs = fingerprint["inputs"] | {"validation_manifest": None}
     return [fingerprint["settings"], inputs, fingerprint.get("opened", {})]

@@ -29,20 +29,20 @@ _claimed: list[FileLock] = []  # locked until this process ends
 
 
 def claim_gpus(count: int) -> list[str]:
-    """Wait until ``count`` GPUs are free, and make them the only ones that this process and its children see.
+    """Wait until ``count`` GPUs are free, and restrict this process and its children to these GPUs.
 
-    Call it before anything touches CUDA. If ``CUDA_VISIBLE_DEVICES`` is set, only its cards count; if it names exactly
-    ``count``, they are taken without waiting, because a scheduler or the user has chosen them.
+    Call this function before CUDA is initialized. If ``CUDA_VISIBLE_DEVICES`` is set, only the listed GPUs are used. If
+    it lists exactly ``count``, they are taken without waiting, because a scheduler or the user chose them.
 
     Returns:
-        The cards as ``CUDA_VISIBLE_DEVICES`` now names them.
+        The identifiers of the claimed GPUs, as now listed in ``CUDA_VISIBLE_DEVICES``.
 
     Raises:
-        SupError: there are fewer cards.
+        SupError: fewer than ``count`` GPUs are visible.
     """
     visible = os.environ.get(VISIBLE)
     if visible is None:
-        import torch  # PyTorch takes seconds, and is not needed if the cards are given
+        import torch  # the import takes seconds, and is needed only to count the GPUs
 
         cards = [str(number) for number in range(torch.cuda.device_count())]
     else:
@@ -57,7 +57,7 @@ def claim_gpus(count: int) -> list[str]:
 
 
 def count_gpus() -> int:
-    """The number of GPUs that jobs on this machine may use; 0 if that is unknown. It does not load PyTorch."""
+    """Return the number of GPUs that local jobs may use, or 0 if unknown, without importing PyTorch."""
     visible = os.environ.get(VISIBLE)
     if visible is not None:
         return len([card for card in visible.split(",") if card.strip()])
@@ -65,9 +65,9 @@ def count_gpus() -> int:
 
 
 def has_gpu() -> bool:
-    """Whether the driver lists a GPU, and ``CUDA_VISIBLE_DEVICES`` does not hide all. It does not load PyTorch."""
+    """Return whether the driver lists a GPU that ``CUDA_VISIBLE_DEVICES`` does not hide. Does not import PyTorch."""
     first = os.environ.get(VISIBLE, "0").partition(",")[0].strip()
-    # CUDA stops reading at the first entry that is no card, such as -1 or SLURM's NoDevFiles.
+    # CUDA ignores the list from the first entry that is not a GPU, such as -1 or SLURM's NoDevFiles.
     names_card = first.isdigit() or first.startswith(("GPU-", "MIG-"))
     return names_card and _installed_gpus() > 0
 
@@ -81,16 +81,16 @@ def _installed_gpus() -> int:
 
 
 def _lock(cards: list[str], count: int) -> list[str]:
-    """Lock the first ``count`` cards that are free at the same time."""
+    """Lock the first ``count`` GPUs that are free at the same time, waiting if necessary."""
     folder = _folder()
-    # The names of parts of a card (MIG) may hold slashes.
+    # The names of GPU partitions (MIG instances) may contain slashes, so they are quoted.
     locks = {}
     for card, name in _identities(cards).items():
         locks[card] = FileLock(folder / f"card {quote(name, safe='')}")
 
     waits = False
     while True:
-        with FileLock(folder / "all"):  # otherwise two processes could each hold half of the cards that they need
+        with FileLock(folder / "all"):  # otherwise two processes could each hold half of the GPUs that they need
             locked = [card for card, lock in locks.items() if _try_to_lock(lock)]
             is_enough = len(locked) >= count
             kept = locked[:count] if is_enough else []
@@ -107,14 +107,14 @@ def _lock(cards: list[str], count: int) -> list[str]:
 
 
 def _try_to_lock(lock: FileLock) -> bool:
-    """Take a lock if it is free; returns whether this process holds it now."""
+    """Try to acquire a lock without blocking, and return whether this process now holds it."""
     with suppress(Timeout):
         lock.acquire(blocking=False)
     return lock.is_locked
 
 
 def _identities(cards: list[str]) -> dict[str, str]:
-    """For each card, a name that is the same in all jobs: its UUID if ``nvidia-smi`` knows it."""
+    """Map each GPU to an identifier that is the same in all jobs: its UUID, if ``nvidia-smi`` lists the GPU."""
     command = ["nvidia-smi", "--query-gpu=index,uuid", "--format=csv,noheader"]
     try:
         listed = subprocess.run(command, capture_output=True, text=True, check=True, timeout=60).stdout
@@ -126,7 +126,7 @@ def _identities(cards: list[str]) -> dict[str, str]:
     for card in cards:
         uuid = uuid_of_number.get(card)
         if not uuid and card.startswith("GPU-"):
-            # The card may be named by the beginning of its UUID.
+            # A GPU may be specified by a prefix of its UUID.
             matching = [full for full in uuid_of_number.values() if full.startswith(card)]
             if len(matching) == 1:
                 uuid = matching[0]
@@ -135,9 +135,9 @@ def _identities(cards: list[str]) -> dict[str, str]:
 
 
 def _folder() -> Path:
-    """The folder of the user's locks on this machine.
+    """Return the folder for this user's GPU lock files on the local machine.
 
-    SLURM numbers the cards of each of its jobs from 0, so every job of SLURM's has a folder of its own.
+    SLURM numbers the GPUs of each job from 0, so each SLURM job uses a separate folder.
     """
     place = PLACE if os.access(PLACE, os.W_OK | os.X_OK) else Path(tempfile.gettempdir())
     own = place / f"supcore-gpus-{os.getuid()}"
@@ -146,7 +146,7 @@ def _folder() -> Path:
     try:
         own.mkdir(mode=0o700, exist_ok=True)
         status = own.lstat()
-        # Other users who may write into the folder could rename a lock.
+        # Another user with write access to the folder could rename a lock file.
         if status.st_uid != os.getuid() or status.st_mode & 0o022 or not stat.S_ISDIR(status.st_mode):
             raise SupError(f"{own}: must be a folder that only you can write to; remove it or fix its permissions")
         folder.mkdir(exist_ok=True)

@@ -9,11 +9,11 @@ from supcore.files import atomic_folder
 
 
 def write_images(output: Any, write: Callable[[Path], list[dict[str, str]]]) -> int:
-    """Write the folder ``images`` and the ``manifest`` of a job. The folder appears when all images are in it.
+    """Write a job's outputs ``images`` and ``manifest``. The image folder appears only once it is complete.
 
     Args:
-        output: the output file of the rule.
-        write: fills a folder, and returns the rows of a manifest.
+        output: the outputs of the rule.
+        write: writes the images into a given folder, and returns the manifest rows.
 
     Returns:
         The number of pairs.
@@ -21,7 +21,7 @@ def write_images(output: Any, write: Callable[[Path], list[dict[str, str]]]) -> 
     with atomic_folder(output.images) as temporary:
         rows = write(temporary)
 
-    # The folder has its final name now, so its files have other paths.
+    # The temporary folder has been renamed, so the paths in the manifest must be updated.
     final_rows = []
     for row in rows:
         final_row = {}

@@ -35,8 +35,8 @@ class Job:
 
     Attributes:
         log: the log of the rule.
-        device: what the job computes on, for the provenance.
-        settings: more entries of the provenance.
+        device: a description of the job's device, for the provenance record.
+        settings: additional entries for the provenance record.
     """
 
     log: logging.Logger
@@ -45,12 +45,12 @@ class Job:
     _making: Making | None = field(default=None, init=False, repr=False)
 
     def warn(self, warning: str) -> None:
-        """Log a warning, and note it in the provenance for the tables that show this result."""
+        """Log a warning, and add it to the provenance so that tables derived from this result can repeat it."""
         self.log.warning("warning: %s", warning)
         self.settings.setdefault("warnings", []).append(warning)
 
     def repeat_warnings(self, provenance: Iterable[str | Path]) -> None:
-        """Repeat the warnings of the jobs behind a result, each once, as far as their provenance can be read."""
+        """Repeat each distinct warning stored in the given provenance files. Unreadable files are skipped."""
         warnings: list[str] = []
         for path in provenance:
             with suppress(OSError, ValueError, TypeError, KeyError):
@@ -64,7 +64,7 @@ class Job:
 
     def _report_clean_errors(self, snakemake: Any, records: Any, left_images: list[str]) -> None:
         """Log the mean of the per-image ``records`` of ``evaluate_clean``, and warn if it is far from the paper's."""
-        # Other jobs start faster without pandas and the plan.
+        # Imported here so that other jobs start faster.
         from supcore.workflow.jobs._clean_errors import CleanEvaluation
         from supcore.workflow.planning.plan import Plan
 
@@ -80,13 +80,13 @@ class Job:
 def job(snakemake: Any) -> Iterator[Job]:
     """Run the body of a job with its log, then write its provenance and delete its checkpoint.
 
-    If a result with the same fingerprint is there, the job keeps it and ends without running its body.
-    An error that the user can fix becomes one line and exit status 1; any other keeps its traceback, in the log too.
-    Doubts become warnings in the provenance, unless they stop the job; the key ``despite_doubts`` overrules that.
-    If an earlier process of the job was killed, the files that it had half written are deleted first. A job with a
-    checkpoint waits while another process runs the same job. If that process has finished the job, this one ends.
+    If a result with the same fingerprint exists, it is reused and the body is skipped. An error that the user can fix
+    is logged as one line, with exit status 1. Other errors are logged with their traceback. Failed plausibility checks
+    are stored as warnings in the provenance, or stop the job unless ``despite_doubts`` is set. Partial files left by a
+    killed process are deleted first. A job with a checkpoint waits while another process runs the same job, and exits
+    if that process has finished the job.
     """
-    gc.freeze()  # the imported libraries stay; otherwise Python searches them for garbage, above all when it ends
+    gc.freeze()  # stops the garbage collector from scanning the imported libraries, which is slow at exit
     gc.set_threshold(min(gc.get_threshold()[0], 10_000))  # see supcore/__init__.py
     log_file = Path(snakemake.log[0])
     resources = getattr(snakemake, "resources", {})
@@ -104,25 +104,25 @@ def job(snakemake: Any) -> Iterator[Job]:
     print_names(snakemake.config.get("names", {}))
     print_miniatures(snakemake.params.get("miniatures", {}))
 
-    # A training passes this check on to its other processes. That works for a partial function, not for an inner one.
+    # Training sends this check to its worker processes. A `partial` can be pickled, but a nested function cannot.
     check = partial(check_newest, log_file, opened)
     running = Job(log)
     started = time.perf_counter()
     provenance = known_provenance(snakemake)
-    # Files that a job only waits for are no part of its history.
+    # Inputs that only delay the job are omitted from its provenance.
     provenance["inputs"] = {
         name: path for name, path in provenance["inputs"].items() if not name.startswith("awaited[")
     }
     checkpoint = snakemake.params.get("checkpoint")
     lock: AbstractContextManager[None] = nullcontext()
     if checkpoint:
-        # While a job waits, no other job can use its GPU. So it does not wait long.
+        # A waiting job blocks its GPU, so the waiting time is limited.
         minutes = MINUTES_WITH_GPU if resources.get("gpu") else None
         lock = lock_job(checkpoint, minutes=minutes)
     try:
         with lock, entered_by("configuration"):
             making = running._making = Making(snakemake) if snakemake.output else None
-            # Snakemake deletes the outputs of a job before it starts, so another process has made those that exist.
+            # Snakemake deletes a job's outputs before starting it, so any existing outputs come from another process.
             if checkpoint and making and making.is_in_place():
                 log.info("another run has finished this job in the meantime")
                 sys.exit(0)
@@ -144,7 +144,7 @@ def job(snakemake: Any) -> Iterator[Job]:
                     device = running._used_device()
                     write_provenance(**provenance, device=device, seconds=seconds, fingerprint=fingerprint)
 
-            # The checkpoint goes last. Without it, a job that is killed before its end would start from scratch.
+            # Delete the checkpoint last, so that a job that is killed earlier can still resume.
             if checkpoint:
                 check()
                 Path(checkpoint).unlink(missing_ok=True)
@@ -163,8 +163,8 @@ def job(snakemake: Any) -> Iterator[Job]:
 
 
 def job_identity(snakemake: Any) -> dict[str, Any]:
-    """The wildcards and params of a rule, which decide a job's result besides its input files.
+    """Return the wildcards and params that, together with the input files, determine a job's result.
 
-    Checkpoints store this, and continue only jobs with the same identity.
+    This identity is stored in checkpoints. A job resumes only from a checkpoint with the same identity.
     """
     return {"wildcards": dict(snakemake.wildcards.items()), "params": counted_params(dict(snakemake.params.items()))}

@@ -10,14 +10,14 @@ from pathlib import Path
 
 from supcore.errors import SupError, lack_of_memory
 
-# Errors of the system that the user can fix; any other OSError is a bug.
+# Operating system errors that the user can fix. Any other OSError is treated as a bug.
 _FULL_OR_BROKEN_DISK = {errno.ENOSPC, errno.EDQUOT, errno.EFBIG, errno.EIO}
 _REFUSED_ACCESS = {errno.EROFS, errno.EACCES, errno.EPERM, errno.ESTALE}
 _TOO_MANY_FILES = {errno.EMFILE, errno.ENFILE}
 _FIXABLE = _FULL_OR_BROKEN_DISK | _REFUSED_ACCESS | _TOO_MANY_FILES | {errno.ENAMETOOLONG}
 
 FULL_GPU = "the GPU is out of memory"
-# The settings that decide how much memory of a GPU a rule needs.
+# For each rule, the settings that determine its GPU memory use.
 _GPU_SETTINGS = {
     "train_sup": "sups.batch or image_size",
     "search_stripes": "image_size",
@@ -30,16 +30,16 @@ _GPU_SETTINGS = {
     "save_clean_outputs": "image_size",
     "draw_scenes": "image_size",
 }
-# If an error about memory has one of these words, the memory of a GPU is full.
+# An out-of-memory message that contains one of these words refers to GPU memory.
 _GPU_WORDS = re.compile("CUDA|cuDNN|CUBLAS|HIP")
 
 
 def explain_error(error: BaseException, rule: str = "") -> str | None:
-    """One line about an error that the user can fix, with the remedy; None for any other.
+    """Return a one-line message with a remedy if the user can fix the error, and None otherwise.
 
     Args:
-        error: the error of a job.
-        rule: the rule of the job, whose settings the remedy names.
+        error: the exception that the job raised.
+        rule: the name of the job's rule, which determines the settings that the remedy mentions.
     """
     shortage = lack_of_memory(error)
     if shortage and _GPU_WORDS.search(shortage):
@@ -52,8 +52,8 @@ def explain_error(error: BaseException, rule: str = "") -> str | None:
     if isinstance(error, OSError) and error.errno in _FIXABLE:
         return _explain_file_error(error)
 
-    # On a full disk, some writers, such as Matplotlib's of PDF, fail a second time when they close their file. The
-    # second error says nothing of the disk. So look for a full disk among the causes of any error.
+    # On a full disk, some writers, such as Matplotlib's PDF writer, fail again when they close their file. The second
+    # error does not mention the disk, so the chain of causes is searched as well.
     cause = error.__cause__ or error.__context__
     while cause is not None:
         if isinstance(cause, OSError) and cause.errno in _FULL_OR_BROKEN_DISK:
@@ -63,7 +63,7 @@ def explain_error(error: BaseException, rule: str = "") -> str | None:
 
 
 def _explain_file_error(error: OSError) -> str:
-    """The line about a file that cannot be read or written."""
+    """Return a one-line message with a remedy for a file that cannot be read or written."""
     file = "a file" if error.filename is None else error.filename
     if error.errno in _TOO_MANY_FILES:
         remedy = "raise the limit of open files (ulimit -n), or run fewer jobs at once"
@@ -74,16 +74,15 @@ def _explain_file_error(error: OSError) -> str:
     return f"{file}: {error.strerror}; {remedy}"
 
 
-# ---- errors that another attempt cannot avoid ------------------------------------------------------------------------
+# ---- errors that a retry cannot fix ---------------------------------------------------------------------------------
 def note_lasting_error(log: Path, error: str) -> None:
-    """Note an error that the next attempt of the job cannot avoid.
+    """Save a GPU out-of-memory error, so that retries of the job fail immediately. Other errors are ignored.
 
-    Snakemake repeats a job after any error, and asks for more host memory each time. That does not help if a GPU is
-    full.
+    Snakemake retries a job after any error, with more host memory each time, which cannot fix a lack of GPU memory.
 
     Args:
-        log: the log file of the job. The note is beside it, because Snakemake deletes the log before the next attempt.
-        error: a line of :func:`explain_error`.
+        log: the job's log file. The error is saved next to it, because Snakemake deletes the log before a retry.
+        error: a message returned by :func:`explain_error`.
     """
     if error.startswith(FULL_GPU):
         with suppress(OSError):
@@ -91,15 +90,15 @@ def note_lasting_error(log: Path, error: str) -> None:
 
 
 def lasting_error(log: Path, attempt: int) -> str | None:
-    """The error of an earlier attempt that this one cannot avoid; None if there is none.
+    """Return the error that :func:`note_lasting_error` saved in an earlier attempt of this job, or None.
 
     Args:
         log: the log file of the job.
-        attempt: the number of this attempt, from 1.
+        attempt: the number of the current attempt, starting at 1.
     """
     note = _note_file(log)
     if attempt <= 1:
-        # A new run has begun. The note of an earlier run does not count, because its settings may have changed since.
+        # This is a new run. Discard the error of an earlier run, because the settings may have changed.
         with suppress(OSError):
             note.unlink()
         return None
@@ -110,5 +109,4 @@ def lasting_error(log: Path, attempt: int) -> str | None:
 
 
 def _note_file(log: Path) -> Path:
-    """The file with the note, beside the log of the job."""
     return log.with_suffix(".lasting_error")

@@ -8,18 +8,18 @@ from pathlib import Path
 
 from supcore.errors import SupError
 
-# An environment variable with the path of a file. `supcore run` sets it, and then jobs show only new warnings in the
-# terminal.
+# The environment variable with the path of a file that lists the warnings shown so far. `supcore run` sets it, and jobs
+# then print only new warnings to the terminal.
 FOLLOWED = "SUPCORE_FOLLOWED"
-# The same under plain `snakemake`, where jobs show all else, too. supcore/workflow/launch/_console.py sets it.
+# The equivalent variable for plain `snakemake`, where jobs also print all other messages. See launch/_console.py.
 _SHOWN_WARNINGS = "SUPCORE_SHOWN_WARNINGS"
 
-# The library's messages, and warnings of Python, such as PyTorch's of an operation that is not deterministic.
+# The loggers for supcore's messages and for Python warnings, such as PyTorch's about nondeterministic operations.
 _LOGGERS = ("supcore", "py.warnings")
 
 
 def open_log(path: Path) -> logging.Logger:
-    """Log to a new file and to the terminal from now on.
+    """Start logging to a new file and to the terminal, and return the logger.
 
     Raises:
         OSError: the file cannot be written.
@@ -48,21 +48,21 @@ def open_log(path: Path) -> logging.Logger:
 
 
 def _name_job_in_terminal(name: str) -> None:
-    """Add the job's name to the progress that it prints, since jobs that run at the same time share the terminal."""
+    """Prefix progress messages with the job's name, because concurrent jobs share the terminal."""
     for handler in logging.getLogger("supcore").handlers:
         if isinstance(handler, _Terminal):
             handler.job_name = name
 
 
 def check_newest(log: Path, opened: os.stat_result) -> None:
-    """Stop if a newer process of the same job has replaced the log.
+    """Raise ``SupError`` if a newer process of the same job has replaced the log file.
 
-    When Snakemake alone is killed, its jobs run on, and the next run may start the same job with other parameters. The
-    older process would save its results last.
+    If only Snakemake is killed, its jobs keep running, and the next run may start the same job with other parameters.
+    Without this check, the older process could overwrite the results of the newer one.
 
     Args:
         log: the log file.
-        opened: its status when this process had opened it.
+        opened: the ``stat`` result of the log file when this process opened it.
     """
     with suppress(OSError):
         if os.path.samestat(log.stat(), opened):
@@ -71,7 +71,7 @@ def check_newest(log: Path, opened: os.stat_result) -> None:
 
 
 class _Terminal(logging.StreamHandler):
-    """The terminal of the run."""
+    """A log handler for the terminal that prefixes progress messages with the job's name."""
 
     job_name = ""
 
@@ -84,7 +84,7 @@ class _Terminal(logging.StreamHandler):
 
 
 class _LogFile(logging.FileHandler):
-    """A log file. If it cannot be written any more, the terminal says so once, and the job goes on without it."""
+    """A log file handler. If writing fails, it prints one warning, and the job continues without a log file."""
 
     def handleError(self, record: logging.LogRecord) -> None:  # noqa: N802, logging's name
         for name in _LOGGERS:
@@ -93,7 +93,7 @@ class _LogFile(logging.FileHandler):
 
 
 def _is_no_repeated_warning(record: logging.LogRecord) -> bool:
-    """False for a warning that a job of the run has already shown. A file of the run lists these."""
+    """Return False for a warning that a job of this run has already shown. A shared file lists the shown warnings."""
     path = os.environ.get(FOLLOWED) or os.environ.get(_SHOWN_WARNINGS)
     if record.levelno != logging.WARNING or not path:
         return True

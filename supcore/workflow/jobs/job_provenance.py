@@ -6,9 +6,9 @@ from supcore._store.result import plain_params
 
 
 def known_provenance(snakemake: Any) -> dict[str, Any]:
-    """Arguments of :func:`~supcore.running.provenance.write_provenance` for a rule.
+    """Return the arguments of :func:`~supcore.running.provenance.write_provenance` that the rule determines.
 
-    The path is None for a job without provenance.
+    ``path`` is None if the rule has no output named ``provenance``.
     """
     artifacts = _files_by_name(snakemake.output)
     path = artifacts.pop("provenance", None)
@@ -29,12 +29,12 @@ def known_provenance(snakemake: Any) -> dict[str, Any]:
 
 
 def named_params(snakemake: Any) -> dict[str, Any]:
-    """The params of a rule by name. The entries of the param ``settings`` are among them, each under its own name."""
+    """Return a rule's params by name, with the entries of the param ``settings`` moved to the top level."""
     return plain_params(dict(snakemake.params.items()))
 
 
 def _files_by_name(files: Any) -> dict[str, str]:
-    """The inputs or outputs of a rule; files in a list under one name are numbered, such as ``weights[0]``."""
+    """Return a rule's input or output paths by name. Items of a list are numbered, as in ``weights[0]``."""
     paths = {}
     for name, value in files.items():
         if isinstance(value, str):

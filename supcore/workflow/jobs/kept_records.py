@@ -35,18 +35,18 @@ _Name = tuple[Any, ...]  # source, size, epsilon and seed of a perturbation
 
 
 class KeptRecords:
-    """The errors of one network on one data set, with a CSV file for each perturbation.
+    """The cached metrics of one network on one dataset, with one CSV file per perturbation.
 
-    Errors without a file may be in the table of a stored run. A forced job takes only errors that its own run has
-    measured. The provenance of the job lists the devices that have measured them as ``measured_on``.
+    Metrics without a cache file are looked up in archived and stored tables. A forced job reuses only metrics from its
+    own run. The job's provenance lists the device that computed each file under ``measured_on``.
 
     Args:
-        snakemake: the object ``snakemake`` of the rule ``evaluate_perturbed``.
-        running: the job of this rule, after :func:`~supcore.workflow.jobs.device.prepare_device`.
+        snakemake: the ``snakemake`` object of the rule ``evaluate_perturbed``.
+        running: the running job, on which :func:`~supcore.workflow.jobs.device.prepare_device` has been called.
 
     Attributes:
-        params: those params of the rule, by name, that decide the errors under each perturbation.
-        identity: these and all else that decides them.
+        params: the rule's params that affect the metrics under every perturbation, by name.
+        identity: these params and the hashes of the files that affect the metrics.
     """
 
     @adapted_by("results.keep_earlier_errors")
@@ -66,18 +66,18 @@ class KeptRecords:
         for folder, fingerprint in running._making.replaced():
             self._in_tables = cells_in(folder / Path(snakemake.output.records).name, fingerprint) | self._in_tables
 
-        # A forced job may be tried several times, such as after a cluster's limit of time.
+        # A forced job may be retried, for example after a cluster timeout. It then reuses what it has recomputed.
         self._forced_by = running._making.order.forced_by
         self._measured_anew = (recall(f"cells in {self._folder}") or {}).get(self._forced_by, [])
 
     def complete(
         self, sups: Mapping[_Name, str | None], measure: Callable[[list[_Name]], Mapping[_Name, pd.DataFrame]]
     ) -> None:
-        """Find the errors under the perturbations of one source, and have those measured that are not kept.
+        """Load the cached metrics for the perturbations of one source, and compute the missing metrics.
 
         Args:
             sups: the file of each perturbation; None for noise.
-            measure: takes some of the perturbations, and returns the errors under each.
+            measure: receives a list of perturbations, and returns the per-image metrics under each.
         """
         new: list[_Name] = []
 
@@ -100,15 +100,15 @@ class KeptRecords:
         self._log.info("%s: %d perturbations, %d of them measured before", source, len(sups), len(sups) - len(new))
 
     def table(self, perturbations: Sequence[_Name]) -> str:
-        """The errors under perturbations that :meth:`complete` has seen, as one CSV."""
+        """Return one CSV text with the metrics of perturbations that were passed to :meth:`complete`."""
         return joined_text([self._texts[name] for name in perturbations])
 
     def read(self, perturbation: Sequence[Any], sup: str | None) -> str | None:
-        """The errors as CSV; None if there are none or the file is damaged.
+        """Return the cached metrics of a perturbation as CSV text, or None if they are missing or damaged.
 
         Args:
             perturbation: source, size, epsilon and seed.
-            sup: its file; None for noise.
+            sup: the SUP file; None for noise.
         """
         for file in _with_equal_tiles(sup):
             path = self._path(perturbation, file)
@@ -121,7 +121,7 @@ class KeptRecords:
         return None
 
     def write(self, perturbation: Sequence[Any], sup: str | None, records: pd.DataFrame) -> str:
-        """Keep the errors, and return them as CSV."""
+        """Cache the metrics of a perturbation, and return them as CSV text."""
         text = records.to_csv(index=False, float_format="%.6f", lineterminator="\n")
         self.keep(perturbation, sup, text)
         if self._forced_by:
@@ -130,22 +130,22 @@ class KeptRecords:
         return text
 
     def keep(self, perturbation: Sequence[Any], sup: str | None, records: str) -> None:
-        """Keep errors that are CSV already."""
+        """Cache metrics that are already formatted as CSV text."""
         device = self._used_device()
         write_cell(self._path(perturbation, sup), Cell(records, device))
         self._measured_on[label(perturbation)] = device
 
     def _path(self, perturbation: Sequence[Any], sup: str | None) -> Path:
-        """The file of a perturbation."""
+        """Return the path of the cache file for a perturbation."""
         return self._folder / cell_name(perturbation, None if sup is None else sha256(sup), self.identity)
 
 
 def _with_equal_tiles(sup: str | None) -> Iterator[str | None]:
-    """A SUP, and each one that it has replaced without changing a tile, as when a second start has lost."""
+    """Yield the SUP file, then its archived versions with identical tiles (``second_start`` may not change them)."""
     yield sup
     if sup is None:
         return
-    with suppress(IndexError, SupError):  # a file outside the workflow's folders has no shelf, or a copy is damaged
+    with suppress(IndexError, SupError):  # no archive exists for an external file, or an archived copy is damaged
         _, stem = kind("optimized SUP").shelf(Path(sup))
         for folder in Shelf(stem).copies():
             today, earlier = (StereoPerturbation.load(file) for file in (sup, folder / Path(sup).name))

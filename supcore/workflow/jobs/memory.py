@@ -4,7 +4,7 @@ import ctypes
 import os
 import platform
 
-# Numbers of glibc's settings, from malloc.h.
+# The `mallopt` parameter numbers, from glibc's malloc.h.
 _TRIM_THRESHOLD = -1
 _MMAP_THRESHOLD = -3
 _MMAP_MAX = -4
@@ -12,20 +12,20 @@ _USER_SETTINGS = ("MALLOC_MMAP_MAX_", "MALLOC_MMAP_THRESHOLD_", "MALLOC_TRIM_THR
 
 
 def keep_freed_memory(*, of_any_size: bool) -> None:
-    """Stop glibc from giving freed blocks back to the system, which would clear and map every page of the next ones.
+    """Stop glibc from returning freed memory to the system, which would have to zero and map the pages again.
 
-    If the environment has settings for ``malloc``, these stay.
+    Does nothing if environment variables already configure ``malloc``.
 
     Args:
-        of_any_size: also keep blocks of more than 32 MB. Between the tensors that a backward pass saves, they leave
-            gaps that raise the peak by a third.
+        of_any_size: also keep blocks larger than 32 MB. With backpropagation, this fragments the heap and raises peak
+            memory by a third.
     """
     if "glibc.malloc" in os.environ.get("GLIBC_TUNABLES", "") or any(name in os.environ for name in _USER_SETTINGS):
         return
     if platform.libc_ver()[0] != "glibc":
         return
     library = ctypes.CDLL(None)
-    library.mallopt(_TRIM_THRESHOLD, -1)  # never
+    library.mallopt(_TRIM_THRESHOLD, -1)  # never trim the heap
     library.mallopt(_MMAP_THRESHOLD, 32 << 20)
     if of_any_size:
         library.mallopt(_MMAP_MAX, 0)

@@ -1,4 +1,4 @@
-"""The networks of a job. A rule describes each by its architecture, options and precision."""
+"""Build the networks of a job from the architecture, options and precision in the rule's params."""
 
 import json
 from pathlib import Path
@@ -17,20 +17,20 @@ from supcore.networks.acceleration import accelerate
 def new_network(
     description: dict[str, Any], device: str | torch.device, *, awaits_weights: bool = False
 ) -> StereoNetwork:
-    """A network with its initial weights.
+    """Build a network with its initial weights.
 
     Args:
         description: the param ``network`` of a rule: ``architecture``, ``options`` and ``precision``.
-        device: the device to put it on.
-        awaits_weights: whether ``load_weights`` follows. A user's code gets them before its first ``eval()``.
+        device: the device on which to build the network.
+        awaits_weights: whether ``load_weights`` follows. If so, user code receives the weights before ``eval()``.
     """
     return loader.build(planned_spec(description, Weights(Source.INITIAL)), device, awaits_weights=awaits_weights)
 
 
 def overlooked_options(network: StereoNetwork, description: dict[str, Any]) -> list[str]:
-    """The options, as ``name: value``, that the loaded file of weights states, but that the network lacks.
+    """Return the options, as ``name: value``, that the loaded weights file specifies but the network does not use.
 
-    A network is built from the configuration alone. Options that its ``description`` names are the user's choice.
+    Networks are built from the configuration alone. Options that ``description`` sets explicitly are not reported.
     """
     overlooked = loader.overlooked_options(network, planned_spec(description, Weights(Source.RESULT)))
     return [f"{name}: {json.dumps(value, sort_keys=True)}" for name, value in overlooked.items()]
@@ -38,10 +38,10 @@ def overlooked_options(network: StereoNetwork, description: dict[str, Any]) -> l
 
 @renamed_arguments(wanted="description")
 def load_network(description: dict[str, Any], weights: str, device: str | torch.device) -> StereoNetwork:
-    """A network with the weights in a file, accelerated, to attack it or to predict with."""
+    """Load a network from a weights file, and accelerate it for attacks and inference."""
     return accelerate(_trainable_network(description, weights, device))
 
 
 def _trainable_network(description: dict[str, Any], weights: str, device: str | torch.device) -> StereoNetwork:
-    """A network with weights that another job has written, without acceleration."""
+    """Load a network from a weights file that another job has written, without acceleration."""
     return loader.load(planned_spec(description, Weights(Source.RESULT, path=Path(weights))), device)

@@ -19,8 +19,8 @@ _NOTES = ".no_gradients"  # a folder in <results>
 
 
 def _explain_and_note(snakemake: Any, error: NoGradientError) -> str:
-    """Return the error line of a failed ``train_sup`` job, and leave the note."""
-    from supcore.workflow.planning.plan import Plan  # jobs start faster without it
+    """Return the error message of a failed ``train_sup`` job, and save the settings that avoid the failure."""
+    from supcore.workflow.planning.plan import Plan  # imported here so that other jobs start faster
 
     config = snakemake.config
     source = snakemake.wildcards.source
@@ -49,11 +49,11 @@ def _explain_and_note(snakemake: Any, error: NoGradientError) -> str:
 
 
 class MissingGradients:
-    """Collects the notes that the jobs of one ``supcore run`` leave in the folder ``results``.
+    """Collects the notes about networks without gradients that the jobs of one ``supcore run`` write to ``results``.
 
     Attributes:
         overlay: the configuration file that :meth:`read_notes` writes.
-        errors: the error lines of all notes so far.
+        errors: the error messages of all notes read so far.
     """
 
     def __init__(self, results: Path) -> None:

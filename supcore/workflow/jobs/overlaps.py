@@ -16,9 +16,9 @@ _Pairs = Mapping[str, Sequence[StereoSample]]
 
 
 def compared_pairs(snakemake: Any, running: Job, used: _Pairs, reported: _Pairs) -> list[dict[str, Any]]:
-    """The rows of :func:`~supcore.data.overlap.overlap_table` for a job of the rule ``find_overlap``.
+    """Return the rows of :func:`~supcore.data.overlap.overlap_table` for a job of the rule ``find_overlap``.
 
-    Absent pairs have their row of a replaced or stored table of the same pairs. Without one, ``shared`` is None.
+    For a missing dataset, the row is copied from an archived or stored table if possible; else ``shared`` is None.
     """
     assert running._making is not None
     absent = running._making.order.absent
@@ -50,7 +50,7 @@ def compared_pairs(snakemake: Any, running: Job, used: _Pairs, reported: _Pairs)
 
 
 def _hashes(fingerprint: Mapping[str, Any]) -> dict[tuple[str, str], tuple[str, str]]:
-    """For each role and reported split of a table, the hashes of their pairs."""
+    """Map each combination of role and reported split in an overlap table to the hashes of both sets of pairs."""
     settings = fingerprint["settings"]
     inputs = fingerprint["inputs"]
     hashes = {}
@@ -61,7 +61,7 @@ def _hashes(fingerprint: Mapping[str, Any]) -> dict[tuple[str, str], tuple[str, 
 
 
 def _rows_by_pairs(table: Path, fingerprint: Mapping[str, Any]) -> dict[tuple[str, str], dict[str, Any]]:
-    """The rows of a table that have compared images, by the hashes of their pairs."""
+    """Return the rows of an overlap table whose images were compared, keyed by the hashes of both sets of pairs."""
     hashes = _hashes(fingerprint)
     rows = {}
     for row in read_rows(table, ("role", "reported", "shared")).values():

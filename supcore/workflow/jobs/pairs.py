@@ -14,9 +14,9 @@ _MEMORY_FOR_PAIRS = 2**30  # bytes; an eighth of what an evaluation job requests
 
 
 def load_pairs(snakemake: Any) -> StereoDataset:
-    """The stereo pairs of the reported split at the working size.
+    """Load the stereo pairs of the reported split, at the configured image size.
 
-    An evaluation reads them once for each source, so they stay in memory if they need at most 1 GiB.
+    An evaluation reads the pairs once per SUP source, so they are kept in memory if they need at most 1 GiB.
     """
     manifest = snakemake.input.manifest
     height, width = snakemake.params.settings["image_size"]
@@ -27,13 +27,13 @@ def load_pairs(snakemake: Any) -> StereoDataset:
 def read_pairs(
     manifest: str, image_size: tuple[int, int], config: dict[str, Any], *, often: bool = False
 ) -> StereoDataset:
-    """The pairs of a manifest, from a cache if the configuration asks for one.
+    """Open the pairs of a manifest, using the image cache if the configuration enables it.
 
-    The first job that reads a split makes its cache, and the others wait. It changes no result, so it is no output.
+    The first job to read a split builds the cache while others wait. It affects no result, so it is not a rule output.
 
     Args:
-        manifest: ``manifests/<data set>/<split>.csv``; the cache is in ``cache/<data set>/<split>``.
-        image_size: working size (H, W).
+        manifest: ``manifests/<dataset>/<split>.csv``; the cache is in ``cache/<dataset>/<split>``.
+        image_size: the size (H, W) at which the images are loaded.
         config: the whole configuration.
         often: whether the job reads each pair many times.
     """

@@ -1,4 +1,4 @@
-"""Read the tables that jobs make other tables and figures from, and note what is behind the records of a table."""
+"""Read the inputs of jobs that generate tables and figures, and add notes about these inputs to the provenance."""
 
 import math
 from collections.abc import Sequence
@@ -25,18 +25,18 @@ from supcore.workflow.planning.paper import published_folder
 
 # ---- inputs ----------------------------------------------------------------------------------------------------------
 def published_numbers(snakemake: Any) -> PublishedResults:
-    """The paper's numbers."""
+    """Load the results published in the paper."""
     return load_published(published_folder(snakemake.config))
 
 
 @adapted_by("tables.read_earlier_table")
 def read_table(study: Study, path: str | Path) -> pd.DataFrame:
-    """The table of a study."""
+    """Read the result table of a study."""
     return read_csv(path, study.columns(), further=True)
 
 
 def read_tables(snakemake: Any) -> dict[str, pd.DataFrame]:
-    """The tables of other studies that a study needs, by the names of these studies."""
+    """Read the tables of the studies that this study depends on, keyed by study name."""
     tables = {}
     for (name, settings), path in zip(snakemake.params.study_reads, snakemake.input.reads, strict=True):
         tables[name] = read_table(make_report(name, settings), path)
@@ -44,7 +44,7 @@ def read_tables(snakemake: Any) -> dict[str, pd.DataFrame]:
 
 
 def read_image_errors(snakemake: Any) -> pd.DataFrame:
-    """D1 of every image, from the inputs ``transfer``, ``corruptions`` and ``rows`` of the benchmark."""
+    """Read the per-image D1 values from the rule's inputs ``transfer``, ``corruptions`` and ``rows`` (benchmark)."""
     files = snakemake.input
     transfer = usable(read_records(files.transfer))
     rows = [read_json(file) for file in files.rows]
@@ -55,15 +55,15 @@ def read_image_errors(snakemake: Any) -> pd.DataFrame:
 
 
 def remove_intervals(table: pd.DataFrame, sequences: Sequence[str]) -> None:
-    """Take the intervals over images out of the rows of data sets that are one sequence, in place."""
-    if "dataset" in table and "n_networks" not in table:  # those of designs are over trainings
+    """Set the confidence intervals over images to NaN for datasets that are a single video sequence, in place."""
+    if "dataset" in table and "n_networks" not in table:  # design tables have intervals over training runs
         limits = [column for column in table if "_ci_" in str(column)]
         table.loc[table["dataset"].isin(sequences), limits] = math.nan
 
 
 # ---- provenance ------------------------------------------------------------------------------------------------------
 def note_backends(running: Job, records: Sequence[str]) -> None:
-    """Note which implementations of the deformable convolution made the records, and warn if there are several."""
+    """Store in the provenance which deformable convolution backends computed ``records``, and warn if they differ."""
     backends = operator_backends(records)
     running.settings["deform_conv_backends"] = {name: len(files) for name, files in backends.items()}
     warning = mixed_backends(backends)
@@ -72,12 +72,12 @@ def note_backends(running: Job, records: Sequence[str]) -> None:
 
 
 def note_stored_errors(running: Job, table: str | Path, stored: str | None) -> str:
-    """A sentence for captions if rows of a table equal those of a stored one, which a run takes without measuring them.
+    """Return a caption sentence if rows of a table equal stored results, and so may have been reused; otherwise "".
 
     Args:
-        running: the job, whose provenance gets the sentence as ``caption_note``.
+        running: the job. The sentence is added to its provenance as ``caption_note``.
         table: the CSV file of this run.
-        stored: that of its experiment, which need not exist.
+        stored: the path of the corresponding stored table of the experiment, which need not exist.
     """
     if stored is None or not resolve_path(Path(stored)).is_file():
         return ""
@@ -92,10 +92,10 @@ def note_stored_errors(running: Job, table: str | Path, stored: str | None) -> s
 
 
 def warn_of_precisions(running: Job, records: Sequence[str]) -> None:
-    """Warn if the SUPs behind the records were optimized in different precisions, as ``precision: auto`` may do."""
+    """Warn if the evaluated SUPs were optimized in different precisions, which can happen with ``precision: auto``."""
     precisions: set[str] = set()
     for path in records:
-        # Older records do not tell the precision.
+        # Older metadata files do not contain the precision.
         with suppress(OSError, ValueError, TypeError, KeyError):
             provenance = read_json(Path(path).with_suffix(".json"))
             precisions.update(provenance["settings"]["sup_precisions"])
@@ -104,12 +104,12 @@ def warn_of_precisions(running: Job, records: Sequence[str]) -> None:
 
 
 def mark_other_weights(running: Job, table: pd.DataFrame, other_weights: Sequence[Sequence[str]]) -> None:
-    """Warn of the rows whose weights are not the paper's, and take the paper's numbers out of them, in place.
+    """Warn about rows whose weights differ from the paper's, and set their published values to NaN, in place.
 
     Args:
         running: the job.
         table: the table of a study.
-        other_weights: from :func:`supcore.workflow.planning.paper.other_weights`.
+        other_weights: the result of :func:`supcore.workflow.planning.paper.other_weights`.
     """
     if "dataset" not in table or "target" not in table:
         return
@@ -122,6 +122,6 @@ def mark_other_weights(running: Job, table: pd.DataFrame, other_weights: Sequenc
 
 
 def note_overlap(running: Job, tables: Sequence[str]) -> None:
-    """Note which reported frames SUPs or networks have seen before, from the tables of the rule ``find_overlap``."""
+    """Add the tables of the rule ``find_overlap``, which list reported frames used in training, to the provenance."""
     for table in tables:
         running.settings["overlap"] = pd.read_csv(table, keep_default_na=False).to_dict("records")

@@ -26,10 +26,10 @@ from supcore.workflow.jobs.networks import _trainable_network, new_network
 
 
 def job_seed(snakemake: Any) -> int:
-    """Seed of everything random in this training."""
+    """Return the seed for all random number generators of this training run."""
     recipe = snakemake.params.training
     if "shared_seed" in recipe and "teacher" in recipe:
-        # A student that continues under the same seed must not see its first batches again.
+        # A distillation stage that continues with the same seed must not repeat the batches of the previous stage.
         start = recipe.get("start", {}).get("weights", "")
         return derived_seed(snakemake.params.settings["seed"], "student", recipe["shared_seed"], start)
     if "shared_seed" in recipe:
@@ -38,7 +38,7 @@ def job_seed(snakemake: Any) -> int:
 
 
 def starting_network(snakemake: Any, device: torch.device) -> StereoNetwork:
-    """The network with the weights that the recipe starts from, or freshly initialized."""
+    """Build the network to train, with the recipe's starting weights or with freshly initialized weights."""
     seed_everything(job_seed(snakemake))
     if snakemake.input.start:
         network = _trainable_network(snakemake.params.network, snakemake.input.start, device)
@@ -57,11 +57,11 @@ def starting_network(snakemake: Any, device: torch.device) -> StereoNetwork:
 
 
 def train(snakemake: Any, running: Job, network: StereoNetwork, extension: Finetuning | None = None) -> list[Row]:
-    """Train the network by its recipe; returns the history."""
+    """Train the network with its recipe, and return the training history."""
     params = snakemake.params
     recipe = params.training | {"checkpoint_every": params.checkpoint_every}
 
-    # The stereo pairs of all data sets, and the hashes of their files, which take long to compute.
+    # Collect the pairs of all datasets. Known file hashes are reused, because hashing is slow.
     samples = []
     hashes: Known = {}
     for manifest in snakemake.input.training:
@@ -84,7 +84,7 @@ def train(snakemake: Any, running: Job, network: StereoNetwork, extension: Finet
     )
 
     def report(step: int, row: Row) -> None:
-        """Log the loss and, where the network was validated, its errors."""
+        """Log the loss, and the validation metrics if this step has any."""
         note = f"loss {row['loss']:.4f}"
         for name, value in row.items():
             if name.startswith(("d1", "epe")):
@@ -104,7 +104,7 @@ def train(snakemake: Any, running: Job, network: StereoNetwork, extension: Finet
 
 
 def store(snakemake: Any, network: StereoNetwork, history: list[Row], header: Mapping[str, Any] | None = None) -> None:
-    """Write weights, with further entries in their header, and history."""
+    """Save the weights, with additional ``header`` entries, and the training history."""
     save_weights(network, snakemake.output.weights, header)
     with atomic_path(snakemake.output.history) as temporary:
         pd.DataFrame(history).to_csv(temporary, index=False, float_format="%.8g")
