@@ -16,12 +16,12 @@ _FITTED = (*_COUNTS, "mem_mb_per_cpu")
 
 
 def fit_cpus(resources: Any, stated: Collection[str], memory_limits: Sequence[int]) -> None:
-    """Raise the default CPUs of a rule and their memory to what each of its jobs needs, in place.
+    """Increase a rule's default CPU count and memory per CPU to what each of its jobs needs, in place.
 
     Args:
         resources: Snakemake's mapping of the rule's resources.
-        stated: the resources that are set for this very rule. They stay as they are.
-        memory_limits: the most MB for each CPU in the partitions that its jobs may go to.
+        stated: the resources that are set explicitly for this rule. They are not changed.
+        memory_limits: the maximum memory per CPU, in MB, of each partition that the jobs may run in.
     """
     adjustable = [name for name in _FITTED if name not in stated]
     if not any(name in resources for name in adjustable):
@@ -40,7 +40,7 @@ def fit_cpus(resources: Any, stated: Collection[str], memory_limits: Sequence[in
 
 
 def cpus_with_memory() -> dict[str, int]:
-    """The CPUs of the SLURM job that this process runs in, as resources; none unless its memory comes with its CPUs."""
+    """Return the CPU counts of the current SLURM job as resources, or {} unless its memory is allocated per CPU."""
     if "SLURM_MEM_PER_CPU" not in os.environ:
         return {}
     counts = {name: os.environ.get(f"SLURM_{name.upper()}", "") for name in _COUNTS}
@@ -50,14 +50,14 @@ def cpus_with_memory() -> dict[str, int]:
 def _enough(
     given: Mapping[str, Any], threads: int, adjustable: Collection[str], memory_limits: Sequence[int]
 ) -> dict[str, int]:
-    """The CPUs of one job, and the MB for each. What cannot be known before its inputs exist is left out."""
+    """Return the CPU count and the MB per CPU that one job needs, omitting values that depend on missing inputs."""
     gpus = _gpu_count(given)
     counts_per_gpu = gpus and given["cpus_per_gpu"] and not given["cpus_per_task"]
     name, shares = ("cpus_per_gpu", gpus) if counts_per_gpu else ("cpus_per_task", 1)
     count = given[name] or threads
     if not isinstance(count, int):
         return {}
-    can_add_cpus = name in adjustable and count > 0  # a negative number tells the plugin to name none
+    can_add_cpus = name in adjustable and count > 0  # a negative count makes the SLURM plugin omit the CPU request
     if can_add_cpus:
         count = max(count, ceil(threads / shares))
 
@@ -67,7 +67,7 @@ def _enough(
         return {name: count}
     per_cpu = max(offered, ceil(needed / max(count * shares, 1)))
 
-    # A job above the limit would fit no partition, and go to the default one, which may lack GPUs.
+    # A job above the memory limit would fit no partition and be sent to the default one, which may lack GPUs.
     if can_add_cpus and memory_limits and "mem_mb_per_cpu" in adjustable:
         per_cpu = min(per_cpu, min((limit for limit in memory_limits if limit >= offered), default=max(memory_limits)))
         count = max(count, ceil(needed / (per_cpu * shares)))
@@ -75,7 +75,7 @@ def _enough(
 
 
 def _gpu_count(given: Mapping[str, Any]) -> int:
-    """How many GPUs a job asks for, by ``gpu`` or by a ``gres`` such as ``gpu:a100:4``."""
+    """Return the number of GPUs that a job requests with ``gpu``, or with a ``gres`` such as ``gpu:a100:4``."""
     if isinstance(given["gpu"], int) and given["gpu"] > 0:
         return given["gpu"]
     if "gpu" not in str(given["gres"]):
@@ -85,7 +85,7 @@ def _gpu_count(given: Mapping[str, Any]) -> int:
 
 
 def _megabytes(size: Any) -> int | None:
-    """A size as SLURM reads it, such as 1800, ``1800M`` or ``2G``; None for anything else."""
+    """Convert a SLURM memory size, such as 1800, ``1800M`` or ``2G``, to MB. Return None for other values."""
     parts = re.fullmatch(r"(\d+)([MG]?)B?", str(size).upper())
     if parts is None:
         return None

@@ -12,10 +12,10 @@ from typing import Any
 from supcore.workflow._site.cpus import fit_cpus
 from supcore.workflow._site.partitions import CLUSTER_KEYS, Partitions, lists_gpus
 
-# What a job needs at its first attempt if its rule states nothing: minutes and MB, as in our profiles.
+# The minutes and MB for a job's first attempt if its rule specifies none. The shipped profiles use the same values.
 _OF_SMALL_JOBS = {"runtime": 10, "mem_mb": 2000, "disk_mb": 1000}
-# Each job is one task, with the threads and GPUs of its rule. These would start its script several times, keep it from
-# its partition, or let its step ask for more than the job has.
+# Site defaults that are dropped, because each job is one task with the threads and GPUs of its rule. They would start
+# the script several times, exclude the job from its partition, or make its job step request more than was allocated.
 _OF_OTHER_JOBS = (
     "tasks", "tasks_per_gpu", "tasks_per_node", "mpi", "mpi_tasks",
     "node", "slurm_nodes", "gpus", "nvidia_gpu", "threads",
@@ -24,13 +24,13 @@ _OF_OTHER_JOBS = (
 
 @dataclass(frozen=True)
 class Site:
-    """What ``--profile`` sets. The defaults lack those that Snakemake adds to every profile, such as its ``tmpdir``.
+    """The settings of the cluster profile (``--profile``), without Snakemake's implicit defaults such as ``tmpdir``.
 
     Attributes:
-        defaults: its ``default-resources`` by name.
-        by_rule: its ``set-resources``, by rule and name.
-        taken_defaults: the defaults that Snakemake takes, which are those of the workflow's profile if it has any.
-        partitions: its list of partitions, and ours.
+        defaults: the profile's ``default-resources``, by name.
+        by_rule: the profile's ``set-resources``, by rule and resource name.
+        taken_defaults: the defaults that Snakemake selects. The workflow's profile takes precedence, if it has any.
+        partitions: the partition files of the site and of the workflow.
     """
 
     defaults: Mapping[str, Any] = field(default_factory=dict)
@@ -40,7 +40,7 @@ class Site:
 
     @cached_property
     def holding_defaults(self) -> dict[str, Any]:
-        """The site's defaults for which the workflow's profile has no other value."""
+        """The site's default resources that the workflow's profile does not override."""
         taken = self.taken_defaults
         return {name: value for name, value in self.defaults.items() if taken.get(name, value).raw == value.raw}
 
@@ -48,11 +48,11 @@ class Site:
         """Add the site's defaults to the resources of a rule, in place.
 
         Args:
-            resources: Snakemake's mapping of its resources.
-            stated: the resources that the rule states, or that are set for it by name. They stay as they are.
-            needs_gpu: whether the rule asks for a GPU.
+            resources: Snakemake's mapping of the rule's resources.
+            stated: the resources that are set in the rule or with ``set-resources``. They are not changed.
+            needs_gpu: whether the rule requests a GPU.
         """
-        if "gpu" not in stated and self.holding_defaults.get("gpu", 0) != 0:  # some sites run no job without one
+        if "gpu" not in stated and self.holding_defaults.get("gpu", 0) != 0:  # some sites require a GPU for every job
             needs_gpu = True
         for name, value in self.holding_defaults.items():
             if name not in stated:
@@ -60,12 +60,12 @@ class Site:
         for name, least in _OF_SMALL_JOBS.items():
             if name in self.defaults and name not in stated:
                 resources[name] = _largest([self.defaults[name], resources[name]], least)
-        if needs_gpu and "nodes" not in resources:  # or SLURM may spread the GPUs of a training over several
+        if needs_gpu and "nodes" not in resources:  # otherwise SLURM may spread a job's GPUs over several nodes
             resources["nodes"] = 1
         fit_cpus(resources, stated, self.partitions.memory_limits(with_gpus=needs_gpu))
 
     def partition_file(self) -> str | Path | None:
-        """The list from which the plugin should choose the partition of each job."""
+        """Return the partition file from which the SLURM plugin should choose the partition of each job."""
         defaults = {**self.defaults, **self.taken_defaults}
         for key in CLUSTER_KEYS:
             if key in defaults:
@@ -73,15 +73,15 @@ class Site:
         return self.partitions.file
 
     def _fitted(self, name: str, value: Any, resources: Any, needs_gpu: bool) -> Any:
-        """A default as a rule gets it; None if it would keep its jobs from running as they should."""
+        """Adapt a site default to a rule. Return None if the default would prevent its jobs from running correctly."""
         if name in _OF_OTHER_JOBS:
             return None
         if name == "nodes":
             return 1
-        if name == "gpu_model":  # the plugin takes a model as a request for GPUs, even in a job that needs none
+        if name == "gpu_model":  # the plugin treats a GPU model as a GPU request, even if the job needs no GPU
             return _if_job_has(value, "gpu", resources)
         if name == "gres" and "gpu" in _text(value):
-            # The plugin rejects `gres` beside `gpu`. So a user who wants the site's `gres` sets `gpu: 0`.
+            # The plugin rejects `gres` together with `gpu`. To use the site's `gres`, the user sets `gpu: 0`.
             return value if needs_gpu and resources.get("gpu") == 0 else None
         if name == "slurm_partition" and self._leaves_choice_to_list(needs_gpu):
             return None
@@ -90,7 +90,7 @@ class Site:
         return value
 
     def _leaves_choice_to_list(self, needs_gpu: bool) -> bool:
-        """Whether a job should name no partition, since the plugin consults the list only for such jobs."""
+        """Return whether to leave a job's partition unset, so that the SLURM plugin chooses from the partition file."""
         if self.partitions.are_users_own:
             return True
         return needs_gpu and self.partitions.file is not None and self._partition_lacks_gpus
@@ -101,23 +101,23 @@ class Site:
 
 
 def _text(resource: Any) -> str:
-    """A resource as the profile has it."""
+    """Return a resource's value as written in the profile, without quotes."""
     return str(resource.raw).strip("'\"")
 
 
 def _largest(offers: list[Any], least: int) -> Callable[..., Any]:
-    """A resource with the largest of several values, and at least ``least`` times the number of the attempt."""
+    """Return a resource function for the maximum of ``offers`` and of ``least`` times the attempt number."""
 
     def largest(wildcards: Any, **job: Any) -> int:
         values = [offer.evaluate(wildcards, **job).value for offer in offers]
-        known = [value for value in values if isinstance(value, int)]  # others wait for the job's inputs
+        known = [value for value in values if isinstance(value, int)]  # other values depend on missing inputs
         return int(max([least * job["attempt"], *known]))
 
     return largest
 
 
 def _if_job_has(resource: Any, other: str, resources: Any) -> Callable[..., Any]:
-    """A resource that only the jobs have whose resource ``other`` is not zero."""
+    """Return a resource function that gives ``resource`` if the job's resource ``other`` is nonzero, else None."""
 
     def value(wildcards: Any, **job: Any) -> Any:
         if not resources.get(other).evaluate(wildcards, **job).value:
@@ -128,7 +128,7 @@ def _if_job_has(resource: Any, other: str, resources: Any) -> Callable[..., Any]
 
 
 def _if_job_fits(partition: Any, minutes: int | None, resources: Any) -> Any:
-    """A partition that only jobs within its time limit name. The plugin chooses one from its list for the others."""
+    """Restrict a partition to jobs within its time limit. The SLURM plugin chooses a partition for longer jobs."""
     if minutes is None:
         return partition
 
