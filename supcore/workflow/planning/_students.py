@@ -1,7 +1,7 @@
-"""Identify the distilled networks (*students*) of a configuration.
+"""Identify the distilled networks of a configuration, which are called *students* in the code.
 
-A student is trained on the disparities of a teacher network. It is *finished* if no other student continues its
-training; otherwise it is an intermediate stage.
+A distilled network is trained on the disparities of a teacher network. It is *finished* if no other distilled network
+continues its training; otherwise it is an intermediate stage.
 """
 
 import json
@@ -10,19 +10,19 @@ from typing import Any
 from supcore.workflow.planning.plan import Plan
 from supcore.workflow.planning.recipes import start_of
 
-# The keys of a recipe that two students must share, so that only their architectures differ.
+# The recipe keys that must match for two distilled networks to differ only in their architectures.
 _SCHEDULE = ("teacher", "features", "datasets", "image_size", "crop_size", "batch", "steps", "epochs", "optimizer")
 
 _Weights = tuple[str, str]  # a network, and the name of its weights
 
 
 def distilled_networks(plan: Plan) -> dict[str, str]:
-    """The evaluated or attacked networks that have learned from a teacher, each with the name of these weights."""
+    """Map each evaluated or attacked network that is distilled to the name of its distilled weights."""
     return dict(place for place in sorted(plan.used_weights) if _stages(plan, place) or is_shipped(plan, place))
 
 
 def is_shipped(plan: Plan, place: _Weights) -> bool:
-    """Whether weights are those of a student in the registry."""
+    """Return whether the weights are distilled weights from the registry."""
     network, weights = place
     return "registry" in plan.config["networks"][network]["weights"][weights] and bool(
         plan.released_weights(*place).student
@@ -30,7 +30,7 @@ def is_shipped(plan: Plan, place: _Weights) -> bool:
 
 
 def finished_students(plan: Plan) -> dict[str, dict[str, Any]]:
-    """The field ``students`` of a ``Run``: the distilled networks whose training no other one continues."""
+    """Return the field ``students`` of a ``Run``: the distilled networks that are not an intermediate stage."""
     distilled = distilled_networks(plan)
     network_with = {_identity(plan, place): place[0] for place in distilled.items()}
     students = {}
@@ -46,7 +46,7 @@ def finished_students(plan: Plan) -> dict[str, dict[str, Any]]:
             if earlier is None or plan.architecture(earlier) != plan.architecture(network):
                 continue
             unfinished.add(earlier)
-            # Later weights would pass for settled too easily.
+            # Comparing with a stage from the second half of training would suggest convergence too easily.
             if 0 < sum(steps[:count]) <= sum(steps) / 2:
                 halfway = earlier
 
@@ -62,14 +62,14 @@ def finished_students(plan: Plan) -> dict[str, dict[str, Any]]:
 
 
 def _stages(plan: Plan, place: _Weights | None) -> list[_Weights]:
-    """The trainings with a teacher that continue each other and end in these weights, oldest first."""
+    """Return the consecutive distillation stages that lead to these weights, oldest first."""
     if place is None or not plan.is_trained(*place) or "teacher" not in plan.recipe(*place):
         return []
     return [*_stages(plan, start_of(plan.config, *place)), place]
 
 
 def _identity(plan: Plan, place: _Weights) -> str:
-    """A text that is equal for equal weights. With a seed of its own, a training does not depend on its names."""
+    """Return a string that identifies the weights. With an explicit seed, it does not depend on their names."""
     network, _ = place
     recipes = [plan.recipe(*stage) for stage in _stages(plan, place)]
     if any("shared_seed" not in recipe for recipe in recipes):

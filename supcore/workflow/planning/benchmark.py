@@ -11,12 +11,12 @@ from supcore.evaluation.columns import OWN
 from supcore.workflow.planning.configured_files import file_content
 from supcore.workflow.planning.plan import Plan, Row
 
-# The text of each condition by its name, such as `seed`.
+# Maps the name of each measurement condition, such as `seed`, to its value as text.
 Conditions = dict[str, str]
 
 
 def benchmark_rows(plan: Plan) -> list[Row]:
-    """The data sets, networks and weights to test as ``supcore benchmark`` does; none unless that is asked for."""
+    """Return the datasets, networks and weights to test as ``supcore benchmark`` does; [] unless requested."""
     if plan.config.get("benchmark") not in PROTOCOLS.values():
         return []
     rows = []
@@ -26,11 +26,11 @@ def benchmark_rows(plan: Plan) -> list[Row]:
 
 
 def benchmark_conditions(plan: Plan) -> dict[str, dict[str, Conditions]]:
-    """For a benchmark of one's own, whose leaderboard is made of the transfer table, the conditions of its errors.
+    """Return the measurement conditions of a custom benchmark, whose leaderboard is built from the transfer table.
 
-    They are by data set and network, and empty unless the configuration names a benchmark.
+    The result is keyed by dataset and network. It is empty unless the configuration sets ``benchmark``.
 
-    :mod:`supcore.leaderboard.merging` compares those of several runs.
+    :mod:`supcore.leaderboard.merging` compares the conditions of several runs.
     """
     if "benchmark" not in plan.config:
         return {}
@@ -41,12 +41,12 @@ def benchmark_conditions(plan: Plan) -> dict[str, dict[str, Conditions]]:
 
 
 def _conditions(plan: Plan, dataset: str, network: str) -> Conditions:
-    """The conditions of one network: common settings, frames, and how every SUP was made."""
+    """Return the measurement conditions of one network: common settings, frames, and the settings of every SUP."""
     conditions = {key: plan.config[key] for key in ("benchmark", "mode", "image_size", "seed")}
     split = plan.config["evaluation"]["datasets"][dataset]["split"]
     conditions["frames"] = _frames(plan, dataset, split)
 
-    own_recipes = []  # how the SUPs on this network itself were made
+    own_recipes = []  # the settings of this network's white-box SUPs
     for source_name in plan.attacking(dataset, network):
         source = plan.source(source_name)
         for sup in source.grid:
@@ -54,8 +54,8 @@ def _conditions(plan: Plan, dataset: str, network: str) -> Conditions:
             options = source.options(float(sup.epsilon))
             recipe = [*sup, _frames(plan, **source.training) if source.networks else None, options]
             if network in source.networks:
-                # Other networks need not have been evaluated under this SUP. They have SUPs of their own, which must be
-                # made by the same recipes. Two sources may have the same recipe, which counts once.
+                # Other networks need not be evaluated under this SUP, but their white-box SUPs must use the same
+                # settings. Identical settings of two sources are listed once.
                 conditions[condition] = OWN
                 if recipe not in own_recipes:
                     own_recipes.append(recipe)
@@ -71,7 +71,7 @@ def _conditions(plan: Plan, dataset: str, network: str) -> Conditions:
 
 
 def _frames(plan: Plan, dataset: str, split: str) -> dict[str, Any]:
-    """The settings that decide the frames of a split. Where the files are does not count."""
+    """Return the settings that determine the frames of a split, without the location of the files."""
     entry = dict(plan.config["datasets"][dataset])
     for key in ("root", "cache"):
         entry.pop(key, None)
@@ -80,5 +80,4 @@ def _frames(plan: Plan, dataset: str, split: str) -> dict[str, Any]:
 
 
 def _text(value: Any) -> str:
-    """A condition as text: as it is if it is text, otherwise in JSON."""
     return value if isinstance(value, str) else json.dumps(value, sort_keys=True)

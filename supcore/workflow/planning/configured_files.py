@@ -25,7 +25,7 @@ _Function = TypeVar("_Function", bound=Callable[..., Any])
 
 
 def _cached_in_folder(function: _Function) -> _Function:
-    """Cache a function of paths for each working directory, since a process may plan runs in several."""
+    """Cache a function separately for each working directory, because its path arguments may be relative."""
     cached = cache(lambda folder, *values, **options: function(*values, **options))
 
     @wraps(function)
@@ -38,7 +38,7 @@ def _cached_in_folder(function: _Function) -> _Function:
 
 @_cached_in_folder
 def file_content(path: str | Path | None) -> str | None:
-    """Hash of a file's content; None if it cannot be read. The job that needs the file reports the error."""
+    """Return the hash of a file, or None if it is unreadable. The job that needs the file reports the error."""
     if not path:
         return None
     try:
@@ -50,12 +50,12 @@ def file_content(path: str | Path | None) -> str | None:
 
 @_cached_in_folder
 def onnx_content(path: str) -> str:
-    """The hash of an ONNX file with its external data, as text.
+    """Return the hash of an ONNX file with its external data, as text.
 
     Raises:
-        SupError: it is missing or damaged.
+        SupError: the file is missing or damaged.
     """
-    check_onnx_packages(path, ("onnx",))  # with --sdm conda, only the jobs have the others
+    check_onnx_packages(path, ("onnx",))  # with --sdm conda, the other ONNX packages are installed only for the jobs
     from supcore.networks.exported.onnx_content import content_hash, read_graph
 
     file = Path(resolve_path(path))
@@ -64,10 +64,10 @@ def onnx_content(path: str) -> str:
 
 @_cached_in_folder
 def _declared_contents(key: str, paths: tuple[str, ...]) -> dict[str, list[str | None]]:
-    """The hashes of the files that a network declares, also of those in its folders, by the names of the files.
+    """Return the hashes of the files that a network declares, including files in declared folders, by file name.
 
     Raises:
-        SupError: a path leads nowhere.
+        SupError: a path does not exist.
     """
     contents: dict[str, list[str | None]] = {}
     for path in paths:
@@ -83,9 +83,9 @@ def _declared_contents(key: str, paths: tuple[str, ...]) -> dict[str, list[str |
 
 @_cached_in_folder
 def _saved_options(architecture: str, path: str, record: str) -> dict[str, Any]:
-    """The options in the header of weights for a network of the library, as far as they differ from its defaults.
+    """Read the non-default options of a built-in network from the header of its weights file.
 
-    If the file is absent, the ``record`` of its converted copy tells them.
+    If the file is missing, the options are read from ``record``, the metadata file of the converted weights.
     """
     file = Path(resolve_path(path))
     try:
@@ -93,12 +93,12 @@ def _saved_options(architecture: str, path: str, record: str) -> dict[str, Any]:
             return plannable_options(Architecture(architecture), read_header(file))
         settings = read_json(record)["settings"]
         return plannable_options(Architecture(architecture), settings.get("saved_with", settings["params"]["network"]))
-    except (OSError, ValueError, KeyError, TypeError, AttributeError):  # the job of these weights reports the problem
+    except (OSError, ValueError, KeyError, TypeError, AttributeError):  # the job that converts the weights reports it
         return {}
 
 
 def find_places(config: dict[str, Any]) -> None:
-    """Check the paths of a configuration, and let it name data sets by links to their parts, in place.
+    """Validate the paths in a configuration, and resolve linked dataset folders and user ONNX files, in place.
 
     Raises:
         SupError: a path contains characters that Snakemake would replace.
@@ -117,7 +117,7 @@ def find_places(config: dict[str, Any]) -> None:
 
 
 def _prefer_own_onnx(network: dict[str, Any], registry: str) -> None:
-    """If a later file names an ONNX file of the user's for a network, forget the released one that it had before."""
+    """Drop a network's registry weights if an overlay has replaced its architecture with the user's ONNX file."""
     architecture = network["architecture"]
     own_weights = {name: entry for name, entry in network["weights"].items() if "registry" not in entry}
     if own_weights == network["weights"]:
@@ -127,7 +127,7 @@ def _prefer_own_onnx(network: dict[str, Any], registry: str) -> None:
 
 
 def _named_files(config: dict[str, Any]) -> Iterator[tuple[dict[str, Any], str]]:
-    """The places in a configuration that name files, each as a mapping and its key."""
+    """Yield each configuration entry that specifies a file, as the containing mapping and the key."""
     places = [(config, "weights_registry"), (config, "published")]
     for network in config["networks"].values():
         for weights in network["weights"].values():
@@ -140,7 +140,7 @@ def _named_files(config: dict[str, Any]) -> Iterator[tuple[dict[str, Any], str]]
 
 
 def _folder_of_links(root: str, name: str) -> str:
-    """For a root that does not exist, the folder above it, if that has links to the parts of the data set."""
+    """Return the parent of ``root`` if ``root`` is missing and the parent has the dataset's folders, else ``root``."""
     folder = Path(root).parent
     if not Path(root).exists() and any(folder.glob(f"{name}_frames_*")):
         return str(folder)
@@ -148,7 +148,7 @@ def _folder_of_links(root: str, name: str) -> str:
 
 
 def class_maps_lie_in(folder: str, dataset: Mapping[str, Any]) -> bool:
-    """Whether a data set's pattern of class maps, if it has one, leads into a folder."""
+    """Return whether the dataset has a ``segmentation`` path pattern that points into ``folder``."""
     pattern = dataset.get("layout_options", {}).get("segmentation")
     if pattern is None:
         return False
@@ -157,12 +157,12 @@ def class_maps_lie_in(folder: str, dataset: Mapping[str, Any]) -> bool:
 
 
 def listed_pairs(dataset: Mapping[str, Any], split: str, options: Mapping[str, Any]) -> IndexedPairs:
-    """The pairs of a split on disk, with the rows of their list.
+    """Index the pairs of a split on disk, and return them with their manifest rows.
 
     Args:
-        dataset: its entry in the configuration.
-        split: one of its ``splits``.
-        options: the options of its layout.
+        dataset: the dataset's entry in the configuration.
+        split: the name of one of the dataset's ``splits``.
+        options: the options of the dataset's layout.
     """
     exclude = dataset.get("exclude")
     if exclude:

@@ -21,18 +21,18 @@ from supcore.workflow.planning.planned_studies import PlannedStudies
 from supcore.workflow.planning.recipes import _ancestry
 from supcore.workflow.planning.sources import Source
 
-# For each network, one step of optimizing a SUP was timed: on this number of pairs, of this height and width.
+# The number of pairs and the image size (H, W) with which one SUP optimization step was timed for each network.
 STEP_PAIRS = 2
 STEP_SIZE = (256, 640)
-# The timed step has two forward passes (clean prediction and loss) and a backward pass. Each counts as a third of it.
+# The timed step has two forward passes (clean prediction and loss) and a backward pass, assumed to take equally long.
 PASSES = 3
 # The approximate number of predictions in the search among plain stripes, including those of the clean pairs.
 _CHOOSING_PREDICTIONS = 65
 # A stored disparity is a float32.
 BYTES_PER_PIXEL = 4
-# The stages that make weights, by the kind of the weights in the configuration.
+# The stage names in the cost table for trained and fine-tuned weights.
 STAGES = {"train": "training networks", "finetune": "fine-tuning networks"}
-# Layouts of real pairs that the workflow fetches itself, with their numbers of pairs.
+# The number of pairs in each real-image dataset that the workflow downloads itself, by layout.
 FETCHED = {"motorcycle": 1, "oak_d": 12}
 
 
@@ -42,7 +42,7 @@ class _SupWork:
 
     Attributes:
         steps: the number of steps.
-        clean_predictions: the number of these steps that also predict their clean batch.
+        clean_predictions: the number of steps that also compute the clean prediction of their batch.
         validations: the number of passes over the validation pairs, including the one over the clean pairs.
     """
 
@@ -52,7 +52,7 @@ class _SupWork:
 
 
 def _sup_work(source: Source, epsilon: float, training_pairs: int) -> _SupWork:
-    """Count the work for the source's SUP with this epsilon, without the stripe search of a second start."""
+    """Count the work for the source's SUP with this epsilon, excluding the stripe search of ``second_start``."""
     steps = source.options(epsilon)["steps"] or math.ceil(training_pairs / source.settings["batch"])
     rounds = list(multistart_rounds(steps).values()) if source._is_multistart else [(1, steps)]
     batches = multistart_batches(steps) if source._is_multistart else steps
@@ -68,19 +68,17 @@ def _sup_work(source: Source, epsilon: float, training_pairs: int) -> _SupWork:
 
 @dataclass(frozen=True)
 class Cost:
-    """One kind of work on one network.
+    """The estimated cost of one stage of a run for one network.
 
     Attributes:
         stage: the stage of the run, such as ``optimizing SUPs``.
-        network: its name in the configuration.
-        jobs: the number of jobs. Several rows may be the work of the same jobs; the first of them has the number, and
-            the others have 0.
-        steps: the steps of all these jobs, each on ``pairs`` pairs. In an evaluation, a step is one prediction for one
-            pair.
+        network: the network name in the configuration.
+        jobs: the number of jobs. If several rows describe the same jobs, all rows but the first contain 0.
+        steps: the total number of steps of these jobs. In an evaluation, a step is one prediction for one pair.
         milliseconds: the time of a step; None for a network that was not timed.
         hours: the time of all steps; None for a network that was not timed.
-        basis: how the time of a step is known.
-        gigabytes: what these jobs store, if that is much.
+        basis: how the time per step was measured or estimated.
+        gigabytes: the disk space that these jobs use; None if it is small.
     """
 
     stage: str
@@ -95,11 +93,11 @@ class Cost:
 
 @renamed_arguments(settings="plan")
 class CostEstimate:
-    """The cost of a configuration, as if all of its data sets were there and complete.
+    """The estimated cost of a configuration, assuming that all its datasets are available and complete.
 
     Args:
         plan: the plan of the configuration.
-        times: CSV file with the milliseconds of a step of SUP optimization by network; see ``STEP_PAIRS``.
+        times: a CSV file with the milliseconds per SUP optimization step for each network; see ``STEP_PAIRS``.
     """
 
     def __init__(self, plan: Plan, times: str | Path) -> None:
@@ -108,7 +106,7 @@ class CostEstimate:
         self.times = {row["network"]: row for row in rows}
 
     def rows(self) -> list[Cost]:
-        """The costs of all stages, in the order of a run."""
+        """Return the costs of all stages, in the order of a run."""
         return [
             *self._trainings(),
             *self._stored_predictions(),
@@ -121,27 +119,27 @@ class CostEstimate:
     # ---- the stages of a run ---------------------------------------------------------------------------------------
 
     def _trainings(self) -> Iterator[Cost]:
-        """The trainings of all weights that are evaluated or attacked, and of the weights that these are made from."""
-        trained: list[tuple[str, str]] = []  # networks with their weights
+        """Yield the costs of training all evaluated or attacked weights, and the weights that they derive from."""
+        trained: list[tuple[str, str]] = []  # (network, weights)
         for used in self.plan.used_weights:
             trained += _ancestry(self.plan.config, used)
-        for network, weights in dict.fromkeys(trained):  # each of them once
+        for network, weights in dict.fromkeys(trained):
             entry = self.plan.config["networks"][network]["weights"][weights]
             for kind, stage in STAGES.items():
                 if kind in entry:
                     yield self._training(stage, network, self.plan.recipe(network, weights))
 
     def _training(self, stage: str, network: str, recipe: Mapping[str, Any]) -> Cost:
-        """One training by its recipe."""
+        """Estimate the cost of one training run from its recipe."""
         pairs = sum(self.pairs(split["dataset"], split["split"]) for split in recipe["datasets"])
         if "steps" in recipe:
             steps = recipe["steps"]
             crops = steps * recipe["batch"]
         else:
             steps = recipe["epochs"] * math.ceil(pairs / recipe["batch"])
-            crops = recipe["epochs"] * pairs  # the last step of an epoch may have fewer than the others
+            crops = recipe["epochs"] * pairs  # the last batch of an epoch may be incomplete
         if "stripes" in recipe:
-            # FGSM needs one more gradient for each of its crops. Stripes take almost no time.
+            # FGSM needs one additional gradient per crop. Adding stripes takes almost no time.
             share_with_fgsm = recipe["probability"] * recipe["stripes"]["fgsm"]
             crops *= 1 + share_with_fgsm
         crops_of_a_step = crops / steps
@@ -149,7 +147,7 @@ class CostEstimate:
         return self._cost(stage, network, 1, steps, crops_of_a_step / STEP_PAIRS, size)
 
     def _stored_predictions(self) -> Iterator[Cost]:
-        """The clean predictions of training pairs, which are made once for all SUPs of a network."""
+        """Yield the costs of predicting the clean training pairs, which is done once for all SUPs of a network."""
         for dataset, split, network, _ in self.plan.stored_predictions:
             pairs = self.pairs(dataset, split)
             size = pairs * math.prod(self.plan.image_size(dataset)) * BYTES_PER_PIXEL
@@ -157,7 +155,7 @@ class CostEstimate:
             yield replace(cost, gigabytes=round(size / 1e9, 1))
 
     def _sups(self) -> Iterator[Cost]:
-        """The SUPs that are optimized by gradients, and their validation."""
+        """Yield the costs of optimizing and validating the gradient-based SUPs."""
         for name in self.plan.sources_made_by("gradients"):
             source = self.plan.source(name)
             jobs = len(source.grid)
@@ -179,7 +177,7 @@ class CostEstimate:
                 jobs = 0
 
     def _stripes(self) -> Iterator[Cost]:
-        """The stripe searches. If a source specifies a number of predictions, its networks share them equally."""
+        """Yield the costs of the stripe searches. A source's prediction budget is split equally among its networks."""
         for name in self.plan.sources_made_by("stripes"):
             source = self.plan.source(name)
             jobs = len(source.grid)
@@ -189,37 +187,37 @@ class CostEstimate:
                 predictions = jobs * (clean_predictions + round(source.stripes / len(source.networks)))
             for network in source.networks:
                 yield self._predictions("searching stripes", network, jobs, predictions, self._cropped_size(source))
-                jobs = 0  # those of the first network search on all of them
+                jobs = 0  # the same jobs search on all networks, so they are counted once
 
     def _evaluations(self) -> Iterator[Cost]:
-        """The evaluations behind the transfer table: clean images, every SUP, and noise of the same sizes."""
+        """Yield the costs of the evaluations for the transfer table: clean images, every SUP, and matching noise."""
         for dataset in self.plan.evaluated:
             entry = self.plan.config["evaluation"]["datasets"][dataset]
             for network in self.plan.targets(dataset):
                 jobs = 1
                 conditions = 1  # clean images
                 if not entry.get("studies_only"):
-                    jobs += 1  # it evaluates all perturbations
+                    jobs += 1  # one job evaluates all perturbations
                     conditions += len(self.plan.perturbations(dataset, network))
                 predictions = conditions * self.pairs(dataset, entry["split"])
                 size = self.plan.image_size(dataset)
                 yield self._predictions(f"evaluating on {dataset}", network, jobs, predictions, size)
 
     def _studies(self) -> Iterator[Cost]:
-        """The studies that evaluate networks."""
+        """Yield the costs of the studies that evaluate networks."""
         for study in PlannedStudies(self.plan).by_name.values():
             if study.evaluates:
                 yield from self._study(study)
 
     def _study(self, study: StudyPlan) -> Iterator[Cost]:
-        """One study: its per-image attacks, if it has any, and its predictions."""
-        # These numbers are by network.
+        """Yield the costs of one study: its per-image attacks, if any, and its predictions."""
+        # Each counter is keyed by network.
         jobs = Counter[str]()
         gradients = Counter[str]()
         predictions = Counter[str]()
         for dataset in study.datasets(self.plan):
             split = self.plan.config["evaluation"]["datasets"][dataset]["split"]
-            # Pairs of a data set with its own size count by their area.
+            # If a dataset has its own image size, its pairs are weighted by their area.
             area = math.prod(self.plan.image_size(dataset)) / math.prod(self.plan.config["image_size"])
             pairs = round(area * self.pairs(dataset, split))
             for network in study.jobs(self.plan, dataset):
@@ -231,16 +229,16 @@ class CostEstimate:
             if steps:
                 stage = f"attacking single pairs ({study.name})"
                 yield self._cost(stage, network, jobs[network], steps, 1 / STEP_PAIRS)
-                jobs[network] = 0  # they also evaluate
+                jobs[network] = 0  # the same jobs also evaluate, so they are counted once
         for network, count in predictions.items():
             yield self._predictions(f"evaluating ({study.name})", network, jobs[network], count)
 
     # ---- the time of a stage ---------------------------------------------------------------------------------------
 
     def pairs(self, dataset: str, split: str) -> int:
-        """The number of pairs that a split has if its data set is complete.
+        """Return the number of pairs in a split, assuming that its dataset is complete.
 
-        If the number for a complete data set is unknown, or the split names folders, the pairs on the disk are counted.
+        If the size of the complete dataset is unknown, or the split lists folders, the pairs on disk are counted.
         """
         entry = self.plan.dataset_entry(dataset)
         layout = entry["layout"]
@@ -262,7 +260,7 @@ class CostEstimate:
         return len(range(total)[start:stop])
 
     def _cropped_size(self, source: Source) -> list[int]:
-        """(h, w) of what the SUPs of a source are made on: whole pairs, or crops that hold its largest tile."""
+        """Return the input size (h, w) for a source's SUPs: the whole image, or a crop that fits the largest tile."""
         height, width = self.plan.source_size(source.name)
         image_size = (height, width)
         crop_size = source.crop_size or image_size
@@ -274,20 +272,20 @@ class CostEstimate:
         return sides
 
     def _predictions(self, stage: str, network: str, jobs: int, pairs: int, size: Sequence[int] | None = None) -> Cost:
-        """The cost of one pass forward for each pair; see :meth:`_cost`."""
+        """Return the cost of one forward pass per pair; see :meth:`_cost`."""
         return self._cost(stage, network, jobs, pairs, 1 / (PASSES * STEP_PAIRS), size)
 
     def _cost(
         self, stage: str, network: str, jobs: int, steps: int, share: float, size: Sequence[int] | None = None
     ) -> Cost:
-        """The cost of some steps.
+        """Estimate the cost of ``steps`` steps by scaling the network's measured step time.
 
         Args:
             stage: as in :class:`Cost`.
             network: as in :class:`Cost`.
             jobs: as in :class:`Cost`.
             steps: the number of steps of all jobs.
-            share: the time of one of these steps, divided by that of the timed step, for images of equal size.
+            share: the duration of one step relative to the timed step, for images of equal size.
             size: height and width of the images; by default ``image_size`` of the configuration.
         """
         timed = self.times.get(self.plan.architecture(network))
@@ -314,7 +312,7 @@ def write_costs(path: str | Path, costs: Iterable[Cost]) -> None:
 
 
 def _total(stage: str, costs: Sequence[Cost]) -> list[Any]:
-    """The row of a sum. Networks that were not timed are missing in its hours, so the row names them."""
+    """Return a row with the totals. Networks that were not timed are excluded from the hours and listed in the row."""
     jobs = sum(cost.jobs for cost in costs)
     steps = sum(cost.steps for cost in costs)
     hours = sum(cost.hours or 0 for cost in costs)

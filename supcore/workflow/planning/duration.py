@@ -14,32 +14,32 @@ from supcore.files.tables import read_rows
 from supcore.workflow.planning.cost import _CHOOSING_PREDICTIONS, STEP_SIZE, CostEstimate, _sup_work
 from supcore.workflow.planning.planned_studies import PlannedStudies
 
-# Seconds of one core for a prediction and for a step of a SUP, on one pair of STEP_SIZE; tests/benchmarks/cpu_times.py.
+# Single-core seconds per prediction and per SUP step on one pair of STEP_SIZE, from tests/benchmarks/cpu_times.py.
 TIMES = "resources/cpu_times.csv"
-# What any job takes to import its libraries and read its files.
+# The time that every job needs to import its libraries and read its files.
 START_SECONDS = 8
-# Processors differ by about this factor from the measured one, in either direction.
+# Other CPUs may be faster or slower than the measured CPU by about this factor.
 SPREAD = 1.5
 # The epsilon of the paper's main table, to which a user may restrict a stored experiment.
 _MAIN_EPSILON = 0.02
-# Timing a network delays the run by ten seconds or more. If more networks lack times, the estimate lists them.
+# Timing a network delays the run by ten seconds or more. If more networks than this lack times, none of them is timed.
 _MOST_TIMED = 3
 
 Wildcards = Mapping[str, str]
 
 
 class UnknownTimeError(Exception):
-    """A job trains or benchmarks a network, which was not timed."""
+    """Raised for a job that trains or benchmarks a network, because no timings exist for these jobs."""
 
 
 class Duration:
-    """The time of the jobs of a run on a CPU.
+    """Estimates how long the jobs of a run take on a CPU.
 
     Args:
-        studies: the studies of the run, with its plan.
-        kept: takes the wildcards of an evaluation, and returns the folder with its errors of earlier runs.
-        timer: takes what builds a network, and returns a row for it as in ``TIMES``, or None. It is asked about the
-            networks that the table lacks, but only if one joins a stored run, or the others alone take a minute.
+        studies: the planned studies, which also provide the plan.
+        kept: maps the wildcards of an evaluation to the folder with its cached metrics.
+        timer: maps a network description to a row like those in ``TIMES``, or to None. It is called for networks
+            missing from that table, but only if one is added to a stored run or the other networks take over a minute.
     """
 
     def __init__(
@@ -58,11 +58,11 @@ class Duration:
         self._other_times: dict[str, Mapping[str, float] | None] = {}
 
     def sentence(self, jobs: Iterable[tuple[str, Wildcards]], cores: int) -> str | None:
-        """What to expect of jobs, each given by its rule and wildcards; None if that is unknown or under a minute."""
+        """Return a sentence with the expected time of (rule, wildcards) jobs; None if unknown or under a minute."""
         jobs = list(jobs)
         try:
             is_long = sum(self._seconds(*job) for job in jobs) >= 60
-        except (UnknownTimeError, SupError):  # the latter for pairs that cannot be counted; their job says why
+        except (UnknownTimeError, SupError):  # SupError: the pairs cannot be counted; a job reports the reason
             return None
         has_stored_run = self.plan.is_stored("sups")
         is_new = any(not self.plan.is_stored(f"evaluations/*/{network}") for network in self._other_times)
@@ -84,7 +84,7 @@ class Duration:
         return text
 
     def _minutes(self, jobs: Sequence[tuple[str, Wildcards]], cores: int, only: float | None = None) -> float:
-        """The time until the last job ends; with ``only``, without the work for other epsilons."""
+        """Estimate the minutes until the last job ends. With ``only``, include only the work for that epsilon."""
         seconds = [
             START_SECONDS + self._seconds(rule, wildcards, only)
             for rule, wildcards in jobs
@@ -95,7 +95,7 @@ class Duration:
         return float(max(sum(seconds) / cores, max(seconds, default=0) / threads) / 60)
 
     def _seconds(self, rule: str, wildcards: Wildcards, only: float | None = None) -> float:
-        """The time that one job computes."""
+        """Estimate the compute time of one job, in single-core seconds."""
         if rule in ("train_sup", "search_stripes"):
             return self._sup(wildcards)
         if rule in ("train_stereo", "finetune_stereo", "benchmark_network"):
@@ -120,7 +120,7 @@ class Duration:
         return pairs * seconds
 
     def _new_cells(self, wildcards: Wildcards, only: float | None) -> int:
-        """The number of perturbations of an evaluation whose errors neither an earlier run nor the stored one has."""
+        """Count the perturbations of an evaluation whose metrics are neither cached nor in a stored run."""
         dataset, network = wildcards["dataset"], wildcards["network"]
         is_stored = self.plan.is_stored(f"evaluations/{dataset}/{network}")
         count = 0
@@ -130,7 +130,7 @@ class Duration:
         return max(count - len(list(Path(self.kept(**wildcards)).glob("*.cell"))), 0)
 
     def _sup(self, wildcards: Wildcards) -> float:
-        """The time of optimizing a SUP, or of searching stripes."""
+        """Estimate the single-core seconds of one SUP optimization or stripe search."""
         source = self.plan.source(wildcards["source"])
         size = self.plan.source_size(source.name)
         crop = [min(sides) for sides in zip(size, source.crop_size or size, strict=True)]
@@ -151,7 +151,7 @@ class Duration:
         return float(seconds)
 
     def _time(self, network: str, work: str, size: Sequence[int]) -> float:
-        """Seconds of a ``prediction`` or a ``step`` on one pair of a size; 0 while the network has no times."""
+        """Return the seconds per ``prediction`` or ``step`` on one pair of ``size``; 0 if the network is not timed."""
         architecture = self.plan.architecture(network)
         timed: Mapping[str, Any] | None = None
         for entry in self.plan.config["networks"][network]["weights"].values():
@@ -162,7 +162,7 @@ class Duration:
 
 
 def _span(minutes: float) -> str:
-    """The times of a fast and a slow processor."""
+    """Format an estimate as a range from the time on a fast CPU to the time on a slow CPU."""
     shortest, longest = minutes / SPREAD, minutes * SPREAD
     if longest > 180:
         return f"{shortest / 60:.0f} to {longest / 60:.0f} hours"

@@ -5,12 +5,12 @@ from collections.abc import Iterator, Mapping, Sequence
 from supcore.workflow.planning.plan import Plan
 from supcore.workflow.planning.recipes import _ancestry, lineage, origins
 
-# The role of training pairs with ``evaluation.held_out``. They are no overlap with their own split.
+# The role of training pairs under `evaluation.held_out`. Their SUPs are not evaluated on the same split.
 FOR_OTHER_SPLITS = "optimizing SUPs for other splits"
 
 
 def used_pairs(plan: Plan) -> dict[str, str]:
-    """The pairs that SUPs and networks are made from, as ``{dataset}/{split}``, by what they are used for."""
+    """Map each use of pairs in computing SUPs or weights, such as training, to its ``{dataset}/{split}``."""
     config = plan.config
     optimizing = FOR_OTHER_SPLITS if config["evaluation"].get("held_out") else "optimizing SUPs"
     uses = []
@@ -23,7 +23,7 @@ def used_pairs(plan: Plan) -> dict[str, str]:
     for name in used_recipes(plan, "training"):
         for split in config["training"][name]["datasets"]:
             uses.append(("training networks", split))
-    # Two loops, because the table of overlaps has the pairs in this order.
+    # Two separate loops preserve the row order of the overlap table.
     finetunings = [config["finetuning"][name] for name in used_recipes(plan, "finetuning")]
     for recipe in finetunings:
         for split in recipe["datasets"]:
@@ -40,27 +40,27 @@ def used_pairs(plan: Plan) -> dict[str, str]:
 
 
 def used_recipes(plan: Plan, section: str) -> list[str]:
-    """The recipes of a section that make the evaluated and attacked weights, and the weights that these start from."""
+    """Return the names of the recipes in ``section`` that the evaluated and attacked weights derive from."""
     names = []
     for network, weights in plan.used_weights:
         for kind, name in lineage(plan.config, network, weights):
             if kind == section:
                 names.append(name)
-    return list(dict.fromkeys(names))  # each of them once
+    return list(dict.fromkeys(names))
 
 
 def reported_pairs(plan: Plan, datasets: Sequence[str] | None = None) -> list[str]:
-    """The pairs that results are reported on, as ``{dataset}/{split}``: of these evaluated data sets, or of all."""
+    """Return the reported splits, as ``{dataset}/{split}``, of the given evaluated datasets (default: all)."""
     entries = plan.config["evaluation"]["datasets"]
     return [f"{dataset}/{entries[dataset]['split']}" for dataset in datasets or plan.evaluated]
 
 
 def stated_overlaps(plan: Plan, datasets: Sequence[str] | None = None) -> list[tuple[str, str, str]]:
-    """Reported frames that released weights and SUPs were made from: role, data set and split, frames.
+    """List the reported frames used for pretrained weights or published SUPs, as (role, dataset/split, frames).
 
     Args:
         plan: the plan of the configuration.
-        datasets: some of the evaluated data sets; by default all.
+        datasets: the evaluated datasets to check; by default all.
     """
     overlaps = []
     for dataset in datasets or plan.evaluated:
@@ -73,7 +73,7 @@ def stated_overlaps(plan: Plan, datasets: Sequence[str] | None = None) -> list[t
 
 
 def _released_files(plan: Plan, dataset: str) -> Iterator[tuple[str, Mapping[str, str]]]:
-    """The role of each released file behind the results of a data set, and the frames it was made from, by layout."""
+    """Yield the role and the training frames (by layout) of each published file that a dataset's results depend on."""
     for network in plan.targets(dataset):
         weights = plan.evaluation_weights(dataset, network)
         if "registry" in plan.config["networks"][network]["weights"][weights]:
@@ -87,7 +87,7 @@ def _released_files(plan: Plan, dataset: str) -> Iterator[tuple[str, Mapping[str
 
 
 def _released_teachers(plan: Plan, dataset: str) -> list[tuple[str, str]]:
-    """The released networks and weights whose labels or features are behind the results of a data set."""
+    """Return the pretrained (network, weights) that provided labels or features to a dataset's evaluated networks."""
     teachers = set()
     for target in plan.targets(dataset):
         for ancestor in _ancestry(plan.config, (target, plan.evaluation_weights(dataset, target))):

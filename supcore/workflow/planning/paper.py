@@ -19,12 +19,12 @@ from supcore.workflow.planning.planned_studies import PlannedStudies
 
 
 def published_folder(config: Mapping[str, Any]) -> Path:
-    """Folder of the published numbers."""
+    """Return the folder with the paper's published results."""
     return Path(resolve_path(str(config["published"])))
 
 
 def reported_size(plan: Plan) -> list[int]:
-    """The image size of the results that stand beside the paper's: the common one, unless a data set has its own."""
+    """Return the image size of the results compared with the paper: a dataset's own size, or the global size."""
     common = list(plan.config["image_size"])
     for dataset in plan.evaluated:
         if dataset in FRAMES and plan.image_size(dataset) != common:
@@ -33,22 +33,22 @@ def reported_size(plan: Plan) -> list[int]:
 
 
 def paper_plots(folder: str | Path, datasets: Collection[str]) -> list[str]:
-    """Names of the paper's line plots of these data sets, sorted.
+    """Return the sorted names of the paper's line plots for these datasets.
 
     Raises:
-        SupError: the folder lacks a table, or one of them is wrong.
+        SupError: a table in the folder is missing or invalid.
     """
     missing = [f"{name}.csv" for name in TABLES if not (Path(folder) / f"{name}.csv").is_file()]
     if missing:
         raise SupError(
             f"config key published: {folder} lacks {', '.join(missing)}; specify the folder with the paper's numbers"
         )
-    tables = {name: read_published(folder, name) for name in TABLES}  # all of them, so that the plan finds errors
+    tables = {name: read_published(folder, name) for name in TABLES}  # read all tables to detect errors early
     return sorted({str(point["plot_id"]) for point in tables["line_plots"] if point["dataset"] in datasets})
 
 
 def paper_cells(studies: PlannedStudies) -> list[list[str]]:
-    """The measurements of the studies, as the paper names them: :class:`supcore.evaluation.columns.PaperCell`."""
+    """List the studies' measurements under the paper's names; see :class:`supcore.evaluation.columns.PaperCell`."""
     cells: set[PaperCell] = set()
     for study in studies.by_name.values():
         cells.update(study.asked(studies.plan))
@@ -56,7 +56,7 @@ def paper_cells(studies: PlannedStudies) -> list[list[str]]:
 
 
 def non_occluded(plan: Plan) -> list[str]:
-    """Evaluated data sets whose ground truth has only pixels that both cameras see, such as KITTI's ``disp_noc``."""
+    """Return the evaluated datasets whose ground truth excludes occluded pixels, such as KITTI's ``disp_noc``."""
     names = []
     for dataset in plan.evaluated:
         folder = plan.layout_options(dataset).get("disparity")
@@ -66,7 +66,7 @@ def non_occluded(plan: Plan) -> list[str]:
 
 
 def other_weights(plan: Plan) -> list[list[str]]:
-    """Where evaluated weights are not the paper's: data set, network, and how they differ."""
+    """Return [dataset, network, difference] for each evaluation whose weights differ from the paper's."""
     places = []
     for dataset in plan.evaluated:
         for network in plan.targets(dataset):
@@ -77,7 +77,7 @@ def other_weights(plan: Plan) -> list[list[str]]:
 
 
 def _unlike_paper(plan: Plan, dataset: str, network: str) -> str | None:
-    """Why the paper's numbers for this data set and name do not apply: by the registry, as a miniature or student."""
+    """Return how a network's weights differ from the paper's (miniature, distilled, or a registry note), or None."""
     weights = plan.evaluation_weights(dataset, network)
     if "registry" in plan.config["networks"][network]["weights"][weights]:
         return plan.released_weights(network, weights).unlike_paper
@@ -90,9 +90,9 @@ def _unlike_paper(plan: Plan, dataset: str, network: str) -> str | None:
 
 
 def miniatures(plan: Plan) -> dict[str, dict[str, Any]]:
-    """The argument of :func:`supcore.evaluation.labels.print_miniatures` for a configuration.
+    """Return the argument of :func:`supcore.evaluation.labels.print_miniatures` for a configuration.
 
-    It has the networks that are not the published ones, and the sources and designs that stand for one of them.
+    The result describes each miniature network, and each source or design that refers to a miniature.
     """
     networks = {}
     for network, weights in plan.used_weights:
@@ -106,12 +106,12 @@ def miniatures(plan: Plan) -> dict[str, dict[str, Any]]:
     designs = plan.config.get("studies", {}).get("robust_design", {}).get("designs", {})
     for design, trainings in designs.items():
         stand_ins.setdefault(design, trainings[0])
-    # Sorted, since Snakemake compares this param as text, and the order of a configuration's keys means nothing.
+    # Sorted, because Snakemake compares this param as text, and the key order of a configuration must not affect it.
     return {name: networks[network] for name, network in sorted(stand_ins.items()) if network in networks}
 
 
 def finetuned_against_stripes(studies: PlannedStudies) -> list[str]:
-    """Networks of the study ``finetuning`` whose fine-tuned version has another method than the paper's."""
+    """Return the networks of the study ``finetuning`` that are fine-tuned with a method other than the paper's."""
     if "finetuning" not in studies.by_name:
         return []
     plan = studies.plan
@@ -125,20 +125,20 @@ def finetuned_against_stripes(studies: PlannedStudies) -> list[str]:
 
 @renamed_arguments(settings="plan")
 def claimed_names(plan: Plan) -> dict[str, Any]:
-    """Arguments of :func:`supcore.reproduction.claims.errors_by_design` for a configuration."""
+    """Return the arguments of :func:`supcore.reproduction.claims.errors_by_design` for a configuration."""
     sources = _untargeted_sources(plan)
     return {"networks": _original_networks(plan), "sources": sources, "seen": _seen_datasets(plan, sources)}
 
 
 def claimed_run(plan: Plan) -> dict[str, Any]:
-    """What the claims must know of a configuration: the fields of :class:`supcore.reproduction.claimed_errors.Run`."""
+    """Return the fields of :class:`supcore.reproduction.claimed_errors.Run`, for checking the paper's claims."""
     kinds = {network: plan.config["networks"][network]["weights"][weights] for network, weights in plan.used_weights}
     students = finished_students(plan)
     unfinished = distilled_networks(plan).keys() - students.keys()
     names = claimed_names(plan)
     for network in [*unfinished, *_repeated_weights(plan), *_shipped_defenses(plan)]:
         names["networks"].pop(network, None)
-    if students:  # Released SUPs are their controls, and may have been optimized on the tested frames.
+    if students:  # published SUPs are only controls for distilled networks, and may have seen the test frames
         for source in plan.sources_made_by("release"):
             names["sources"].pop(source, None)
     return names | {
@@ -155,7 +155,7 @@ def claimed_run(plan: Plan) -> dict[str, Any]:
 
 
 def _shipped_defenses(plan: Plan) -> list[str]:
-    """Networks whose weights from the registry are fine-tuned, and so say nothing about their architecture."""
+    """Return the networks whose registry weights are fine-tuned, and so do not represent their architecture."""
     networks = []
     for network, weights in plan.used_weights:
         is_listed = "registry" in plan.config["networks"][network]["weights"][weights]
@@ -165,9 +165,9 @@ def _shipped_defenses(plan: Plan) -> list[str]:
 
 
 def _repeated_weights(plan: Plan) -> list[str]:
-    """Networks that run the released weights of an attacked network that is named after their architecture.
+    """Return the networks that reuse the pretrained weights of the attacked network named after their architecture.
 
-    Other options, such as another up-sampling, make no second training, and the mean of both would describe neither.
+    They differ only in options such as upsampling, so averaging them as independent training runs would mislead.
     """
     files: dict[str, set[str | None]] = {}
     for network, weights in plan.used_weights:
@@ -187,12 +187,12 @@ def _repeated_weights(plan: Plan) -> list[str]:
 
 
 def sequence_datasets(plan: Plan) -> list[str]:
-    """Evaluated data sets whose pairs are frames of one recording."""
+    """Return the evaluated datasets whose pairs are frames of a single video sequence."""
     return [dataset for dataset in plan.evaluated if plan.config["datasets"][dataset].get("sequence")]
 
 
 def _fitted(plan: Plan) -> dict[str, list[str]]:
-    """Each source with the data sets that are measured on the split that its SUPs are optimized on."""
+    """Map each source to the datasets that are evaluated on the same split that its SUPs are optimized on."""
     fitted = {}
     for name in plan.sources_made_by("gradients"):
         training = plan.source(name).training
@@ -203,7 +203,7 @@ def _fitted(plan: Plan) -> dict[str, list[str]]:
 
 
 def _tuned_on_sups(plan: Plan) -> dict[str, dict[str, Any]]:
-    """The networks of the study ``finetuning`` that have seen SUPs, and all other trainings by their recipes."""
+    """Describe the networks that the study ``finetuning`` fine-tunes on SUPs, and all others with the same recipes."""
     recipes = {}
     for network, weights in plan.used_weights:
         entry = plan.config["networks"][network]["weights"][weights]
@@ -221,7 +221,7 @@ def _tuned_on_sups(plan: Plan) -> dict[str, dict[str, Any]]:
 
 
 def _arms(plan: Plan) -> dict[str, list[str]]:
-    """Of paired designs, the networks of the first without offsets and of the first with learned ones; or nothing."""
+    """Return the networks of the first paired designs with no offsets and with learned offsets; {} without both."""
     study = plan.config.get("studies", {}).get("robust_design", {})
     weights = dict(plan.used_weights)
     by_offsets: dict[str | None, list[str]] = {}
@@ -236,7 +236,7 @@ def _arms(plan: Plan) -> dict[str, list[str]]:
 
 
 def contrasted_names(plan: Plan) -> dict[str, Any]:
-    """What :mod:`supcore.reproduction.contrasts` must know of a configuration."""
+    """Return the information about a configuration that :mod:`supcore.reproduction.contrasts` requires."""
     sources = {}
     for name in plan.sources_made_by("gradients"):
         source = plan.source(name)
@@ -252,7 +252,7 @@ def contrasted_names(plan: Plan) -> dict[str, Any]:
 
 
 def _original_networks(plan: Plan) -> dict[str, str]:
-    """Architectures of the networks without the fine-tuned ones."""
+    """Map each network that is not fine-tuned to the name of its architecture."""
     architectures = {}
     for name, entry in plan.config["networks"].items():
         is_finetuned = all("finetune" in weights for weights in entry["weights"].values())
@@ -264,7 +264,7 @@ def _original_networks(plan: Plan) -> dict[str, str]:
 def _architecture_name(plan: Plan, network: str) -> str:
     """Return the name under which claims group and print all networks of one architecture.
 
-    A user's code, such as ``mine.py:build``, or ONNX file is called after the first network that uses it.
+    A user's ONNX file or code, such as ``mine.py:build``, is named after the first network that uses it.
     """
     architecture = plan.architecture(network)
     is_listed = any("registry" in entry for entry in plan.config["networks"][network]["weights"].values())
@@ -272,13 +272,13 @@ def _architecture_name(plan: Plan, network: str) -> str:
     if is_listed or not (kind.runs_user_code or kind.is_onnx):
         return architecture
     name = next(other for other in plan.networks if plan.architecture(other) == architecture)
-    return f"{name}_own" if Architecture(name).is_built_in else name  # it must not pass for the paper's network
+    return f"{name}_own" if Architecture(name).is_built_in else name  # avoid confusion with the paper's network
 
 
 def _untargeted_sources(plan: Plan) -> dict[str, str]:
-    """Sources of the paper's kind, with their network: they attack a single one, by no stripes and to no target.
+    """Map each source with an untargeted, non-stripe attack on a single network, as in the paper, to that network.
 
-    If a network has several sources, the one with its name counts, or the first.
+    If a network has several such sources, the source named after the network is used, or else the first source.
     """
     named_after_networks = [name for name in plan.sources if name in plan.networks]
     others = [name for name in plan.sources if name not in plan.networks]
@@ -291,7 +291,7 @@ def _untargeted_sources(plan: Plan) -> dict[str, str]:
 
 
 def _seen_datasets(plan: Plan, sources: Collection[str]) -> list[str]:
-    """Data sets with frames that the SUPs of these sources are made or chosen on. All names of a folder count."""
+    """Return the datasets on which these sources' SUPs are optimized or selected, and others with the same folder."""
     places = {}
     for name, entry in plan.config["datasets"].items():
         places[name] = (entry.get("root", name), entry["layout"])
@@ -299,6 +299,6 @@ def _seen_datasets(plan: Plan, sources: Collection[str]) -> list[str]:
     for name in sources:
         splits += [plan.source(name).training, plan.source(name).validation]
     seen_places = {places[split["dataset"]] for split in splits}
-    if any(layout == "kitti_raw" for _, layout in seen_places):  # whose drives the frames of KITTI 2015 are taken from
+    if any(layout == "kitti_raw" for _, layout in seen_places):  # KITTI 2015 frames are taken from the KITTI raw drives
         seen_places |= {place for place in places.values() if place[1] == "kitti2015"}
     return sorted(name for name, place in places.items() if place in seen_places)

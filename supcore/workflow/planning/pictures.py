@@ -7,10 +7,10 @@ from supcore.workflow.planning.planned_studies import PlannedStudies
 
 
 def scenes(plan: Plan) -> list[Row]:
-    """The scenes to draw: each data set with each source, and the first network that the source attacks.
+    """Return the example scenes to draw: one per dataset and source, for the first network that the source attacks.
 
-    A user's network that has no such scene gets one under the first source that is evaluated on it. The sources of a
-    stored run have no scenes, since a scene needs their weights and pairs.
+    A user's network without a scene is drawn under the first source that is evaluated on it. Sources from a stored run
+    are skipped, because drawing a scene requires their weights and pairs.
     """
     rows = []
     for dataset in plan.transfer_datasets:
@@ -31,7 +31,7 @@ def scenes(plan: Plan) -> list[Row]:
 
 
 def _scene(plan: Plan, dataset: str, network: str, source: str) -> list[Row]:
-    """Return the scene of a network under the strongest SUP of a source, or [] if the run does not evaluate that."""
+    """Return a list with the scene of a network under a source's strongest SUP, or [] if that is not evaluated."""
     if network not in plan.targets(dataset) or source not in plan.attacking(dataset, network):
         return []
     if plan.strongest(source) not in plan._applied_sups(source, dataset, network):
@@ -40,7 +40,7 @@ def _scene(plan: Plan, dataset: str, network: str, source: str) -> list[Row]:
 
 
 def _is_users(plan: Plan, dataset: str, network: str) -> bool:
-    """Whether the code or the weights of a network come from the user, and not from the library or its registry."""
+    """Return whether a network's code or weights come from the user instead of the library or its registry."""
     weights = plan.config["networks"][network]["weights"][plan.evaluation_weights(dataset, network)]
     if "registry" in weights:
         return False
@@ -50,10 +50,10 @@ def _is_users(plan: Plan, dataset: str, network: str) -> bool:
 
 
 def featured_scene(plan: Plan) -> list[Row]:
-    """The scene on the overview page, if there is any.
+    """Return a list with the scene for the overview page, or [] if there is no scene.
 
-    The user's networks come before the others, real images before rendered scenes, and SUPs before searched stripes.
-    Of the remaining scenes, the first one is taken.
+    The user's networks are preferred to other networks, real images to rendered scenes, and SUPs to searched stripes.
+    Ties are resolved by taking the first scene.
     """
     rendered = plan.datasets("synthetic")
 
@@ -65,10 +65,10 @@ def featured_scene(plan: Plan) -> list[Row]:
 
 
 def resisting_figures(studies: PlannedStudies) -> dict[str, tuple[str, str]]:
-    """One figure of each study on what resists SUPs: its study and its caption, by the name of the figure.
+    """Select one figure from each study of robustness to SUPs, and map its name to (study, caption).
 
-    If a study has figures of several data sets, that of the featured scene is taken. If there is no such study, the
-    only figure is that of the transfer study.
+    If a study has figures for several datasets, the dataset of the featured scene is used. If there is no robustness
+    study, the bar chart of the transfer study is returned.
     """
     featured = featured_scene(studies.plan)
     dataset = featured[0]["dataset"] if featured else studies.plan.transfer_datasets[0]

@@ -34,7 +34,7 @@ from supcore.workflow.planning.sources import (
     source_settings,
 )
 
-# The wildcards of a path, with which a rule fills it.
+# The wildcard values that a rule substitutes into one path.
 Row = dict[str, Any]
 
 
@@ -45,7 +45,7 @@ Row = dict[str, Any]
 )
 @dataclass(frozen=True)
 class Plan:
-    """What a configuration asks for.
+    """The weights, SUPs and evaluations that a configuration requests.
 
     Args:
         config: the merged YAML configuration, already valid against ``config/config.schema.yaml``.
@@ -53,21 +53,21 @@ class Plan:
 
     config: Mapping[str, Any]
 
-    # ---- data sets -------------------------------------------------------------------------------------------------
+    # ---- datasets --------------------------------------------------------------------------------------------------
 
     def datasets(self, *layouts: str) -> list[str]:
-        """Names of the data sets that have one of these layouts."""
+        """Return the names of the datasets that have one of these layouts."""
         return [name for name, entry in self.config["datasets"].items() if entry["layout"] in layouts]
 
     @property
     def datasets_on_disk(self) -> list[str]:
-        """Names of the data sets that the workflow does not make itself."""
+        """Names of the datasets that the workflow does not generate."""
         generated = self.datasets(*GENERATED_LAYOUTS)
         return [name for name in self.config["datasets"] if name not in generated]
 
     @cached_property
     def fetched_datasets(self) -> list[str]:
-        """Names of the data sets on disk that the workflow unpacks: from downloads, or from the user's archives."""
+        """Names of the datasets on disk that the workflow unpacks: from downloads, or from the user's archives."""
         fetched = []
         for name in self.datasets(*OPEN_DATASETS):
             if is_unpacked_here(self.config["datasets"][name]["layout"], self.named_root(name)):
@@ -75,12 +75,12 @@ class Plan:
         return fetched
 
     def named_root(self, dataset: str) -> Path | None:
-        """The ``root`` that the configuration gives a data set; None if there is none."""
+        """Return the dataset's configured ``root``, or None if it is not set."""
         root = self.config["datasets"][dataset].get("root")
         return None if root is None else Path(root)
 
     def dataset_entry(self, dataset: str) -> Mapping[str, Any]:
-        """The entry of a data set. For an open one, ``root`` is the folder that has its pairs, or will have them."""
+        """Return a dataset's configuration entry. For an open dataset, ``root`` is the folder it is unpacked into."""
         entry: Mapping[str, Any] = self.config["datasets"][dataset]
         if entry["layout"] not in OPEN_DATASETS:
             return entry
@@ -89,14 +89,14 @@ class Plan:
         return {**entry, "root": str(folder)}
 
     def image_size(self, dataset: str) -> list[int]:
-        """Height and width at which networks see the pairs of a data set: its own, or the common ones."""
+        """Return the network input size (H, W) for a dataset: its own ``image_size``, or else the global setting."""
         entry = self.config["datasets"][dataset]
-        if entry["layout"] == "synthetic":  # whose key is the size that scenes are rendered at
+        if entry["layout"] == "synthetic":  # here, the dataset's `image_size` is the rendering size
             return list(self.config["image_size"])
         return list(entry.get("image_size", self.config["image_size"]))
 
     def layout_options(self, dataset: str) -> dict[str, Any]:
-        """Options of a data set's layout: those that the mode switches on, then those that are set."""
+        """Return a dataset's layout options: the defaults of the ``mode``, overridden by the configured options."""
         entry = self.config["datasets"][dataset]
         options: dict[str, Any] = {}
         if self.config["mode"] == "as_published" and dataset in self.datasets_on_disk:
@@ -111,24 +111,24 @@ class Plan:
         return list(self.config["networks"])
 
     def architecture(self, network: str) -> str:
-        """The architecture of the network called ``network`` here: a name of the library, or an import path."""
+        """Return the architecture of a configured network: a built-in name or an import path."""
         return str(self.config["networks"][network].get("architecture", network))
 
     def _architecture(self, network: str) -> Architecture:
         return Architecture(self.architecture(network))
 
     def target_only(self, network: str) -> bool:
-        """Whether a network is attacked with the SUPs of others only."""
+        """Return whether a network is only a target, so that no SUPs are optimized with its gradients."""
         return bool(self.config["networks"][network].get("target_only"))
 
     def network_options(self, network: str, weights: str) -> dict[str, Any]:
-        """Options to build the network with for these weights.
+        """Return the options with which to build the network for these weights.
 
-        Later ones replace earlier ones:
+        The options are merged in this order, with later values taking precedence:
 
-        1. the options that a bundled file was saved with, and then those of the network;
-        2. for released weights those in the registry, such as ``align_corners``, which depend on the mode; for weights
-           that start from others, the options of these;
+        1. the options saved in a ``bundled`` weights file, and then the network's configured options;
+        2. for pretrained weights, the registry's options, such as ``align_corners``, which depend on the mode; for
+           weights that are initialized from other weights, the options of the initial weights;
         3. the options of the weights in the configuration.
         """
         entry = self.config["networks"][network]
@@ -154,30 +154,30 @@ class Plan:
     def built(
         self, network: str, weights: str, *, trains: bool = False, precision: str | None = None
     ) -> dict[str, Any]:
-        """What builds a network: architecture, options and precision.
+        """Return the description from which a job builds a network: architecture, options and precision.
 
-        A network from outside the library also has a hash of its code, so that jobs run again when the code changes.
+        For an external network, it includes a hash of the code, so that jobs rerun when the code changes.
 
         Args:
-            network: its name in the configuration.
-            weights: the weights of the network. They may have options of their own.
-            trains: whether the job makes weights or SUPs. Only such a job may compute in another precision with
-                ``precision: auto``. Evaluations always take float32, so that results of machines can be compared.
-            precision: one that replaces the configuration's.
+            network: the network name in the configuration.
+            weights: the name of the weights, which may specify additional options.
+            trains: whether the job computes weights or SUPs. Only then may ``precision: auto`` select another
+                precision. Evaluations use float32, so that results from different machines are comparable.
+            precision: overrides the configured precision.
         """
         precision = precision or self.config["precision"]
         if precision == "auto" and not trains:
             precision = "float32"
         options = self.network_options(network, weights)
         if self._released_onnx(network):
-            options["path"] = f"{self._shared}/downloads/{network}/{weights}.checkpoint"  # of the rule download_weights
+            options["path"] = f"{self._shared}/downloads/{network}/{weights}.checkpoint"  # see rule download_weights
         options = dict(sorted(options.items()))
         description = {"precision": precision, "architecture": self.architecture(network), "options": options}
 
         code = self.code(network)
         if code:
             description["code"] = code
-        # A network may be an external program. The files in its command line count by their content.
+        # A network may be an external program. The files in its command line are hashed for the fingerprint.
         command = options.get("command")
         programs = [file_content(str(word)) for word in command] if isinstance(command, list | tuple) else []
         if any(programs):
@@ -188,21 +188,21 @@ class Plan:
         return description
 
     def code(self, network: str) -> str | None:
-        """A text that changes with the code of a network; None for the library's own networks.
+        """Return a string that changes whenever the network's code changes; None for built-in networks.
 
         For a network of the package ``stereo-matching``, this is the version of the package. For a user's network, it
         is a hash of the code or of the ONNX file, and the version of the stage that runs it.
 
         Raises:
-            ImportError: there is no source of it.
+            ImportError: the network's source code cannot be found.
         """
         architecture = self._architecture(network)
-        # A released ONNX file is an input of the jobs, as other weights are.
+        # A downloaded ONNX file is not hashed here, because it is a job input like other weights.
         is_own_onnx = architecture.is_onnx and not self._released_onnx(network)
         return architecture.code_version(onnx_content(architecture.name) if is_own_onnx else None)
 
     def _released_onnx(self, network: str) -> bool:
-        """Whether a network is an ONNX file that the workflow downloads."""
+        """Return whether a network is an ONNX file that the workflow downloads."""
         weights = self.config["networks"][network]["weights"].values()
         return self._architecture(network).is_onnx and all("registry" in entry for entry in weights)
 
@@ -214,12 +214,12 @@ class Plan:
 
     @property
     def stored_run(self) -> Path | None:
-        """The folder in which the run of the experiment is stored, or would be; None without an experiment."""
+        """The folder of the experiment's stored run, which need not exist; None if no experiment is selected."""
         experiment = self.config.get("experiment")
         return resolve_path(Path("reference_results", experiment, "run")) if experiment else None
 
     def is_stored(self, pattern: str) -> bool:
-        """Whether any stored run has a path like this."""
+        """Return whether any stored run contains a path that matches the glob pattern."""
         return any(any(folder.glob(pattern)) for folder in self._stored_runs)
 
     @property
@@ -234,7 +234,7 @@ class Plan:
     # ---- weights of networks ---------------------------------------------------------------------------------------
 
     def weight_names(self, *kinds: str) -> list[str]:
-        """Names of all weights of some :data:`~supcore.workflow.planning.recipes.WEIGHT_KINDS`, over all networks."""
+        """Return the names of all weights of the given :data:`~supcore.workflow.planning.recipes.WEIGHT_KINDS`."""
         names = set()
         for network in self.config["networks"].values():
             for name, entry in network["weights"].items():
@@ -244,16 +244,16 @@ class Plan:
 
     @renamed_arguments(wanted="names")
     def weights(self, network: str, names: Sequence[str], key: str) -> str:
-        """The weights to use of a network: the first of these names that it has.
+        """Select a network's weights: return the first of ``names`` that the network defines.
 
         Args:
             network: the name of the network.
-            names: the names of weights in a list of the configuration. A method without parameters needs no name in the
-                list. It has a single entry, ``untrained``, which is taken.
-            key: the key of the configuration that has the list, for messages.
+            names: the weight names, in order of preference. A stereo method without parameters need not be listed: its
+                only ``untrained`` entry is selected.
+            key: the configuration key of ``names``, for error messages.
 
         Raises:
-            SupError: the network has none of them.
+            SupError: the network defines none of these weights.
         """
         available = self.config["networks"][network]["weights"]
         for name in names:
@@ -271,7 +271,7 @@ class Plan:
         )
 
     def _keys_that_lack_weights(self, network: str, key: str) -> list[str]:
-        """The key, and the keys of all evaluations that name no weights of this network."""
+        """Return ``key`` and the keys of all evaluations that list no weights of this network."""
         available = self.config["networks"][network]["weights"]
         keys = [key]
         for dataset in self.evaluated:
@@ -282,16 +282,16 @@ class Plan:
         return list(dict.fromkeys(keys))
 
     def start(self, network: str, weights: str) -> tuple[str, str] | None:
-        """Network and weights that these weights start from, if they are made here from others."""
+        """Return the (network, weights) from which these weights are initialized for training, or None."""
         return start_of(self.config, network, weights)
 
     def is_trained(self, network: str, weights: str) -> bool:
-        """Whether weights are trained or fine-tuned here."""
+        """Return whether the workflow trains or fine-tunes these weights."""
         entry = self.config["networks"][network]["weights"][weights]
         return any(kind in entry for kind in SECTIONS)
 
     def recipe(self, network: str, weights: str) -> dict[str, Any]:
-        """The recipe of weights that are trained or fine-tuned here."""
+        """Return the recipe of weights that the workflow trains or fine-tunes."""
         entry = self.config["networks"][network]["weights"][weights]
         if "train" in entry:
             recipe = dict(self.config["training"][entry["train"]])
@@ -300,7 +300,7 @@ class Plan:
         if "seed" in entry:
             recipe["shared_seed"] = entry["seed"]
         for key in ("teacher", "features"):
-            if key in recipe:  # other options of these networks make another student
+            if key in recipe:  # the options of these networks affect the distilled weights
                 built = self.built(recipe[key]["network"], recipe[key]["weights"])
                 recipe[key] = {**recipe[key], "built": built}
         return recipe
@@ -311,15 +311,15 @@ class Plan:
 
     @cached_property
     def registry(self) -> Registry:
-        """The list of released files."""
+        """The registry of pretrained weights and other downloadable files."""
         return self._releases.registry
 
     def released_weights(self, network: str, weights: str) -> WeightsEntry:
-        """The entry of released weights in the registry: where they come from, and what is known of them."""
+        """Return the registry entry of pretrained weights, with their download locations and metadata."""
         return self.registry.entry(self.architecture(network), self.released_name(network, weights))
 
     def released_name(self, network: str, weights: str) -> str:
-        """The name of released weights in the registry, or their address on the Hugging Face Hub."""
+        """Return the registry name of pretrained weights, or their address on the Hugging Face Hub."""
         entry = self.config["networks"][network]["weights"][weights]
         return str(entry["registry"] if "registry" in entry else HubSource.of(entry))
 
@@ -333,9 +333,9 @@ class Plan:
         for name in self.sources:
             source = self.source(name)
             used += zip(source.networks, source.weights, strict=True)
-        return list(dict.fromkeys(used))  # each of them once
+        return list(dict.fromkeys(used))
 
-    # ---- sources of SUPs: see sources.py for the way from `sups` to a source -----------------------------------------
+    # ---- sources of SUPs (sources.py explains how they are derived from `sups`) -------------------------------------
 
     @property
     def sources(self) -> list[str]:
@@ -343,24 +343,24 @@ class Plan:
         return list(self.own_keys)
 
     def source(self, name: str) -> Source:
-        """One source of SUPs with everything that is set for it."""
+        """Return the SUP source with this name, including its inherited settings."""
         return self._sources[name]
 
     @cached_property
     def own_keys(self) -> dict[str, Mapping[str, Any]]:
-        """The settings that each source of SUPs has for itself, by its name."""
+        """The settings that each SUP source specifies itself, without inherited settings, by source name."""
         entries = self.config["sups"].get("sources", {EACH_NETWORK: {}})
         return named_sources(entries, self._each_network)
 
     def _each_network(self, own_keys: Mapping[str, Any]) -> list[str]:
-        """The networks that an entry ``each_network`` with these keys stands for."""
+        """Return the networks to which an ``each_network`` entry with these settings expands."""
         networks = self.networks
         if "stripes" not in own_keys:
             networks = [network for network in networks if not self.target_only(network)]
         if own_keys.get("transfer", True):
             return networks
 
-        # Only evaluated networks count. SUPs of the others would not be measured.
+        # Without transfer, the SUPs of a network that is not evaluated would never be used.
         evaluated: set[str] = set()
         for dataset in self.evaluated:
             evaluated.update(self.targets(dataset))
@@ -368,7 +368,7 @@ class Plan:
 
     @cached_property
     def _sources(self) -> dict[str, Source]:
-        """Every source by its name."""
+        """All SUP sources by name."""
         common = self.config["sups"]
         sources = {}
         for name, own_keys in self.own_keys.items():
@@ -390,21 +390,21 @@ class Plan:
 
     @property
     def default_selection(self) -> str:
-        """Which step of an optimization or a fine-tuning is kept in this mode unless its own key says so."""
+        """The checkpoint that an optimization or fine-tuning keeps by default in this mode: ``best`` or ``last``."""
         return "best" if self.config["mode"] == "as_published" else "last"
 
     def sources_made_by(self, way: str) -> list[str]:
-        """Names of the sources whose SUPs are made in one of the :data:`~supcore.workflow.planning.sources.WAYS`."""
+        """Return the names of the sources that use ``way``, one of :data:`~supcore.workflow.planning.sources.WAYS`."""
         return [name for name in self.sources if self.source(name).made_by == way]
 
     def source_size(self, source: str) -> list[int]:
-        """Height and width of the pairs that the SUPs of a source are made on."""
+        """Return the size (H, W) of the pairs on which a source's SUPs are optimized."""
         if not self.source(source).sees_pairs:
             return list(self.config["image_size"])
         return self.image_size(self.source(source).training["dataset"])
 
     def attacked(self, source: str) -> list[Row]:
-        """The networks that the SUPs of a source are optimized on, with their weights."""
+        """Return the networks that the SUPs of a source are optimized on, with their weights."""
         networks = self.source(source).networks
         weights_of_networks = self.source(source).weights
         rows = []
@@ -414,7 +414,7 @@ class Plan:
 
     @cached_property
     def names(self) -> dict[str, list[str]]:
-        """Each network, and each source with the networks that it attacks."""
+        """Maps each network name to itself, and each source name to the networks that the source attacks."""
         names = {network: [network] for network in self.networks}
         for source in self.sources:
             names[source] = list(self.source(source).networks)
@@ -423,20 +423,20 @@ class Plan:
     # ---- SUPs ------------------------------------------------------------------------------------------------------
 
     def sup_names(self, source: str) -> list[SupName]:
-        """Size, epsilon and seed of every SUP of a source; for random noise those of all sources together."""
+        """Return the size, epsilon and seed of every SUP of a source. For noise, return the union over all sources."""
         if source not in CONTROLS:
             return self.source(source).grid
         names = []
         for other in self.sources:
             names += self.source(other).grid
-        return list(dict.fromkeys(names))  # each of them once
+        return list(dict.fromkeys(names))
 
     def sorted_sups(self, source: str) -> list[SupName]:
-        """The SUPs of :meth:`sup_names`, in an order that does not depend on that of the configuration."""
+        """Return the SUPs of :meth:`sup_names`, sorted so that the order in the configuration has no effect."""
         return sorted(self.sup_names(source), key=lambda name: (name.size, float(name.epsilon), name.seed))
 
     def sups(self, source: str, names: Iterable[SupName] | None = None) -> list[Row]:
-        """The SUPs of a source, or some of them, with the wildcards of their paths; none for random noise."""
+        """Return the path wildcards of a source's SUPs, optionally restricted to ``names``; [] for noise."""
         if source in CONTROLS:
             return []
         if names is None:
@@ -456,27 +456,27 @@ class Plan:
         return rows
 
     def strongest(self, source: str) -> SupName:
-        """The SUP of a source that pictures show: the largest epsilon, the last size, the first seed."""
+        """Return the source's SUP to show in figures: the last size, the largest epsilon and the first seed."""
         names = self.sup_names(source)
         last_size = names[-1].size
         of_last_size = [name for name in names if name.size == last_size]
         return max(of_last_size, key=lambda name: float(name.epsilon))
 
     def strongest_sup(self, source: str) -> Row:
-        """The same SUP as :meth:`strongest`, with the wildcards of its path."""
+        """Return the path wildcards of the SUP that :meth:`strongest` selects."""
         (row,) = self.sups(source, [self.strongest(source)])
         return row
 
     def released_sup(self, source: Source, size: str, epsilon: float) -> Checkpoint:
-        """Where a released perturbation comes from."""
+        """Return the registry entry from which a published SUP is downloaded."""
         assert source.released is not None
         collection = self.registry.collection(source.released)
         return collection.checkpoint(self.architecture(source.networks[0]), size, epsilon)
 
     def recipe_sups(self, recipe: Mapping[str, Any]) -> list[Row]:
-        """The SUPs that a network is fine-tuned against: every size, epsilon and seed of its recipe.
+        """Return the SUPs that a network is fine-tuned against: every size, epsilon and seed of its recipe.
 
-        There are none if the fine-tuning makes its own perturbations.
+        The list is empty if the fine-tuning generates its own perturbations.
         """
         if "sups" not in recipe:
             return []
@@ -493,7 +493,7 @@ class Plan:
 
     @property
     def stored_predictions(self) -> list[tuple[str, str, str, str]]:
-        """Data set, split, network and weights of all clean predictions of training pairs that are stored."""
+        """The (dataset, split, network, weights) of all cached clean predictions of training pairs."""
         predictions = []
         for name in self.sources_made_by("gradients"):
             source = self.source(name)
@@ -501,34 +501,34 @@ class Plan:
                 continue
             for network, weights in zip(source.networks, source.weights, strict=True):
                 predictions.append((source.training["dataset"], source.training["split"], network, weights))
-        return list(dict.fromkeys(predictions))  # sources of the same network share them
+        return list(dict.fromkeys(predictions))  # sources that attack the same network share the predictions
 
     # ---- evaluations -----------------------------------------------------------------------------------------------
 
     @property
     def evaluated(self) -> list[str]:
-        """Names of the data sets that results are reported on."""
+        """Names of the datasets that results are reported on."""
         return list(self.config["evaluation"]["datasets"])
 
     @property
     def transfer_datasets(self) -> list[str]:
-        """The evaluated data sets without those that serve studies only."""
+        """The evaluated datasets that are not marked ``studies_only``."""
         entries = self.config["evaluation"]["datasets"]
         return [name for name, entry in entries.items() if not entry.get("studies_only")]
 
     def targets(self, dataset: str) -> list[str]:
-        """Names of the networks that are evaluated on a data set: all, or those that it lists."""
+        """Return the names of the networks evaluated on a dataset: its ``networks`` list, or by default all."""
         listed = self.config["evaluation"]["datasets"][dataset].get("networks")
         if listed is None:
             return self.networks
         return [network for network in self.networks if network in listed]
 
     def attacking(self, dataset: str, network: str | None = None) -> list[str]:
-        """Names of the sources whose SUPs are added to the images of a data set: all, or those that it lists.
+        """Return the sources whose SUPs are evaluated on a dataset: its ``sources`` list, or by default all.
 
         Args:
-            dataset: the name of an evaluated data set.
-            network: leave out the sources that do not attack this network.
+            dataset: the name of an evaluated dataset.
+            network: if specified, omit the sources whose SUPs are not evaluated on this network.
         """
         entry = self.config["evaluation"]["datasets"][dataset]
         listed = set(entry.get("sources", self.sources))
@@ -545,7 +545,7 @@ class Plan:
         return [name for name in sources if self._applied_sups(name, dataset, network)]
 
     def _applied_sups(self, source: str, dataset: str, network: str | None) -> list[SupName]:
-        """The sorted SUPs of a source that a data set's epsilons and seeds, and ``evaluation.paired_seeds``, leave."""
+        """Return a source's sorted SUPs, filtered by the dataset's epsilons and seeds and by ``paired_seeds``."""
         entry = self.config["evaluation"]["datasets"][dataset]
         names = self.sorted_sups(source)
         for epsilons in (entry.get("epsilons"), entry.get("network_epsilons", {}).get(network)):
@@ -561,24 +561,24 @@ class Plan:
         return [name for name in names if seed in (None, name.seed)]
 
     def _is_held_back(self, source: Source, dataset: str) -> bool:
-        """Whether ``evaluation.held_out`` keeps the SUPs of a source from the split that they were made on."""
+        """Return whether ``evaluation.held_out`` excludes a source because its SUPs were optimized on this split."""
         if not self.config["evaluation"].get("held_out") or not source.sees_pairs:
             return False
         split = self.config["evaluation"]["datasets"][dataset]["split"]
         return source.training == {"dataset": dataset, "split": split}
 
     def metrics(self, dataset: str) -> list[str]:
-        """The additional metrics on a data set: the common ones, then its own."""
+        """Return the additional metrics for a dataset: the global metrics, followed by the dataset's own."""
         own_metrics = self.config["evaluation"]["datasets"][dataset].get("metrics", [])
         return list(dict.fromkeys([*self.config["evaluation"]["metrics"], *own_metrics]))
 
     def evaluation_weights(self, dataset: str, network: str) -> str:
-        """Weights with which a network is evaluated on a data set."""
+        """Return the name of the weights with which a network is evaluated on a dataset."""
         names = self.config["evaluation"]["datasets"][dataset]["weights"]
         return self.weights(network, names, f"evaluation.datasets.{dataset}.weights")
 
     def evaluations(self, dataset: str, networks: Iterable[str] | None = None) -> list[Row]:
-        """The networks that are evaluated on a data set, or some of them, with their weights."""
+        """Return the dataset, network and weights of each evaluation on a dataset, optionally only for ``networks``."""
         if networks is None:
             networks = self.targets(dataset)
         rows = []
@@ -588,9 +588,9 @@ class Plan:
         return rows
 
     def perturbations(self, dataset: str, network: str | None = None) -> list[list[Any]]:
-        """Source, size, epsilon and seed of everything that is added to the images of a data set, noise last.
+        """Return the source, size, epsilon and seed of every perturbation evaluated on a dataset, with noise last.
 
-        With a ``network``, only the perturbations that this network is measured under.
+        If ``network`` is specified, only the perturbations evaluated on that network are included.
         """
         perturbations = []
         for source in [*self.attacking(dataset, network), *CONTROLS]:
@@ -599,11 +599,11 @@ class Plan:
         return perturbations
 
     def weights_in_paths(self) -> str:
-        """Regular expression of the wildcard ``weights``. In each folder, it takes only the weights that belong there.
+        """Return a regular expression for the wildcard ``weights`` that matches only each folder's planned weights.
 
-        In ``results/sups/psmnet/demo/…``, it takes ``demo`` because of ``/psmnet/`` before it.
+        For example, ``demo`` matches in ``results/sups/psmnet/demo/…`` because it is preceded by ``/psmnet/``.
         """
-        # Each folder with the weights that belong there.
+        # Pairs of a folder and the weights that are planned for it.
         places = [(name, self.source(name).folder) for name in self.sources]
         for dataset in self.evaluated:
             for row in self.evaluations(dataset):

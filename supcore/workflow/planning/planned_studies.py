@@ -13,7 +13,7 @@ from supcore.workflow.planning.plan import Plan, Row
 
 @dataclass(frozen=True)
 class PlannedStudies:
-    """The studies that a configuration asks for.
+    """The studies that a configuration requests.
 
     Args:
         plan: the plan of the configuration.
@@ -26,16 +26,16 @@ class PlannedStudies:
         """The studies by name. Some of them, such as ``transfer``, run without a section in the configuration.
 
         Raises:
-            SupError: a study does not exist or names something that does not.
+            SupError: a study does not exist, or refers to an undefined entry.
         """
         sections = self.plan.config.get("studies", {})
-        names = dict.fromkeys([*STUDIES, *sections])  # each of them once
+        names = dict.fromkeys([*STUDIES, *sections])
         studies = {}
         for name in names:
             study_class = find_study(name, sections.get(name, {}))
             settings = study_class.settings_in(name, self.plan)
             if settings is None:
-                continue  # the configuration does not ask for this study
+                continue  # the configuration does not request this study
             study = study_class(name, settings)
             study.check(self.plan)
             studies[name] = study
@@ -47,7 +47,7 @@ class PlannedStudies:
         return {name: study.figures(self.plan) for name, study in self.by_name.items()}
 
     def evaluations(self, name: str) -> list[Row]:
-        """The evaluations of a study; none if its table is made from the tables of other studies."""
+        """Return the evaluations of a study; [] if its table is derived from the tables of other studies."""
         study = self.by_name[name]
         if not study.evaluates:
             return []
@@ -57,10 +57,10 @@ class PlannedStudies:
         return rows
 
     def sups(self, name: str, network: str) -> list[Row]:
-        """The SUPs that a study needs to evaluate a network.
+        """Return the SUPs that a study needs to evaluate a network.
 
-        Each row also has the ``file`` that the study reads from the folder of the SUP, and ``batch``, the number of
-        pairs in a step of the SUP's optimization.
+        Each row also contains ``file``, the file that the study reads from the SUP's folder, and ``batch``, the batch
+        size of the SUP's optimization.
         """
         study = self.by_name[name]
         rows = []
@@ -71,7 +71,7 @@ class PlannedStudies:
         return rows
 
     def epsilons(self, name: str) -> list[float]:
-        """The bounds that a study takes from ``sups.epsilons``, the largest first.
+        """Return the epsilons that a study inherits from ``sups.epsilons``, in descending order.
 
         The list is empty if the study does not accept ``epsilons``, or if its own section sets them.
         """
@@ -81,7 +81,7 @@ class PlannedStudies:
         return sorted(self.plan.config["sups"]["epsilons"], reverse=True)
 
     def own_code(self, *names: str) -> list[str]:
-        """Hashes of the users' own code that these studies run: their classes, and the modules in their settings."""
+        """Return the hashes of the user code that these studies run: their classes and their configured modules."""
         # Keep this order, all classes before all modules: Snakemake runs jobs again if the list changes.
         paths = []
         for name in names:
@@ -89,6 +89,6 @@ class PlannedStudies:
         for name in names:
             paths += self.by_name[name].modules()
 
-        # The library's studies are no code of users. They have version numbers in stage_versions.py.
+        # Built-in studies are not hashed, because they have version numbers in stage_versions.py.
         own_paths = [path for path in paths if path not in STUDIES.values()]
         return [code_of(path) for path in own_paths]

@@ -13,17 +13,17 @@ _MEASURED = read_rows(shipped_file("resources/cpu_times.csv"), ("network", "pred
 _SECONDS = {row["network"]: float(row["prediction"]) for row in _MEASURED}
 _ESTIMATES = {name: Architecture(name).relative_time for name in NETWORKS}
 _GUESSED = {name: time for name, time in _ESTIMATES.items() if time is not None}
-# The time of a prediction beside PSMNet's. No result depends on it. Other networks count as slow.
+# Each network's prediction time relative to PSMNet's, used only for scheduling. Unlisted networks are assumed slow.
 TIMES = _GUESSED | {network: seconds / _SECONDS["psmnet"] for network, seconds in _SECONDS.items()}
 SLOW = 5
 
 
 def evaluation_priority(architecture: str, *, is_further: bool = False) -> float:
-    """Snakemake's priority for the evaluations of a network; those of further studies come after all others.
+    """Return Snakemake's priority for a network's evaluations. ``is_further`` schedules additional studies last.
 
-    It is below that of all other jobs, since one of these may be what the longest evaluation waits for. It is near 0,
-    because the scheduler ``ilp`` would rather leave a core idle than lose much priority. The rule ``evaluate_clean``
-    scales it further toward 0, so that clean evaluations precede SUPs.
+    The priority is lower than that of all other jobs, because the longest evaluation may depend on one of them. It is
+    close to 0, because the ``ilp`` scheduler leaves cores idle to avoid a large loss of priority. The rule
+    ``evaluate_clean`` scales it closer to 0, so that clean evaluations precede SUPs.
     """
     delay = 1 / TIMES.get(architecture, SLOW)
     if is_further:

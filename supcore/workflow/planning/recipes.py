@@ -5,18 +5,18 @@ from typing import Any
 
 from supcore.errors import SupError
 
-# Kinds of weights that are made by a recipe, and the section of the configuration that holds those recipes.
+# Maps each kind of weights that a recipe produces to the configuration section that contains these recipes.
 SECTIONS = {"train": "training", "finetune": "finetuning"}
-# All kinds of weights: keys of which an entry of `networks.<name>.weights` has exactly one.
+# All kinds of weights. Each entry of `networks.<name>.weights` contains exactly one of these keys.
 WEIGHT_KINDS = ("bundled", "registry", "hub", "untrained", *SECTIONS)
 
 Config = Mapping[str, Any]
 
 
 def without_checkpoints(options: Mapping[str, Any]) -> dict[str, Any]:
-    """Options of an optimization or a training, without ``checkpoint_every`` if that does not change its result.
+    """Return optimization or training options without ``checkpoint_every``, unless that key affects the result.
 
-    It changes the result only if the best of all checkpoints is kept.
+    The key affects the result only if the best checkpoint is selected.
     """
     kept = dict(options)
     if options.get("selection") != "best":
@@ -25,7 +25,7 @@ def without_checkpoints(options: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def in_order(value: Any) -> Any:
-    """Settings with their keys in alphabetical order, at all levels: Snakemake compares them as text."""
+    """Sort the keys of nested settings alphabetically, because Snakemake compares params as text."""
     if isinstance(value, Mapping):
         return {key: in_order(value[key]) for key in sorted(value)}
     if isinstance(value, list):
@@ -34,7 +34,7 @@ def in_order(value: Any) -> Any:
 
 
 def start_of(config: Config, network: str, weights: str) -> tuple[str, str] | None:
-    """Network and weights that a network's weights start from; None if they start from nothing."""
+    """Return the (network, weights) from which a recipe initializes these weights, or None if there are none."""
     entry = config["networks"][network]["weights"][weights]
     for kind, section in SECTIONS.items():
         if kind not in entry:
@@ -47,7 +47,7 @@ def start_of(config: Config, network: str, weights: str) -> tuple[str, str] | No
 
 
 def origins(config: Config, network: str, weights: str) -> dict[str, tuple[str, str]]:
-    """Network and weights that a network's weights are made from, by the keys ``start``, ``teacher``, ``features``."""
+    """Map the recipe keys ``start``, ``teacher`` and ``features`` to the (network, weights) that they refer to."""
     places = {}
     start = start_of(config, network, weights)
     if start is not None:
@@ -61,10 +61,10 @@ def origins(config: Config, network: str, weights: str) -> dict[str, tuple[str, 
 
 
 def _ancestry(config: Config, *path: tuple[str, str]) -> Iterator[tuple[str, str]]:
-    """The last network and weights of a path through :func:`origins`, and all that they are made from, newest first."""
+    """Yield the last (network, weights) of ``path``, then all its ancestors by :func:`origins`, newest first."""
     network, weights = path[-1]
     if weights not in config["networks"].get(network, {}).get("weights", {}):
-        return  # the check of the recipe that names them says so
+        return  # the recipe validation reports undefined weights
     yield network, weights
     for key, origin in origins(config, network, weights).items():
         if origin in path:
@@ -77,10 +77,10 @@ def _ancestry(config: Config, *path: tuple[str, str]) -> Iterator[tuple[str, str
 
 
 def lineage(config: Config, network: str, weights: str) -> Iterator[tuple[str, str]]:
-    """Section and name of every recipe behind a network's weights, newest first.
+    """Yield the section and name of every recipe that a network's weights depend on, newest first.
 
     Raises:
-        SupError: the weights start from themselves.
+        SupError: the weights depend on themselves.
     """
     for ancestor, its_weights in _ancestry(config, (network, weights)):
         entry = config["networks"][ancestor]["weights"][its_weights]

@@ -25,20 +25,20 @@ from supcore.errors import SupError
 from supcore.evaluation.columns import NOISE
 from supcore.sup_names import SupName, epsilon_text
 
-CONTROLS = (NOISE,)  # names in tables and paths that are no source
+CONTROLS = (NOISE,)  # names that appear in place of a SUP source in tables and paths
 
-# How the SUPs of a source are made.
+# The methods by which a source can obtain its SUPs.
 WAYS = ("gradients", "stripes", "release", "pattern")
 
-# An entry whose name begins with this stands for one source per network.
+# An entry of `sups.sources` whose name has this prefix expands to one source per network.
 EACH_NETWORK = "each_network"
 
-# Keys of `sups` that say how to follow gradients.
+# The keys of `sups` that apply only to gradient-based optimization.
 GRADIENT_KEYS = (
     "step_rule",
-    "alpha",  # size of a step for all SUPs
-    "alpha_of_epsilon",  # the same as a share of epsilon
-    "epsilon_alpha",  # sizes for single epsilons
+    "alpha",  # step size for all SUPs
+    "alpha_of_epsilon",  # step size as a fraction of epsilon
+    "epsilon_alpha",  # step sizes for individual epsilons
     "momentum",
     "batch",
     "steps",
@@ -49,7 +49,7 @@ GRADIENT_KEYS = (
     "second_start",
 )
 
-# Keys of `sups` that a source may set for itself.
+# The keys of `sups` that a source can override.
 OWN_KEYS = (
     "training",
     "validation",
@@ -58,12 +58,12 @@ OWN_KEYS = (
     "seeds",
     "epsilon_seeds",
     "crop_size",
-    "precision",  # in place of the configuration's; `sups` has none
+    "precision",  # overrides the top-level key; `sups` itself has no `precision`
     *GRADIENT_KEYS,
     "snapshots",
 )
 
-# Keys that set the size of a step. `network_alpha` is for the common settings only.
+# The keys that set the step size. `network_alpha` is allowed only in `sups`, not in a source.
 STEP_SIZE_KEYS = ("network_alpha", "epsilon_alpha", "alpha_of_epsilon", "alpha")
 
 PUBLISHED_ALPHA = 1e-4
@@ -74,15 +74,13 @@ PUBLISHED_ALPHA = 1e-4
 def named_sources(
     entries: Mapping[str, Any], networks_of: Callable[[Mapping[str, Any]], Iterable[str]]
 ) -> dict[str, Mapping[str, Any]]:
-    """The entries of ``sups.sources`` by name, with one entry for each network in place of ``each_network``.
+    """Return the entries of ``sups.sources`` by name, with ``each_network`` expanded to one entry per network.
 
-    In the same way, ``each_network_stripes`` becomes ``psmnet_stripes`` and so on. A source that has an entry of its
-    own keeps it.
+    Likewise, ``each_network_stripes`` expands to ``psmnet_stripes`` and so on. Explicit entries take precedence.
 
     Args:
         entries: the value of ``sups.sources``.
-        networks_of: takes the keys of an entry ``each_network``, and returns the names of the networks that it stands
-            for.
+        networks_of: maps the settings of an ``each_network`` entry to the network names that it expands to.
     """
     sources: dict[str, Mapping[str, Any]] = {}
     for name, own_keys in entries.items():
@@ -92,7 +90,7 @@ def named_sources(
             name_of_source = name.replace(EACH_NETWORK, network, 1)
             sources[name_of_source] = {"network": network, **own_keys}
 
-    # The entries of single sources come last, so that they replace those from above.
+    # Explicit entries are added last, so that they override the expanded entries.
     for name, own_keys in entries.items():
         if not _stands_for_each(name, own_keys):
             sources[name] = own_keys
@@ -100,19 +98,19 @@ def named_sources(
 
 
 def _stands_for_each(name: str, own_keys: Mapping[str, Any]) -> bool:
-    """Whether an entry stands for one source per network. One that names its networks is a single source."""
+    """Return whether an entry expands to one source per network. An entry that lists its networks does not."""
     names_networks = "network" in own_keys or "networks" in own_keys or "pattern" in own_keys
     return name == EACH_NETWORK or (name.startswith(EACH_NETWORK) and not names_networks)
 
 
 @renamed_arguments(own="own_keys")
 def source_networks(name: str, own_keys: Mapping[str, Any]) -> tuple[str, ...]:
-    """The networks of a source: ``networks``, ``network``, or the network that the source is called after.
+    """Return a source's networks: its key ``networks`` or ``network``, or else the network with the source's name.
 
-    A fixed pattern has none.
+    A fixed pattern has no networks.
 
     Raises:
-        SupError: both keys are given.
+        SupError: both ``network`` and ``networks`` are specified.
     """
     if "network" in own_keys and "networks" in own_keys:
         raise SupError(f"config key sups.sources.{name}: specify network or networks, not both")
@@ -125,18 +123,18 @@ def source_networks(name: str, own_keys: Mapping[str, Any]) -> tuple[str, ...]:
 
 @renamed_arguments(own="own_keys")
 def source_settings(sups: Mapping[str, Any], own_keys: Mapping[str, Any]) -> dict[str, Any]:
-    """The common settings of all sources, with those of one source in their place."""
+    """Merge the common settings in ``sups`` with the settings of one source, which take precedence."""
     settings = dict(sups)
 
     if "alpha" in own_keys or "alpha_of_epsilon" in own_keys:
-        # The source sets the step size for all of its SUPs, so that no common one counts.
+        # The source sets the step size for all its SUPs, so no common step size applies.
         for key in STEP_SIZE_KEYS:
             settings.pop(key, None)
     elif "epsilon_alpha" in own_keys:
-        # It may leave out some epsilons, which keep the common step size. One for the network would win over all.
+        # Epsilons that the source omits keep the common step size. `network_alpha` would override all of them.
         settings.pop("network_alpha", None)
 
-    # If a source sets seeds, they are for every epsilon.
+    # A source's own seeds apply to every epsilon.
     if "seeds" in own_keys:
         settings.pop("epsilon_seeds", None)
 
@@ -152,20 +150,20 @@ def source_settings(sups: Mapping[str, Any], own_keys: Mapping[str, Any]) -> dic
 # ---- the SUPs of a source --------------------------------------------------------------------------------------------
 @dataclass(frozen=True)
 class Source:
-    """One source of SUPs, which are optimized by gradients, searched among stripes, released by others, or fixed.
+    """A source of SUPs, which are optimized by gradients, found by a stripe search, downloaded, or fixed patterns.
 
     Attributes:
-        name: the name as it is in tables and paths.
+        name: the name used in tables and paths.
         networks: the networks that are attacked together; usually one, and none for a fixed pattern.
         weights: the weights of each of the networks.
-        released: name of the collection in ``weights.yaml`` from which its SUPs are downloaded; None to make them here.
+        released: the collection in ``weights.yaml`` from which the SUPs are downloaded; None to compute them.
         stripes: the number of predictions for the stripe search, or ``quick`` for the search among plain stripes; None
             to optimize by gradients.
-        transfer: whether its SUPs are also measured on other networks than those that they are made on.
-        settings: the keys of ``sups``, with the source's own in place of the common ones.
-        default_selection: which SUP of a run is kept unless the settings say otherwise.
-        goal: shift or scale that its SUPs shall give the disparity; None if they lead away from the clean disparity.
-        pattern: the plain stripes that are its SUPs, see :mod:`supcore.attack.stripe.plain_stripes`; None for others.
+        transfer: whether the SUPs are also evaluated on networks that they were not optimized on.
+        settings: the keys of ``sups``, overridden by the source's own keys.
+        default_selection: the checkpoint to keep, ``best`` or ``last``, unless the settings specify ``selection``.
+        goal: the disparity shift or scale of a targeted attack; None for an untargeted attack.
+        pattern: the parameters of a fixed stripe pattern (see :mod:`supcore.attack.stripe.plain_stripes`), or None.
     """
 
     name: str
@@ -181,7 +179,7 @@ class Source:
 
     @property
     def made_by(self) -> str:
-        """How its SUPs are made: one of :data:`WAYS`."""
+        """The method by which the source obtains its SUPs: one of :data:`WAYS`."""
         if self.released:
             return "release"
         if self.pattern:
@@ -190,27 +188,27 @@ class Source:
 
     @property
     def sees_pairs(self) -> bool:
-        """Whether its SUPs are made here on training pairs."""
+        """Whether the workflow computes the source's SUPs from training pairs."""
         return self.made_by in ("gradients", "stripes")
 
     @property
     def folder(self) -> str:
-        """The name of the weights in paths: ``kitti15``, ``kitti15-demo`` for networks that differ, or ``fixed``."""
+        """The weights folder in SUP paths: ``kitti15``, ``kitti15-demo`` for differing weights, or ``fixed``."""
         return "-".join(dict.fromkeys(self.weights)) or "fixed"
 
     @property
     def training(self) -> dict[str, str]:
-        """Data set and split that the SUPs are optimized on."""
+        """Dataset and split that the SUPs are optimized on."""
         return dict(self.settings["training"])
 
     @property
     def validation(self) -> dict[str, str]:
-        """Data set and split of the errors in the history of an optimization."""
+        """Dataset and split on which the SUPs are validated during optimization."""
         return dict(self.settings["validation"])
 
     @property
     def precision(self) -> str | None:
-        """The precision that its SUPs are made in; None for that of the configuration."""
+        """The precision in which the SUPs are optimized; None to use the global setting."""
         precision: str | None = self.settings.get("precision")
         return precision
 
@@ -225,20 +223,20 @@ class Source:
         return names
 
     def seeds(self, epsilon: float) -> list[int]:
-        """Seeds of the SUPs with this epsilon."""
+        """Return the seeds of the SUPs with this epsilon."""
         if not self.sees_pairs:
-            return [0]  # a released SUP and a fixed pattern have no seed
+            return [0]  # published SUPs and fixed patterns have no seed
         by_epsilon = {float(key): seeds for key, seeds in self.settings.get("epsilon_seeds", {}).items()}
         seeds: list[int] = by_epsilon.get(float(epsilon), self.settings["seeds"])
         return seeds
 
     def options(self, epsilon: float) -> dict[str, Any]:
-        """Options of the optimization of a SUP with this epsilon: arguments of :class:`~supcore.attack.SupOptions`.
+        """Return the arguments of :class:`~supcore.attack.SupOptions` for the SUP with this epsilon.
 
-        The order of the keys must stay. Snakemake compares the options as text, and makes SUPs again if that differs.
+        Do not change the key order: Snakemake compares the options as text, and recomputes SUPs if the text differs.
 
-        A source of stripes has the number of predictions instead, and the size of its crops. A fixed pattern has only
-        its numbers.
+        For a stripe search, the result contains the number of predictions and the crop size instead. For a fixed
+        pattern, it contains only the pattern's parameters.
         """
         if self.pattern:
             return dict(sorted(self.pattern.items()))
@@ -250,7 +248,7 @@ class Source:
         return options
 
     def _gradient_options(self, epsilon: float) -> dict[str, Any]:
-        """The options that say how to follow gradients."""
+        """Return the options of gradient-based optimization for this epsilon."""
         options = dict(self.attack)
         alpha = self.alpha(epsilon)
         if alpha is not None:
@@ -265,8 +263,8 @@ class Source:
 
     @property
     def attack(self) -> dict[str, Any]:
-        """The options that do not depend on epsilon."""
-        # The default rule depends on whether there is a step size, and not on its value.
+        """The optimization options that do not depend on epsilon."""
+        # The default optimizer depends only on whether a step size is set, not on its value.
         has_step_size = any(key in self.settings for key in STEP_SIZE_KEYS)
         step_rule, momentum = step_settings(
             alpha=0.0 if has_step_size else None,
@@ -285,9 +283,9 @@ class Source:
         return options
 
     def alpha(self, epsilon: float) -> float | None:
-        """Size of a step of the attack; None for the rules that have none.
+        """Return the attack's step size, or None if the optimizer uses no step size.
 
-        The most specific setting counts: for the network, for the epsilon, as a share of epsilon, for all SUPs.
+        The order of precedence is ``network_alpha``, ``epsilon_alpha``, ``alpha_of_epsilon``, ``alpha``.
         """
         step_rule = self.attack["step_rule"]
         if step_rule in RULES_WITHOUT_ALPHA:
@@ -307,15 +305,15 @@ class Source:
         if "alpha" in self.settings:
             return float(self.settings["alpha"])
 
-        # Nothing is set.
+        # No step size is configured, so the optimizer's default applies.
         if step_rule == "clip":
             return PUBLISHED_ALPHA
         return epsilon / 5
 
     def start(self, epsilon: float) -> str | None:
-        """Which SUP an optimization starts from, by its epsilon as written in paths; None if it starts from zero.
+        """Return the epsilon, as written in paths, of the SUP that initializes this SUP; None for zero initialization.
 
-        With ``further_steps``, only SUPs with the first epsilon start from zero. All others start from them.
+        With ``further_steps``, the SUPs of the first epsilon start from zero, and initialize those of other epsilons.
         """
         if self.settings.get("further_steps") is None or self.made_by in ("stripes", "pattern"):
             return None
@@ -326,13 +324,13 @@ class Source:
 
     @property
     def crop_size(self) -> tuple[int, int] | None:
-        """(h, w) of the crops that the SUPs are made on; None for whole pairs."""
+        """The size (h, w) of the crops that the SUPs are optimized on; None for whole images."""
         sides = self.settings.get("crop_size")
         return None if sides is None else (sides[0], sides[1])
 
     @property
     def selection(self) -> str:
-        """Which SUP of a run is kept: ``best`` validation D1 (as published) or the ``last``."""
+        """The checkpoint to keep: the ``best`` by validation D1 (as in the paper), or the ``last``."""
         if self._is_multistart:
             return "best"
         return str(self.settings.get("selection", self.default_selection))
@@ -343,17 +341,17 @@ class Source:
 
     @property
     def second_start(self) -> bool:
-        """Whether its SUPs also start from plain stripes, so that the validation pairs choose among candidates."""
+        """Whether plain stripes are a second initialization, with the result selected on the validation pairs."""
         return self.made_by == "gradients" and bool(self.settings.get("second_start"))
 
     @property
     def snapshots(self) -> list[int]:
-        """Steps after which the tiles are kept beside the final ones."""
+        """The steps after which a snapshot of the tiles is saved, in addition to the final tiles."""
         if self.pattern:
             return []
         return list(self.settings.get("snapshots", []))
 
     @property
     def store_clean(self) -> bool:
-        """Whether the training pairs are predicted once for all SUPs, rather than in every step, as crops are."""
+        """Whether the clean predictions of the training pairs are cached for all SUPs. Crops are never cached."""
         return bool(self.settings.get("store_clean")) and self.crop_size is None

@@ -6,9 +6,9 @@ from supcore.workflow.planning.plan import Plan
 
 
 def stand_ins(plan: Plan) -> dict[str, str]:
-    """Architectures by the names of their first finished students.
+    """Map the first fully trained distilled network of each architecture to that architecture.
 
-    An architecture has none if the run also has other weights of it, or a network of its name. Miniatures do not count.
+    An architecture is omitted if the run has other weights for it or a network with its name. Miniatures are ignored.
     """
     distilled = distilled_networks(plan)
     taken = set(plan.networks)
