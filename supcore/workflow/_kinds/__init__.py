@@ -1,4 +1,4 @@
-"""Stereo-specific subclasses of ``Kind``, the result type that tells the cache how to hash and archive files.
+"""Stereo-specific subclasses of ``Kind``, the result type that specifies how the cache hashes and archives files.
 
 - ``networks``: the base class, which adds the files that a network's code reads to the fingerprint.
 - ``pairs``: manifests, which are hashed by the stereo pairs that they list.

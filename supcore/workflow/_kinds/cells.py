@@ -26,31 +26,31 @@ from supcore._store.result import Result
 from supcore.files import read_json, sha256, write_json, write_text
 from supcore.workflow._kinds.networks import StereoKind
 
-# The name of a file among the cells. It says that the user has deleted them, and wants none from other folders.
+# A marker file indicating that the user deleted a folder's cached metrics, so copies elsewhere must not be reused.
 FORGOTTEN = "forgotten"
 
 
 @dataclass(frozen=True)
 class Cell:
-    """The errors of every image as CSV, and the device that has measured them."""
+    """The per-image metrics under one perturbation as CSV text, and the device that computed them."""
 
     records: str
     device: Mapping[str, Any] | None = field(compare=False)
 
     def of_dataset(self, name: str) -> "Cell":
-        """The cell with today's name of its data set, which may have had another one."""
+        """Return a copy with ``name`` in the dataset column, because the dataset may have been renamed."""
         text, *rows = self.records.splitlines(keepends=True)
         for row in rows:
-            _, _, other_columns = row.partition(",")  # the first column is the data set
+            _, _, other_columns = row.partition(",")  # the first column is the dataset
             text += f"{name},{other_columns}"
         return replace(self, records=text)
 
 
 class ErrorsBySup(StereoKind):
-    """A table of cells, whose files are in the folder that the param ``kept`` names."""
+    """The result type of a table of per-perturbation metrics (cells), cached in the folder ``params.kept``."""
 
     def rescue(self, result: Result, copy: Copy, record: Record) -> None:
-        """Give each cell a file, since the table may have come without them."""
+        """Write each cell of a replaced table to its cache file, unless a valid file already exists."""
         for name, cell in cells_in(copy.places[result.name], record.stored_form()).items():
             file = Path(result.places["kept"], name)
             if _read(file) is None:
@@ -59,9 +59,10 @@ class ErrorsBySup(StereoKind):
     def further_copies(
         self, result: Result, present: Record, copies: list[Copy], contents: Contents, *, can_run: bool
     ) -> Iterator[Copy]:
-        """A stored table, unless the user has other errors for one of its cells; or else a table of known cells.
+        """Yield the stored tables that agree with the user's metrics, and then a table assembled from cached cells.
 
-        A job joins cells, too, and writes all outputs. But it starts only if the weights, pairs and SUPs are there.
+        The table is assembled only if the job cannot run, because its weights, pairs or SUPs are missing. Otherwise,
+        the job assembles the cells itself and writes all outputs.
         """
         own: dict[str, Cell] = {}
         stored: dict[str, Cell] = {}
@@ -98,7 +99,7 @@ class ErrorsBySup(StereoKind):
 
 
 def _joined(result: Result, present: Record, cells: Mapping[str, Cell], model: Copy) -> Copy:
-    """A table of cells, with the provenance of another table that has some of them. It lacks the errors in text."""
+    """Assemble a table from cells, with provenance adapted from the table ``model``. The output ``text`` is omitted."""
     copy = in_folder(result, SCRATCH / "joined" / digest_of(result.name)[:32], is_foreign=True)
     table = copy.places[result.name]
     write_text(table, joined_text([cell.records for cell in cells.values()]))
@@ -118,7 +119,7 @@ def _joined(result: Result, present: Record, cells: Mapping[str, Cell], model: C
 
 
 def joined_text(tables: Sequence[str]) -> str:
-    """The rows of several tables in CSV, below the header that they have in common."""
+    """Concatenate CSV tables that have the same header, keeping the header once."""
     header, _, _ = tables[0].partition("\n")
     return "".join([f"{header}\n", *(table.partition("\n")[2] for table in tables)])
 
@@ -127,7 +128,7 @@ def joined_text(tables: Sequence[str]) -> str:
 
 
 def identity_of(fingerprint: Mapping[str, Any]) -> dict[str, Any]:
-    """What decides the errors under any perturbation. A change here, also of a key, makes every kept file unknown."""
+    """Return the fingerprint fields shared by all perturbations. Any change here invalidates all cached metrics."""
     return {
         "settings": fingerprint["settings"] | {"perturbations": None, "wildcards": None},
         "files": [fingerprint["inputs"]["weights"], fingerprint["inputs"]["manifest"]],
@@ -136,19 +137,19 @@ def identity_of(fingerprint: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def cell_name(perturbation: Sequence[Any], sup_hash: str | None, identity: Mapping[str, Any]) -> str:
-    """The name of the cell of a source, size, epsilon and seed. Noise has no hash."""
+    """Return the cache file name for a (source, size, epsilon, seed). ``sup_hash`` is None for noise."""
     return f"{_hash(json.dumps([list(perturbation), sup_hash, identity], sort_keys=True, default=str))}.cell"
 
 
 def cell_names(fingerprint: Mapping[str, Any]) -> dict[str, str]:
-    """The names of a table's cells in their order, each with the :func:`label` of its perturbation."""
+    """Map the file name of each cell of a table to the :func:`label` of its perturbation, in table order."""
     identity = identity_of(fingerprint)
     sups = zip_longest(fingerprint["settings"]["perturbations"], fingerprint["inputs"].get("sups", []))
     return {cell_name(perturbation, sup_hash, identity): label(perturbation) for perturbation, sup_hash in sups}
 
 
 def label(perturbation: Sequence[Any]) -> str:
-    """A source, size, epsilon and seed as text."""
+    """Format a (source, size, epsilon, seed) as text."""
     return "{}/{}_eps{}/seed{}".format(*perturbation)
 
 
@@ -156,7 +157,7 @@ def label(perturbation: Sequence[Any]) -> str:
 
 
 def cells_in(table: str | Path, fingerprint: Mapping[str, Any]) -> dict[str, Cell]:
-    """The cells of a table by their names; none if it cannot be read."""
+    """Split a table into its cells, keyed by file name. Return {} if the table cannot be read."""
     cells = {}
     with suppress(OSError, ValueError, LookupError):
         provenance = read_json(Path(table).with_suffix(".json"))
@@ -172,7 +173,7 @@ def cells_in(table: str | Path, fingerprint: Mapping[str, Any]) -> dict[str, Cel
 
 
 def read_cell(file: Path) -> Cell | None:
-    """The cell in ``cells/<data set>/<network>/<weights>/``, where the data set may have had another name."""
+    """Read a cell from ``cells/<dataset>/<network>/<weights>/``, also trying other dataset names; None if invalid."""
     if not file.exists() and not file.with_name(FORGOTTEN).exists() and len(file.parts) > 4:
         file = next(file.parents[3].glob(f"*/{escape('/'.join(file.parts[-3:]))}"), file)
     return _read(file)
@@ -189,7 +190,7 @@ def _read(file: Path) -> Cell | None:
 
 
 def write_cell(file: Path, cell: Cell) -> None:
-    """Write a cell. The first line has a hash of the rest, which finds damage, and the device."""
+    """Write a cell to a file. The first line contains a checksum, which detects corruption, and the device."""
     device = json.dumps(cell.device, sort_keys=True)
     write_text(file, f"{_hash(device + cell.records)} {device}\n{cell.records}")
 

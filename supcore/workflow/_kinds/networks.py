@@ -29,7 +29,7 @@ from supcore.running.fingerprint import fingerprint_of
 
 
 class StereoKind(Kind):
-    """Results of this workflow, and of a user's rules in it."""
+    """The base result type for the workflow's rules, and for rules that a user adds."""
 
     def describe(self, result: Result, contents: Contents) -> tuple[dict[str, Any], dict[str, Any]]:
         settings, selection = super().describe(result, contents)
@@ -46,10 +46,10 @@ class StereoKind(Kind):
         return super().further_copies(result, present, copies, contents, can_run=can_run)
 
     def opened(self, result: Result) -> dict[str, str]:
-        """What the code of its networks has read, by paths that stay right when folders move."""
+        """Return the hashes of the files that the networks' code has read, keyed by relocatable paths."""
         networks = networks_of(result)
         hashes = {}
-        # An evaluation whose errors were all measured before builds no network.
+        # An evaluation whose metrics are all cached builds no network, so reuse the hashes of the clean evaluation.
         if len(result.followed) == len(networks) == 1:
             clean = read_record(Path(result.followed[0]).with_suffix(".json"))
             hashes = dict(clean.opened) if clean else {}
@@ -72,7 +72,7 @@ class StereoKind(Kind):
 
 
 def networks_of(result: Result) -> list[dict[str, Any]]:
-    """The descriptions of the networks that a job builds."""
+    """Return the descriptions of the networks that a job builds."""
     return list(_networks_in(result.params))
 
 
@@ -102,7 +102,7 @@ def _code_folders(result: Result) -> Iterator[tuple[str, Path]]:
 
 
 def read_weights(file: Path, original: str, contents: Contents) -> str:
-    """The hash of weights, without the path that their header has of a user's code or ONNX file."""
+    """Hash a weights file, ignoring the path of the user's code or ONNX file in its header."""
     return file_hash(file, _weights_hash)
 
 
@@ -121,7 +121,7 @@ def _weights_hash(file: Path) -> str:
 
 
 def read_predictions(file: Path, original: str, contents: Contents) -> str:
-    """The hash of clean predictions. If they were made again, with other rounding, they stand for the first ones."""
+    """Hash clean predictions. Recomputed predictions, which may be rounded differently, keep the original hash."""
     digest = file_hash(file)
     with suppress(OSError, ValueError, KeyError, TypeError):
         return str(read_json(Path(original).with_suffix(".json"))["replaces"][digest])

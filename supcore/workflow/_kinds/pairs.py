@@ -30,21 +30,21 @@ Rows = list[dict[str, str]]
 
 
 class ListedPairs(StereoKind):
-    """The manifest of a data set on disk. In place of its params ``entry`` and ``layout_options``, the pairs count."""
+    """The manifest of a dataset on disk, fingerprinted by its pairs instead of ``entry`` and ``layout_options``."""
 
     def describe(self, result: Result, contents: Contents) -> tuple[dict[str, Any], dict[str, Any]]:
         settings = result.params | {"wildcards": result.wildcards}
         selection = selection_of(settings.pop("entry"), settings.pop("layout_options"), result.wildcards["split"])
         try:
             rows = _listed_rows(result, contents)
-        except SupError:  # the job says why
+        except SupError:  # the job reports the error
             settings["pairs"] = UNLISTED
         else:
             settings["pairs"] = None if rows is None else _pairs_hash(_samples_in(rows), result.name, contents)
         return fingerprint_of(settings), selection
 
     def output_hashes(self, result: Result, places: Files, contents: Contents) -> Hashes:
-        if not _has_data(result):  # the remembered hashes of its images may be those of another copy
+        if not _has_data(result):  # the cached image hashes may belong to another copy of the dataset
             return {"manifest": [None]}
         return super().output_hashes(result, places, contents)
 
@@ -63,7 +63,7 @@ class ListedPairs(StereoKind):
 
 
 class WrittenPairs(StereoKind):
-    """A folder of ``images`` that a job writes, and its ``manifest``, which has their contents."""
+    """The result type of a job that writes a folder of ``images`` and a ``manifest``, whose hash covers the images."""
 
     def output_hashes(self, result: Result, places: Files, contents: Contents) -> Hashes:
         (folder,) = places["images"]
@@ -74,14 +74,14 @@ class WrittenPairs(StereoKind):
         return {"manifest": [pairs], "images": [count]}
 
     def settle(self, result: Result, contents: Contents) -> None:
-        """Follow images that have moved with the results."""
+        """Update the image paths in the manifest if the results folder has moved."""
         folder = Path(result.outputs["images"][0])
         if not Path(result.name).is_file() or not folder.is_dir():
             return
         samples = _samples(result.name, contents)
         if Path(samples[0].left).is_relative_to(folder):
             return
-        ending = "/".join(folder.parts[-3:])  # data/<data set>/<split>
+        ending = "/".join(folder.parts[-3:])  # data/<dataset>/<split>
         rows = []
         for sample in samples:
             row = {column: value for column, value in asdict(sample).items() if value}
@@ -92,15 +92,15 @@ class WrittenPairs(StereoKind):
 
 
 def selection_of(entry: Mapping[str, Any], layout_options: Mapping[str, Any], split: str) -> dict[str, Any]:
-    """The keys of a data set's entry in the configuration that choose and read the pairs of a split."""
+    """Return the settings of a dataset entry that determine which pairs a split contains and how they are read."""
     keys = {"layout": entry["layout"], "layout_options": layout_options, "frames": entry["splits"][split]}
-    if "value_range" in entry:  # only then, so that the fingerprints of other data sets stay
+    if "value_range" in entry:  # added only if set, so that the fingerprints of other datasets do not change
         keys["value_range"] = range_text(entry["value_range"])
     return fingerprint_of(keys | {"crop": entry.get("fit") == "crop", "exclude": bool(entry.get("exclude"))})
 
 
 def read_pairs(file: Path, original: str, contents: Contents) -> str | None:
-    """The hash of the pairs in a manifest; None if some are absent and unknown. A damaged list counts by its bytes."""
+    """Hash the pairs in a manifest; None if a missing file has no cached hash. A damaged manifest is hashed as is."""
     with suppress(SupError):
         return _pairs_hash(_samples(str(file), contents), original, contents)
     return file_hash(file)
@@ -116,15 +116,15 @@ def _samples_in(rows: Rows) -> list[StereoSample]:
 
 def _has_data(result: Result) -> bool:
     root = Path(resolve_path(result.params["entry"]["root"]))
-    # The mount point of a disk that is not there is an empty folder.
+    # The mount point of an unmounted disk is an empty folder.
     return is_readable_folder(root) and any(root.iterdir())
 
 
 def _listed_rows(result: Result, contents: Contents) -> Rows | None:
-    """The rows that the job would write into its manifest; None without the data set.
+    """Return the manifest rows that the job would write, or None if the dataset is missing.
 
     Raises:
-        SupError: the data set lacks pairs of the split.
+        SupError: the dataset lacks pairs of the split.
     """
     if not _has_data(result):
         return None
@@ -133,7 +133,7 @@ def _listed_rows(result: Result, contents: Contents) -> Rows | None:
 
 
 def _pairs_hash(samples: list[StereoSample], manifest: str, contents: Contents) -> str | None:
-    """The hash of some pairs. Only the files that have changed since their manifest saw them are read."""
+    """Hash the contents of stereo pairs. Only files that have changed since they were last hashed are read."""
 
     def find() -> str | None:
         beside_manifest = known_contents(manifest)
@@ -153,7 +153,7 @@ def _pairs_hash(samples: list[StereoSample], manifest: str, contents: Contents) 
 
 
 def _follow(manifest: str, rows: Rows | None, contents: Contents) -> None:
-    """Write today's paths into a manifest. It keeps its age, so Snakemake plans no job for that."""
+    """Write the current image paths to a manifest, preserving its timestamp so that Snakemake reruns no job."""
     if rows is None or _samples(manifest, contents) == _samples_in(rows):
         return
     status = Path(manifest).stat()

@@ -23,21 +23,21 @@ _CALLS_OF_LOADER = re.compile(rb"load_weights|load_pretrained")
 
 
 def needs_conversion(result: Result, record: Record, record_file: Path) -> bool:
-    """Whether weights, or a copy of them with this record, are unverified and can be converted again."""
+    """Return whether the weights described by ``record`` are unverified, and their original files still exist."""
     return _is_unverified(result, record, record_file) and not _missing_originals(result, record)
 
 
 def has_load_hooks(result: Result) -> bool:
-    """Whether the source of the network has hooks. Without any, a new conversion is expected to change nothing."""
+    """Return whether the network's source code has load hooks. Without hooks, reconversion should change nothing."""
     return _source_matches(result, _LOAD_HOOKS)
 
 
 def unverified_warning(result: Result, *, is_last: bool) -> str | None:
-    """The warning about unverified weights whose original file is gone; None if there is none, or it was given before.
+    """Return a warning if weights are unverified and their original file is missing; None if not, or already shown.
 
     Args:
-        result: any result.
-        is_last: whether later runs omit the warning.
+        result: the result to check, which may be of any kind.
+        is_last: whether to suppress the warning in later runs.
     """
     record = read_record(result.record_file) if result.kind.name in _CONVERSIONS else None
     if record is None or not _is_unverified(result, record, result.record_file):
@@ -70,7 +70,7 @@ def _is_unverified(result: Result, record: Record, record_file: Path) -> bool:
 
 
 def _missing_originals(result: Result, record: Record) -> list[str]:
-    """The files that the conversion has read, and that no longer exist."""
+    """Return the files that the conversion has read, and that no longer exist."""
     paths = [*result.inputs.get("checkpoint", []), *(result.kind.opened_path(result, name) for name in record.opened)]
     missing = [path for path in paths if not Path(path).exists()]
     if result.kind.source and result.params.get(result.kind.source) is None:
@@ -79,7 +79,7 @@ def _missing_originals(result: Result, record: Record) -> list[str]:
 
 
 def _source_matches(result: Result, pattern: re.Pattern[bytes]) -> bool:
-    """Whether any source file of the result's network contains a pattern."""
+    """Return whether any source file of the result's network contains a pattern."""
     for network in networks_of(result):
         if any(pattern.search(file.read_bytes()) for file in own_sources(network["architecture"])):
             return True

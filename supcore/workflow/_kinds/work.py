@@ -21,7 +21,7 @@ from supcore.workflow._kinds.unverified import has_load_hooks, needs_conversion
 
 class _Work(StereoKind):
     def took_work(self, record_file: Path) -> bool:
-        """Whether the result is more than a converted file, as far as its record tells."""
+        """Return whether the metadata file shows that the result was trained or optimized, not merely converted."""
         try:
             return "history" in read_json(record_file)["artifacts"]
         except (OSError, ValueError, KeyError, TypeError):
@@ -36,7 +36,7 @@ class _Work(StereoKind):
 
 @dataclass(frozen=True, eq=False, repr=False)
 class Sup(_Work):
-    """A file ``<shared>/sups/{source}/{weights}/{size}_eps{epsilon}/seed{seed}/sup.safetensors``."""
+    """The result type of ``<shared>/sups/{source}/{weights}/{size}_eps{epsilon}/seed{seed}/sup.safetensors``."""
 
     copies: int = MOST_REPLACED
     companions: tuple[str, ...] = ("snapshots.safetensors", "history.csv")
@@ -51,7 +51,7 @@ class Sup(_Work):
 
 @dataclass(frozen=True, eq=False, repr=False)
 class Weights(_Work):
-    """A file ``<shared>/weights/{network}/{weights}.safetensors``."""
+    """The result type of ``<shared>/weights/{network}/{weights}.safetensors``."""
 
     copies: int = MOST_REPLACED
     companions: tuple[str, ...] = ("{stem}.csv",)
@@ -71,7 +71,7 @@ class Weights(_Work):
 
     def reworded(self, result: Result, change: Change) -> Change:
         if change.setting == VERIFIED:
-            # After damage, a job is expected to give the same bytes again, so downstream jobs are not scheduled.
+            # With `is_damage`, the job is expected to reproduce the same bytes, so downstream jobs are not scheduled.
             words = "the weights from version 0.10.0 were not verified"
             return replace(change, words=words, is_damage=not has_load_hooks(result))
         if self.source and change.setting == self.source:
@@ -79,6 +79,6 @@ class Weights(_Work):
         return super().reworded(result, change)
 
     def read_with_it(self, result: Result) -> list[str]:
-        """The weights of a released ONNX network only stand for its download."""
+        """Return the downloaded file of a pretrained ONNX network, whose weights file is only a placeholder."""
         is_onnx = any("path" in network["options"] for network in networks_of(result))
         return result.inputs.get("checkpoint", []) if is_onnx else []
