@@ -11,7 +11,7 @@ from pathlib import Path
 from supcore import running
 from supcore.workflow.snakemake_internals import PlannedJob
 
-# The rules that build a user's network on a GPU. In a module of another workflow, their names have a prefix.
+# The rules that build a user's network on a GPU. If the workflow is imported as a module, their names have a prefix.
 _CONVERTS_ON_GPU = re.compile(r"gpu_\w+_weights$")
 _TIMEOUT = 120  # seconds; importing PyTorch from a network file system can be slow
 
@@ -26,7 +26,7 @@ def gpu_problem(jobs: Sequence[PlannedJob]) -> str | None:
     if needed == 0 or find_spec("torch") is None:
         return None
 
-    # A separate process releases PyTorch's memory, and keeps CUDA out of a process that forks.
+    # A subprocess frees PyTorch's memory when it exits, and avoids initializing CUDA in a process that forks.
     script = Path(running.__file__).with_name("device.py")
     try:
         done = subprocess.run([sys.executable, script], capture_output=True, text=True, check=True, timeout=_TIMEOUT)

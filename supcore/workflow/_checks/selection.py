@@ -17,11 +17,11 @@ _PLACE = ("layout", "root", "layout_options", "exclude")
 
 @dataclass(frozen=True)
 class Conflict:
-    """Validation pairs that choose among several starts, and that are also reported.
+    """A validation split that is used to select among SUP initializations, but overlaps a reported split.
 
     Attributes:
         key: the configuration key that names the validation pairs.
-        reported: the dataset and the split that include them.
+        reported: the reported dataset and split that include these pairs.
         setting: the setting that causes the selection.
     """
 
@@ -30,14 +30,14 @@ class Conflict:
     setting: str
 
     def as_error(self) -> str:
-        """The message for SUPs that have yet to be optimized."""
+        """Return the error message, which is used if the SUPs have yet to be optimized."""
         return (
             f"config key {self.key}: with {self.setting}, these pairs are used to select the SUP, but they are also "
             f"in the reported split {self.reported}; specify other pairs, such as some of the training pairs"
         )
 
     def as_warning(self) -> str:
-        """The message for finished SUPs."""
+        """Return the warning message, which is used if the SUPs already exist."""
         return (
             f"{self.reported} includes pairs of {self.key}, on which the SUPs are selected, so errors under attack may "
             "be slightly too high; overlap.csv lists these pairs"
@@ -45,7 +45,7 @@ class Conflict:
 
 
 def selection_conflicts(plan: Plan) -> dict[str, Conflict]:
-    """The conflict of each source that has one. Mode ``as_published`` allows them, since the paper's code does."""
+    """Find the sources that select SUPs on reported pairs. Mode ``as_published`` allows this, as the paper does."""
     conflicts: dict[str, Conflict] = {}
     if plan.config["mode"] == "as_published":
         return conflicts
@@ -62,7 +62,7 @@ def selection_conflicts(plan: Plan) -> dict[str, Conflict]:
 
 
 def _reporting_split(plan: Plan, dataset: str, split: str) -> str | None:
-    """The first evaluated split that certainly has pairs of this split, as ``dataset/split``."""
+    """Return the first evaluated split that is known to overlap the given split, as ``dataset/split``, or None."""
     datasets = plan.config["datasets"]
     entry = datasets[dataset]
     for name, evaluation in plan.config["evaluation"]["datasets"].items():
@@ -75,7 +75,7 @@ def _reporting_split(plan: Plan, dataset: str, split: str) -> str | None:
 
 
 def _share_frames(first: str | Sequence[str], second: str | Sequence[str]) -> bool:
-    """Whether two splits of one folder surely overlap. Each is a slice such as ``:160``, or a list of names."""
+    """Return whether two splits of one folder, given as slices (``:160``) or name lists, are known to overlap."""
     if ":" in (first, second):
         return True
     if isinstance(first, str) and isinstance(second, str):
