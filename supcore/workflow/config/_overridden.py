@@ -14,7 +14,7 @@ from supcore.workflow.config.removals import Keys
 from supcore.workflow.planning.plan import Plan
 from supcore.workflow.planning.sources import EACH_NETWORK, GRADIENT_KEYS, OWN_KEYS, STEP_SIZE_KEYS
 
-# For keys of `sups`, those that replace them for some epsilons or networks.
+# Maps keys of `sups` to the more specific keys that override them for some epsilons or networks.
 _MORE_SPECIFIC = {
     "seeds": ("epsilon_seeds",),
     "steps": ("further_steps",),
@@ -24,12 +24,12 @@ _MORE_SPECIFIC = {
 
 
 def overridden_settings(plan: Plan, files: Sequence[str | Path], typed: Mapping[str, Any]) -> list[str]:
-    """A warning for each such setting, which names the overriding key and its file.
+    """Return a warning for each user setting that has no effect, naming the overriding key and its file.
 
     Args:
         plan: the plan of the completed configuration.
-        files: the files of the configuration, in their order.
-        typed: the values from the command line, which come last.
+        files: the configuration files, in merge order.
+        typed: the values from the command line, which are merged last.
     """
     names = []
     contents = []
@@ -70,7 +70,7 @@ def overridden_settings(plan: Plan, files: Sequence[str | Path], typed: Mapping[
 
 
 def _ignored_by_multistart(plan: Plan) -> Iterator[tuple[Keys, str]]:
-    """Yield the keys that only sources with ``multistart`` read and that have no effect on them, with the reason."""
+    """Yield (key, reason) for each setting that ``multistart`` ignores and that no other source uses."""
     reasons = dict.fromkeys(STEP_SIZE_KEYS, "uses no step size")
     reasons["selection"] = "always keeps the SUP that is strongest on the validation pairs"
     for name, reason in reasons.items():
@@ -90,7 +90,7 @@ def _ignored_by_multistart(plan: Plan) -> Iterator[tuple[Keys, str]]:
 
 
 def _overrides(plan: Plan) -> Iterator[tuple[Keys, list[Keys], str]]:
-    """Yield keys, each with the keys that override it and with words for the affected part, if it is only a part."""
+    """Yield (key, overriding keys, extent). The extent describes the affected part, or is empty if all is affected."""
     config = plan.config
     sups = config["sups"]
     for key, specific_keys in _MORE_SPECIFIC.items():
@@ -125,7 +125,7 @@ def _overrides(plan: Plan) -> Iterator[tuple[Keys, list[Keys], str]]:
 
 
 def _extent(plan: Plan, key: str, specific: str) -> str:
-    """The SUPs for which one key of ``sups`` replaces another, in words; empty if there are none."""
+    """Describe the epsilons or networks for which ``specific`` overrides ``key`` in ``sups``; "" if there are none."""
     sups = plan.config["sups"]
     values = sups.get(specific)
     if not values or key not in sups:
@@ -147,14 +147,14 @@ def _remedy(key: Keys, overriding: Keys) -> str:
 
 
 def _keys_in(section: Any, above: Keys = ()) -> Iterable[Keys]:
-    """Every key in nested mappings, with the keys above it."""
+    """Yield the path of every key in nested mappings, as a tuple."""
     for key, value in section.items() if isinstance(section, Mapping) else ():
         yield (*above, str(key))
         yield from _keys_in(value, (*above, str(key)))
 
 
 def _is_shipped(file: Path) -> bool:
-    """Whether a file is one of the library's configurations. Its templates count as the user's."""
+    """Return whether a file is a shipped configuration. Templates are treated as user files."""
     place = (SHIPPED / file if not file.exists() else file).resolve()
     return any(place.is_relative_to((SHIPPED / folder).resolve()) for folder in ("config", "reference_results"))
 

@@ -24,7 +24,7 @@ def expand_networks(config: dict[str, Any], removed: Removed) -> None:
     """Expand every network that is in the short form, and complete the lists of weights, in place.
 
     Args:
-        config: valid against the schema, with its defaults.
+        config: a configuration that is valid against the schema, with defaults filled in.
         removed: the entries that the configuration has removed. They are not added again.
 
     Raises:
@@ -39,7 +39,7 @@ def expand_networks(config: dict[str, Any], removed: Removed) -> None:
         if isinstance(word, dict):
             _refuse_reading_keys(network, entry)
         elif architecture.is_onnx and not word:
-            # Such a network has never needed a place in the lists, and is attacked only if a source says so.
+            # An ONNX network need not be in the `weights` lists, and is attacked only if a source specifies it.
             entry["weights"] = {"exported": {"untrained": True}}
         else:
             labels[network], weights = _long_weights(network, architecture, entry, releases)
@@ -57,10 +57,10 @@ def expand_networks(config: dict[str, Any], removed: Removed) -> None:
 def _long_weights(
     network: str, architecture: Architecture, entry: dict[str, Any], releases: Releases
 ) -> tuple[str, dict[str, Any]]:
-    """The label and the long form of a network's weights. The keys for reading a file move out of ``entry``."""
+    """Return the label and long form of a network's weights. ``key`` and ``prefix`` move there from ``entry``."""
     key = f"config key networks.{network}.weights"
     word = entry.get("weights") or None
-    if not architecture.is_known:  # the check of the plan reports this, with the known names
+    if not architecture.is_known:  # `check_plan` reports the unknown architecture and lists the known names
         return "own", {"untrained": True}
     if architecture.is_onnx and word not in releases.names(architecture):
         raise SupError(f"{key}: an ONNX file contains its weights; remove this key")
@@ -81,7 +81,7 @@ def _long_weights(
     if hub is not None:
         return "own", {"hub": hub.hub, "file": hub.file, "revision": hub.revision}
     if weights.source is Source.RELEASE:
-        # As with --option, the user's options take precedence over those of the release.
+        # As with --option, the user's options take precedence over the options in the registry.
         options = {"options": dict(entry["options"])} if entry.get("options") else {}
         return weights.name, {"registry": weights.name, **options}
     if not architecture.is_imported:
@@ -100,7 +100,7 @@ def _refuse_reading_keys(network: str, entry: Mapping[str, Any]) -> None:
 
 
 def _complete_weights_list(config: dict[str, Any], key: str, section: dict[str, Any], labels: Iterable[str]) -> None:
-    """Append the labels of short forms to the list ``weights`` of a section.
+    """Append the weight labels of the short-form networks to a section's ``weights`` list.
 
     A section needs no list if every network has a single set of weights, because there is then nothing to choose.
     """
@@ -117,10 +117,10 @@ def _complete_weights_list(config: dict[str, Any], key: str, section: dict[str, 
 
 
 def _add_source(config: dict[str, Any], network: str) -> None:
-    """Give a network SUPs of its own, unless a source already provides them."""
+    """Add a source of white-box SUPs for a network, unless an existing source already provides them."""
     sources = config["sups"]["sources"]
     if EACH_NETWORK not in sources and network not in sources:
-        # A configuration may replace the common training pairs for all recent networks, as the template own-row does.
+        # Reuse the training pairs of the last single-network source, which the template own-row overrides, for example.
         training = None
         for name, own_keys in sources.items():
             attacked = source_networks(name, own_keys)

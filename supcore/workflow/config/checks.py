@@ -27,7 +27,7 @@ def check_plan(plan: Plan) -> None:
     """Check a configuration that is valid against ``config/config.schema.yaml``.
 
     Raises:
-        SupError: a value that contradicts another one; one line that names the key.
+        SupError: two values contradict each other; the one-line message names the key.
     """
     _check_layouts(plan.config["datasets"])
     _check_weights(plan)
@@ -37,25 +37,25 @@ def check_plan(plan: Plan) -> None:
     _check_evaluation(plan)
     _check_selection(plan)
     _check_printed_names(plan)
-    _ = PlannedStudies(plan).by_name  # each study checks its own settings when it is made
+    _ = PlannedStudies(plan).by_name  # constructing a study validates its settings
 
 
 def _check_selection(plan: Plan) -> None:
-    """Refuse to select new SUPs on reported pairs. If finished SUPs may exist, the run decides once it has a plan."""
+    """Reject SUP selection on reported pairs. If finished SUPs may exist, defer the check until jobs are planned."""
     for source, conflict in selection_conflicts(plan).items():
         if not plan.is_stored(f"sups/{source}") and not os.path.isdir(f"{plan._shared}/sups/{source}"):  # noqa: PTH112
             raise SupError(conflict.as_error())
 
 
 def _check_printed_names(plan: Plan) -> None:
-    """Check that the key ``names`` gives other names only to what the configuration has."""
+    """Check that the key ``names`` refers only to configured networks, sources and datasets."""
     known = [*plan.names, *plan.config["datasets"]]
     check_names("names", "network, source or dataset", plan.config.get("names", {}), known)
 
 
-# ---- data sets -------------------------------------------------------------------------------------------------------
+# ---- datasets --------------------------------------------------------------------------------------------------------
 def _check_layouts(datasets: Mapping[str, Any]) -> None:
-    """Check the layouts of data sets on disk, and their options."""
+    """Check the layouts of datasets on disk, and their options."""
     for name, entry in datasets.items():
         if entry["layout"] in GENERATED_LAYOUTS:
             continue
@@ -75,11 +75,11 @@ def _check_layouts(datasets: Mapping[str, Any]) -> None:
 
 
 def _check_split(plan: Plan, key: str, reference: Mapping[str, Any]) -> None:
-    """Check that a data set has a split.
+    """Check that a referenced dataset and its split are defined.
 
     Args:
         plan: the plan of the configuration.
-        key: the key that names both, for messages.
+        key: the configuration key of the reference, for error messages.
         reference: the value of this key, with ``dataset`` and ``split``.
     """
     datasets = plan.config["datasets"]
@@ -93,10 +93,10 @@ def _check_split(plan: Plan, key: str, reference: Mapping[str, Any]) -> None:
 
 # ---- networks and their weights --------------------------------------------------------------------------------------
 def _check_weights(plan: Plan) -> None:
-    """Check where all weights come from."""
+    """Check the download or recipe of all configured weights."""
     for network, entry in plan.config["networks"].items():
         for name, weights in entry["weights"].items():
-            (kind,) = [kind for kind in WEIGHT_KINDS if kind in weights]  # the schema allows just one
+            (kind,) = [kind for kind in WEIGHT_KINDS if kind in weights]  # the schema allows exactly one kind
             _check_origin(plan, network, name, kind)
 
 
@@ -107,10 +107,10 @@ def _check_origin(plan: Plan, network: str, weights: str, kind: str) -> None:
         plan: the plan of the configuration.
         network: the name of the network.
         weights: the name of the weights.
-        kind: their kind, one of ``WEIGHT_KINDS``.
+        kind: the kind of the weights, one of ``WEIGHT_KINDS``.
     """
     if kind == "registry":
-        plan.released_weights(network, weights)  # refuses names that the registry does not have
+        plan.released_weights(network, weights)  # raises if the name is not in the registry
     elif kind == "hub":
         try:
             HubSource.of(plan.config["networks"][network]["weights"][weights])
@@ -122,7 +122,7 @@ def _check_origin(plan: Plan, network: str, weights: str, kind: str) -> None:
 
 
 def check_trained_weights(config: Mapping[str, Any], network: str, weights: str, kind: str) -> None:
-    """Check the recipe of weights that are trained or fine-tuned here, and the weights that it starts from.
+    """Check the recipe of trained or fine-tuned weights, and the weights that the recipe starts from.
 
     Args:
         config: the configuration.
@@ -157,7 +157,7 @@ def check_trained_weights(config: Mapping[str, Any], network: str, weights: str,
             f"{key}: {recipe} starts from a {first_architecture}, but {network} "
             f"is a {architecture}; use one architecture for both"
         )
-    list(lineage(config, network, weights))  # refuses weights that start from themselves
+    list(lineage(config, network, weights))  # raises if the weights depend on themselves
 
 
 def _check_rates(key: str, recipe: Mapping[str, Any]) -> None:
@@ -173,7 +173,7 @@ def _check_rates(key: str, recipe: Mapping[str, Any]) -> None:
 
 
 def _check_network_options(plan: Plan) -> None:
-    """Check the options of all networks; of a user's own, as far as its source tells."""
+    """Check the options of all networks. For user-defined networks, only the source code is inspected."""
     for network, entry in plan.config["networks"].items():
         architecture = plan.architecture(network)
         if not Architecture(architecture).is_known:
@@ -186,7 +186,7 @@ def _check_network_options(plan: Plan) -> None:
             try:
                 check_network_options(architecture, options)
             except SupError as error:
-                # The wrong option may be set for the weights, so the message names that place, too.
+                # The invalid option may be set in the weights entry, so the message also mentions that entry.
                 has_more = options != entry.get("options", {}) and set(entry["weights"][weights]) != {"bundled"}
                 place = f"options (with weights.{weights})" if has_more else "options"
                 raise SupError(f"config key networks.{network}.{place}: {error}") from None
@@ -204,7 +204,7 @@ def _check_sups(plan: Plan) -> None:
             "one network, or set stripes for a source"
         )
     check_names("sups.network_alpha", "network", sups.get("network_alpha", {}), plan.networks)
-    # The names come first. When the plan is asked for one source, it builds all of them, and fails at a wrong name.
+    # Check all names first, because `plan.source` builds every source and would fail on any unknown name.
     for name, own_keys in plan.own_keys.items():
         _check_names_of_source(plan, name, own_keys)
     for name in plan.sources:
@@ -212,7 +212,7 @@ def _check_sups(plan: Plan) -> None:
 
 
 def _check_names_of_source(plan: Plan, name: str, own_keys: Mapping[str, Any]) -> None:
-    """Check the name of a source and those of its networks."""
+    """Check that a source's name is not reserved, and that its networks exist and can be attacked."""
     key = f"sups.sources.{name}"
     if name in (*CONTROLS, CLEAN):
         raise SupError(f"config key {key}: this name is reserved for a control; choose another one")
@@ -230,7 +230,7 @@ def _check_names_of_source(plan: Plan, name: str, own_keys: Mapping[str, Any]) -
 
 
 def _check_source(plan: Plan, name: str) -> None:
-    """Check the settings of a source, whose names are right."""
+    """Check the settings of a source whose name and networks have already been validated."""
     key = f"sups.sources.{name}"
     source = plan.source(name)
     if source.sees_pairs:
@@ -245,7 +245,7 @@ def _check_source(plan: Plan, name: str) -> None:
         _check_released(plan, source, key)
         return
 
-    # With `further_steps`, the SUPs of all epsilons but the first start from those of the first.
+    # With `further_steps`, the SUPs of the first epsilon initialize the SUPs of all other epsilons.
     starts_from_another = any(source.start(epsilon) for epsilon in source.settings["epsilons"])
     if source.snapshots and starts_from_another:
         raise SupError(
@@ -254,7 +254,7 @@ def _check_source(plan: Plan, name: str) -> None:
 
 
 def _check_pattern(own_keys: Mapping[str, Any], key: str) -> None:
-    """Refuse keys that would do nothing for a fixed pattern."""
+    """Reject keys that have no effect on a fixed pattern, and incomplete pattern parameters."""
     for name in own_keys:
         if name not in ("pattern", "sizes", "epsilons"):
             raise SupError(f"config key {key}.{name}: a fixed pattern accepts only sizes and epsilons; remove this key")
@@ -263,29 +263,28 @@ def _check_pattern(own_keys: Mapping[str, Any], key: str) -> None:
 
 
 def _key_of_sizes(plan: Plan, source: str) -> str:
-    """The key of the configuration that sets the sizes of a source's SUPs."""
+    """Return the key of the configuration that sets the sizes of a source's SUPs."""
     return f"sups.sources.{source}.sizes" if "sizes" in plan.own_keys[source] else "sups.sizes"
 
 
 def _sides(size: Sequence[int]) -> tuple[int, int]:
-    """Height and width as a tuple."""
     height, width = size
     return height, width
 
 
 def _check_released(plan: Plan, source: Source, key: str) -> None:
-    """Refuse what released perturbations do not have."""
+    """Reject settings that do not apply to published SUPs."""
     if len(source.networks) > 1:
         raise SupError(f"config key {key}: released perturbations belong to one network; specify only that network")
     if source.goal is not None:
         raise SupError(f"config key {key}: released perturbations have no target disparity; remove the key target")
     if source.snapshots:
         raise SupError(f"config key {key}: released perturbations have no snapshots; set snapshots: []")
-    plan.registry.collection(str(source.released))  # refuses names that the registry does not have
+    plan.registry.collection(str(source.released))  # raises if the name is not in the registry
 
 
 def _check_stripes(source: Source, own_keys: Mapping[str, Any], key: str) -> None:
-    """Refuse what a search among stripes cannot do, and keys of the source itself that would do nothing."""
+    """Reject source settings that a stripe search does not support or would ignore."""
     for name in GRADIENT_KEYS:
         if name in own_keys:
             raise SupError(
@@ -307,7 +306,7 @@ def _check_tiles(plan: Plan, key: str, sizes: Iterable[str]) -> None:
 
 # ---- training and evaluation -----------------------------------------------------------------------------------------
 def _check_recipes(plan: Plan) -> None:
-    """Check the data sets and SUPs that the recipes of trainings and fine-tunings name."""
+    """Check the datasets and SUPs that training and fine-tuning recipes refer to."""
     for name, recipe in plan.config.get("training", {}).items():
         for role in ("datasets", "validation"):
             for number, reference in enumerate(recipe[role]):
@@ -323,7 +322,7 @@ def _check_recipes(plan: Plan) -> None:
 
 
 def _check_evaluation(plan: Plan) -> None:
-    """Check what the evaluated data sets name, and that the transfer table has at least one of them."""
+    """Check the references in ``evaluation.datasets``, and that the transfer table has at least one dataset."""
     for name, entry in plan.config["evaluation"]["datasets"].items():
         key = f"evaluation.datasets.{name}"
         _check_split(plan, key, {"dataset": name, "split": entry["split"]})
@@ -339,7 +338,7 @@ def _check_evaluation(plan: Plan) -> None:
         for network, epsilons in entry.get("network_epsilons", {}).items():
             _check_applied(plan, f"{key}.network_epsilons.{network}", "epsilon", epsilons)
         for network in plan.targets(name):
-            plan.evaluation_weights(name, network)  # refuses a network without such weights
+            plan.evaluation_weights(name, network)  # raises if the network has none of the listed weights
             if plan.perturbations(name, network):
                 continue
             if "seeds" in entry or "network_epsilons" in entry:
@@ -359,14 +358,14 @@ def _check_evaluation(plan: Plan) -> None:
 
 
 def _check_applied(plan: Plan, key: str, wildcard: str, values: list[float]) -> None:
-    """Check that there are SUPs with each ``epsilon`` or ``seed`` that an evaluation asks for."""
+    """Check that a SUP exists for each ``epsilon`` or ``seed`` that an evaluation requests."""
     for value in values:
         if not any(float(sup[wildcard]) == value for sup in plan.all_sups):
             raise SupError(f"config key {key}: no SUP has {wildcard} {value}; add it to sups.{wildcard}s, or remove it")
 
 
 def _check_fit(plan: Plan, dataset: str) -> None:
-    """Check that SUPs and noise fit the pairs of an evaluated data set, which may have a size of its own."""
+    """Check that SUPs and noise fit the images of an evaluated dataset, which may have its own image size."""
     key = f"config key datasets.{dataset}.image_size"
     height, width = plan.image_size(dataset)
     for source in plan.sources:
@@ -383,7 +382,7 @@ def _check_fit(plan: Plan, dataset: str) -> None:
 
 # ---- files -----------------------------------------------------------------------------------------------------------
 def missing_files(plan: Plan) -> dict[str, str]:
-    """Roots of data sets and files of weights that this user cannot read, by the keys that name them."""
+    """Return the dataset roots and weights files that are missing or unreadable, by configuration key."""
     missing = {}
     for dataset in plan.datasets_on_disk:
         if dataset in plan.fetched_datasets:

@@ -23,12 +23,12 @@ def read_plan(config: dict[str, Any], files: Sequence[str | Path] = (), typed: I
     """Complete a configuration in place, check it, and plan its run.
 
     Args:
-        config: merged from all files and the command line.
-        files: the files of the configuration. They tell which keys are there twice, and which file a value is from.
+        config: the configuration merged from all files and the command line.
+        files: the configuration files, which are reread to find duplicate keys and the origin of each value.
         typed: top-level keys that the command line sets, or a mapping of these to their values.
 
     Raises:
-        SupError: something is wrong; the message names the key.
+        SupError: the configuration is invalid; the message names the key.
     """
     if config.get("experiment") is not None:
         files = [*Experiment.named(config["experiment"])._put_below(config), *files]
@@ -50,10 +50,10 @@ def read_plan(config: dict[str, Any], files: Sequence[str | Path] = (), typed: I
 
 
 def checked_plan(config: Mapping[str, Any]) -> Plan:
-    """The plan of a configuration that is valid against ``config/config.schema.yaml``.
+    """Build and check the plan of a configuration that is valid against ``config/config.schema.yaml``.
 
     Raises:
-        SupError: a value that contradicts another one; one line that names the key.
+        SupError: two values contradict each other; the one-line message names the key.
     """
     plan = Plan(config)
     check_plan(plan)

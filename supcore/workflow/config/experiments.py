@@ -18,7 +18,7 @@ _INDEX = "config/experiments.yaml"
 
 @dataclass(frozen=True)
 class Experiment:
-    """An entry of the index, which explains the attributes."""
+    """An entry of ``config/experiments.yaml``. That file documents the attributes."""
 
     name: str
     files: list[str]
@@ -30,10 +30,10 @@ class Experiment:
 
     @classmethod
     def named(cls, name: object) -> "Experiment":
-        """The experiment of a name.
+        """Look up an experiment by name.
 
         Raises:
-            SupError: there is none; the message lists all.
+            SupError: the name is unknown; the message lists all experiments.
         """
         index = resolve_path(_INDEX)
         try:
@@ -50,14 +50,14 @@ class Experiment:
 
     @property
     def pathvars(self) -> dict[str, str]:
-        """Its folders, as the key of that name has them."""
+        """The experiment's output folders, in the format of the configuration key ``pathvars``."""
         folders = {kind: f"{kind}/experiments/{self.name}" for kind in ("results", "logs", "benchmarks")}
         if self.shares:
             folders["shared"] = f"results/experiments/{self.shares}"
         return folders
 
     def _put_below(self, config: dict[str, Any]) -> list[Path]:
-        """Merge its files below a user's settings, in place, and return their paths."""
+        """Merge the experiment's files into ``config`` without overriding user settings, and return their paths."""
         from snakemake.utils import update_config
 
         files = [resolve_path(Path(os.path.normpath(Path("config", file)))) for file in self.files]

@@ -21,10 +21,10 @@ from supcore.workflow.planning.sources import STEP_SIZE_KEYS
 
 COMMAND_LINE = "--config"
 
-# The step size of `clip` on top of these configurations, as a share of epsilon. Its default is for thousands of steps.
+# The step size of `clip`, as a fraction of epsilon, for shipped configurations. Its default needs thousands of steps.
 FEW_STEPS_SHARE = 0.2
 _OTHER_BUNDLED = ("config/benchmark.yaml", "config/paper.yaml", "config/robust_design.yaml", "examples/compare.yaml")
-_MAY_BE_NULL = ("steps", "crop_size")  # and further_steps: the keys for which null is a value
+_MAY_BE_NULL = ("steps", "crop_size")  # the keys, like further_steps, for which null is a value and not a removal
 _OVERLAYS = "config/overlays/"
 _OPEN_DATA = "config/overlays/released/open_data.yaml"
 
@@ -34,9 +34,9 @@ class Places:
     """For each key of the section ``sups``, the file that sets it.
 
     Attributes:
-        names: the names of all files, in their order. Later ones count.
-        bundled: the last bundled file that has a key, by the key, such as ``steps`` or ``sources.psmnet.steps``.
-        own: the same for the user's files and the command line.
+        names: the names of all files, in merge order. Later files take precedence.
+        bundled: maps each key, such as ``steps`` or ``sources.psmnet.steps``, to the last shipped file that sets it.
+        own: maps each key to the last user file that sets it, or to the command line.
     """
 
     names: list[str] = field(default_factory=list)
@@ -52,12 +52,12 @@ class Places:
             places[key] = name
 
     def is_later(self, key: str, other: str) -> bool:
-        """Whether a key is in a later file of the user's than another one."""
+        """Return whether the user sets ``key`` in a later file than the key ``other``."""
         return self.names.index(self.own[key]) > self.names.index(self.own[other])
 
 
 def flat(sups: Mapping[str, Any]) -> dict[str, Any]:
-    """The common keys, and those of single sources with a name such as ``sources.psmnet.steps``.
+    """Flatten the section ``sups``, naming the keys of sources like ``sources.psmnet.steps``.
 
     Keys that ``null`` removes are left out.
     """
@@ -69,7 +69,7 @@ def flat(sups: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def sources_of(sups: Mapping[str, Any]) -> dict[str, Any]:
-    """The entries of ``sups.sources`` that are mappings. The schema reports others as wrong."""
+    """Return the entries of ``sups.sources`` that are mappings. Schema validation reports the other entries."""
     entries = sups.get("sources")
     if not isinstance(entries, dict):
         return {}
@@ -77,7 +77,7 @@ def sources_of(sups: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def find_places(sups: Mapping[str, Any], files: Iterable[str | Path]) -> Places:
-    """Read the files again. Keys that are in none of them come from the command line."""
+    """Reread the files to find where each key of ``sups`` is set. Remaining keys come from the command line."""
     from snakemake.utils import update_config
 
     places = Places()
@@ -100,14 +100,14 @@ def find_places(sups: Mapping[str, Any], files: Iterable[str | Path]) -> Places:
 
 
 def prefer_own_settings(config: Mapping[str, Any], files: Iterable[str | Path]) -> list[str]:
-    """Change what a bundled file says in ``sups``, in place, where it contradicts a user's own setting.
+    """Change the shipped settings in ``sups`` that conflict with the user's settings, in place.
 
     Args:
-        config: merged from the files and the command line.
-        files: the files of the configuration, in their order.
+        config: the configuration merged from the files and the command line.
+        files: the configuration files, in merge order.
 
     Returns:
-        A line for each change, and for a momentum of zero that weakens the step rule.
+        A warning for each change, and for a momentum of zero that weakens the optimizer.
 
     Raises:
         SupError: two of the user's own files contradict each other; the message names both keys and both files.
@@ -129,7 +129,7 @@ def prefer_own_settings(config: Mapping[str, Any], files: Iterable[str | Path]) 
 
 
 def _follow_on_open_data(config: Mapping[str, Any], places: Places) -> None:
-    """Apply the user's epsilons, seeds, networks and sources to the SUPs that ``make released`` makes on MiddEval3."""
+    """Apply the user's epsilons, seeds, networks and sources to the MiddEval3 SUPs of ``make released``."""
     sups = config["sups"]
     for name, source in sources_of(sups).items():
         for key in ("epsilons", "seeds"):
@@ -138,7 +138,7 @@ def _follow_on_open_data(config: Mapping[str, Any], places: Places) -> None:
             if is_bundled and key in places.own and "released" not in source:
                 source.pop(key, None)
 
-    # Without KITTI, the common training pairs are gone, and with them every source that names none.
+    # Without KITTI, the default training pairs are removed, and so is every source that does not specify its own.
     if "training" in places.own or places.bundled.get("training") != "config/released.yaml":
         return
     if config["datasets"].get("synthetic_driving"):
@@ -157,7 +157,7 @@ def _follow_on_open_data(config: Mapping[str, Any], places: Places) -> None:
 
 
 def _scopes(sups: dict[str, Any]) -> dict[str, dict[str, Any]]:
-    """The common settings, and those of each source that follows gradients, by the text before their keys."""
+    """Return the common settings and the settings of each gradient-based source, by their flattened key prefix."""
     scopes = {"": sups}
     for name, source in sources_of(sups).items():
         if "stripes" not in source and "released" not in source:
@@ -166,28 +166,28 @@ def _scopes(sups: dict[str, Any]) -> dict[str, dict[str, Any]]:
 
 
 def _has_step_size(sups: dict[str, Any], settings: dict[str, Any]) -> bool:
-    """Whether the common settings or those of a source have a step size, in any key."""
+    """Return whether any step size key is set in the common settings or in the source's settings."""
     return any(scope.get(key) is not None for scope in (sups, settings) for key in STEP_SIZE_KEYS)
 
 
 def _prefer_size(sups: dict[str, Any], prefix: str, settings: dict[str, Any], places: Places) -> list[str]:
-    """If the user sets a step size, replace the rule ``spectral`` of a bundled file, which has none."""
-    # The default step size of `clip` is for thousands of steps. These bundled files have few.
+    """If the user sets a step size, replace the optimizer ``spectral`` of a shipped file, which would ignore it."""
+    # The default step size of `clip` is meant for thousands of steps, but these shipped files use only a few.
     rule = settings.get("step_rule", sups.get("step_rule"))
     is_on_few_steps = places.bundled.get("step_rule") in STEPS_WITH_A_SIZE
     if rule == "clip" and is_on_few_steps and not _has_step_size(sups, settings):
         settings["alpha_of_epsilon"] = FEW_STEPS_SHARE
 
-    # The key by which the user sets a step size.
+    # The step size keys that the user has set.
     own_sizes = [key for key in STEP_SIZE_KEYS if prefix + key in places.own]
     if not own_sizes:
         return []
     size = prefix + own_sizes[0]
     if size == "alpha" and "alpha_of_epsilon" in places.bundled and "alpha_of_epsilon" not in places.own:
-        sups.pop("alpha_of_epsilon", None)  # it would win over the user's own size
+        sups.pop("alpha_of_epsilon", None)  # this key would override the user's `alpha`
 
-    # The steps of the rule `spectral` have no size. If a bundled file has set the rule, another one replaces it. If the
-    # user has, and adds a size later, the two contradict each other.
+    # The optimizer `spectral` uses no step size. If a shipped file selected it, another optimizer replaces it. If the
+    # user selected it and sets a step size in a later file, that is an error.
     if rule != "spectral" or (prefix == "" and _is_for_single_sources(places)):
         return []
     own_rules = [key for key in (f"{prefix}step_rule", "step_rule") if key in places.own]
@@ -203,12 +203,12 @@ def _prefer_size(sups: dict[str, Any], prefix: str, settings: dict[str, Any], pl
 
 
 def _is_for_single_sources(places: Places) -> bool:
-    """Whether the user has sources with a step rule of their own. Then a common step size is for these."""
+    """Return whether the user sets ``step_rule`` for individual sources. A common step size is then meant for them."""
     return any(key.startswith("sources.") and key.endswith(".step_rule") for key in places.own)
 
 
 def _replace_steps(size: str, prefix: str, settings: dict[str, Any], places: Places) -> str:
-    """Give the common settings, or those of a source, a step rule that has a step size. Keys of the user stay."""
+    """Switch ``settings`` to an optimizer with a step size, keeping the user's keys, and return a warning."""
     bundled = places.bundled.get("step_rule") or places.bundled[f"{prefix}step_rule"]
     if bundled not in STEPS_WITH_A_SIZE:
         raise SupError(
@@ -227,7 +227,7 @@ def _replace_steps(size: str, prefix: str, settings: dict[str, Any], places: Pla
 
 
 def _prefer_steps(prefix: str, settings: dict[str, Any], places: Places) -> list[str]:
-    """Let the number of steps count for every epsilon, and make snapshots of SUPs that start from zero."""
+    """Disable the shipped ``further_steps`` if the user sets ``steps`` or ``snapshots``, and return the warnings."""
     own_keys = [prefix + key for key in ("steps", "snapshots") if prefix + key in places.own]
     has_own_further_steps = "further_steps" in places.own or f"{prefix}further_steps" in places.own
     if not own_keys or has_own_further_steps or "further_steps" not in places.bundled:
@@ -239,7 +239,7 @@ def _prefer_steps(prefix: str, settings: dict[str, Any], places: Places) -> list
 
 
 def _doubt_momentum(sups: dict[str, Any], prefix: str, settings: dict[str, Any], places: Places) -> list[str]:
-    """Warn of a momentum of zero, the default of the other step rules, where the user has not chosen ``spectral``."""
+    """Return a warning if the user sets zero momentum, the other optimizers' default, but inherits ``spectral``."""
     key = f"{prefix}momentum"
     if key not in places.own or settings.get("momentum") not in (0, "0"):
         return []
@@ -255,7 +255,7 @@ def _doubt_momentum(sups: dict[str, Any], prefix: str, settings: dict[str, Any],
 
 
 def _prefer_seeds(sups: dict[str, Any], places: Places) -> list[str]:
-    """Let the seeds count for every epsilon."""
+    """Drop the shipped ``epsilon_seeds`` so that the user's seeds apply to every epsilon, and return the warnings."""
     if "seeds" not in places.own or "epsilon_seeds" in places.own or "epsilon_seeds" not in places.bundled:
         return []
     sups.pop("epsilon_seeds", None)
@@ -266,7 +266,7 @@ def _prefer_seeds(sups: dict[str, Any], places: Places) -> list[str]:
 
 
 def _leave_out_snapshots(sups: dict[str, Any], places: Places) -> None:
-    """Request no snapshots from bundled sources of published SUPs, which have none."""
+    """Disable snapshots for the shipped sources of published SUPs, which provide no snapshots."""
     if "snapshots" not in places.own:
         return
     for name, source in sources_of(sups).items():

@@ -15,24 +15,24 @@ from supcore.workflow.planning.sources import EACH_NETWORK, named_sources, sourc
 
 _LOG = logging.getLogger(__name__)
 
-# These keys of studies have words of the library, such as `stripes`, which may also be the name of a source.
+# Study keys whose values are built-in names, such as `stripes`, and must not be mistaken for names of removed entries.
 _OTHER_WORDS = ("attacks", "corruptions", "norm", "target")
 
-Keys = tuple[str, ...]  # a key of the configuration, after those above it
+Keys = tuple[str, ...]  # the path of a nested configuration key
 
 
 @dataclass
 class Removed:
-    """The names that a configuration no longer has.
+    """The names of the entries that have been removed from a configuration.
 
     Attributes:
-        networks: of the section ``networks``.
-        datasets: of the section ``datasets``.
-        evaluated: of ``evaluation.datasets``.
-        sources: of ``sups.sources``.
-        weights: each network with a name of its weights.
-        recipes: each section of recipes with a name in it, or alone.
-        snapshots: whether a key ``snapshots`` is gone.
+        networks: the names removed from ``networks``.
+        datasets: the names removed from ``datasets``.
+        evaluated: the names removed from ``evaluation.datasets``.
+        sources: the names removed from ``sups.sources``.
+        weights: the removed weights, as (network, weights).
+        recipes: the removed recipes, as (section, name), or as (section,) for a whole section.
+        snapshots: whether any ``snapshots`` key was removed.
     """
 
     networks: set[str] = field(default_factory=set)
@@ -44,7 +44,7 @@ class Removed:
     snapshots: bool = False
 
     def note(self, keys: Keys) -> None:
-        """Add a removed key, if something may depend on it."""
+        """Register a removed key if other entries may depend on it."""
         match keys:
             case ("networks", name):
                 self.networks.add(name)
@@ -63,11 +63,11 @@ class Removed:
 
 
 def remove_dependents(config: dict[str, Any], removed: Removed) -> None:
-    """Remove all that needs the removed entries, in place, and add it to ``removed``.
+    """Remove all entries that depend on the removed entries, in place, and add their names to ``removed``.
 
     Args:
-        config: valid against the schema, and already without these entries.
-        removed: their names.
+        config: a configuration that is valid against the schema, and no longer contains the removed entries.
+        removed: the names of the removed entries.
 
     Raises:
         SupError: no SUP or no evaluation is left.
@@ -75,9 +75,9 @@ def remove_dependents(config: dict[str, Any], removed: Removed) -> None:
     if removed == Removed():
         return
 
-    removed_by_name = sorted(removed.sources)  # the sources of removed networks join them below
+    removed_by_name = sorted(removed.sources)  # saved before the sources of removed networks are added
     _remove_weights(config, removed)
-    # A fine-tuned network needs the SUPs of a source, and may itself be the network of another source.
+    # Repeat until stable: a fine-tuned network depends on a source's SUPs, and another source may attack that network.
     count = None
     while count != len(removed.networks):
         count = len(removed.networks)
@@ -104,7 +104,7 @@ def remove_dependents(config: dict[str, Any], removed: Removed) -> None:
 
 
 def _remove_weights(config: dict[str, Any], removed: Removed) -> None:
-    """Remove the weights that a removed recipe makes, or that are made from removed ones."""
+    """Remove the weights that depend on a removed recipe or on removed weights."""
     count = None
     while count != len(removed.weights):
         count = len(removed.weights)
@@ -126,7 +126,7 @@ def remove_networks_without_weights(config: dict[str, Any], removed: Removed) ->
 
 
 def _has_lost_recipe(weights: Mapping[str, Any], removed: Removed) -> bool:
-    """Whether weights are made by a removed recipe."""
+    """Return whether the recipe of these weights has been removed."""
     for kind, section in SECTIONS.items():
         if kind in weights:
             return bool({(section,), (section, weights[kind])} & removed.recipes)
@@ -134,7 +134,7 @@ def _has_lost_recipe(weights: Mapping[str, Any], removed: Removed) -> bool:
 
 
 def _without_weights(config: Mapping[str, Any], removed: Removed, preferred: list[str]) -> set[str]:
-    """The networks that have lost the last weights in a list of preferences."""
+    """Return the networks that, because of a removal, no longer have any of the ``preferred`` weights."""
     losers = {network for network, name in removed.weights if name in preferred}
     kept = {
         network for network, entry in config["networks"].items() if not entry["weights"].keys().isdisjoint(preferred)
@@ -143,14 +143,14 @@ def _without_weights(config: Mapping[str, Any], removed: Removed, preferred: lis
 
 
 def _remove_sources(config: dict[str, Any], removed: Removed) -> None:
-    """Remove the sources that attack a removed network, or are made on the pairs of a removed data set."""
+    """Remove the sources that attack a removed network, or are optimized on a removed dataset."""
     entries = config["sups"]["sources"]
     earlier_entries = {name: {} for name in removed.sources} | entries
     earlier_names = named_sources(earlier_entries, lambda _: [*config["networks"], *removed.networks])
 
     unattacked = removed.networks | _without_weights(config, removed, config["sups"]["weights"])
     for name, own_keys in list(entries.items()):
-        if "pattern" in own_keys:  # which needs no network and no pairs
+        if "pattern" in own_keys:  # a fixed pattern needs no network and no pairs
             continue
         settings = config["sups"] | own_keys
         is_kept = unattacked.isdisjoint(source_networks(name, own_keys))
@@ -161,17 +161,17 @@ def _remove_sources(config: dict[str, Any], removed: Removed) -> None:
         if not is_kept:
             del entries[name]
 
-    # An entry `each_network` may still give a source the name of a removed entry.
+    # An `each_network` entry may still generate a source with the name of a removed entry.
     removed.sources = set(earlier_names) - _source_names(entries, config)
 
 
 def _source_names(entries: Mapping[str, Any], config: Mapping[str, Any]) -> set[str]:
-    """The names that these entries of ``sups.sources`` may give to sources."""
+    """Return the source names to which these entries of ``sups.sources`` can expand."""
     return set(named_sources(entries, lambda _: config["networks"])) - {EACH_NETWORK}
 
 
 def _remove_recipes(config: dict[str, Any], removed: Removed) -> None:
-    """Remove the trainings and fine-tunings that need something removed, and the networks that they make."""
+    """Remove the training and fine-tuning recipes that depend on a removed entry, and the networks they produce."""
     for kind, section in SECTIONS.items():
         for name, recipe in list(config.get(section, {}).items()):
             if not _needs_removed(recipe, removed) and _outlasts_validation(f"{section}.{name}", recipe, removed):
@@ -184,9 +184,10 @@ def _remove_recipes(config: dict[str, Any], removed: Removed) -> None:
 
 
 def _outlasts_validation(key: str, entry: dict[str, Any], removed: Removed) -> bool:
-    """Whether a recipe or source can do without the removed data sets that it is validated on. The log names these.
+    """Return whether a recipe or source remains usable if a validation dataset was removed. Logs a warning if one was.
 
-    A training only reports the errors on its list of splits. Fine-tunings and SUPs may select their result by theirs.
+    A training recipe uses its validation splits only for reporting, so they can be dropped. Fine-tuning and SUP
+    optimization may select their result on the validation split, so they require it.
     """
     validation = entry["validation"]
     if not isinstance(validation, list):
@@ -202,7 +203,7 @@ def _outlasts_validation(key: str, entry: dict[str, Any], removed: Removed) -> b
 
 
 def _needs_removed(recipe: Mapping[str, Any], removed: Removed) -> bool:
-    """Whether a recipe needs a removed network, or learns from removed pairs or SUPs."""
+    """Return whether a recipe needs a removed network, or trains on removed datasets or SUPs."""
     if any(split["dataset"] in removed.datasets for split in recipe["datasets"]):
         return True
     if any(recipe.get(key, {}).get("network") in removed.networks for key in ("start", "teacher", "features")):
@@ -211,7 +212,7 @@ def _needs_removed(recipe: Mapping[str, Any], removed: Removed) -> bool:
 
 
 def _remove_evaluations(config: dict[str, Any], removed: Removed) -> None:
-    """Remove the evaluations on removed data sets, and those that list only removed networks."""
+    """Remove the evaluations on removed datasets, and those that list only removed networks."""
     evaluations = config["evaluation"]["datasets"]
     for dataset, entry in list(evaluations.items()):
         _shorten(entry, "sources", removed.sources)
@@ -232,7 +233,7 @@ def _remove_evaluations(config: dict[str, Any], removed: Removed) -> None:
 
 
 def _replace_common_pairs(config: dict[str, Any], removed: Removed) -> None:
-    """Name other pairs in ``sups.training`` and ``sups.validation``, if theirs are gone. No source uses them."""
+    """Replace removed datasets in ``sups.training`` and ``sups.validation``, which no remaining source inherits."""
     splits = [own_keys["training"] for own_keys in config["sups"]["sources"].values() if "training" in own_keys]
     for dataset, entry in config["evaluation"]["datasets"].items():
         splits.append({"dataset": dataset, "split": entry["split"]})
@@ -243,7 +244,7 @@ def _replace_common_pairs(config: dict[str, Any], removed: Removed) -> None:
 
 
 def _remove_sampled_sources(config: dict[str, Any]) -> None:
-    """Take the sources without snapshots out of the study of sampling efficiency, which goes with the last one."""
+    """Remove sources without snapshots from the study ``sampling_efficiency``, and the study if no source remains."""
     study = config.get("studies", {}).get("sampling_efficiency")
     if study is None:
         return
@@ -255,12 +256,12 @@ def _remove_sampled_sources(config: dict[str, Any]) -> None:
 
 
 def _remove_studies(config: dict[str, Any], removed: Removed, gone: set[str]) -> None:
-    """Shorten the lists of the studies. A study goes if a list loses all names, or if it needs one in another way.
+    """Delete removed names from the studies' lists. Drop a study if a list becomes empty or it needs a removed entry.
 
     Args:
         config: the configuration.
-        removed: what it no longer has.
-        gone: those of these names that it has in no other section, either.
+        removed: the names of the removed entries.
+        gone: the removed names that no remaining network, dataset or source uses.
     """
     studies = config.get("studies", {})
     names_by_key = {"networks": removed.networks, "datasets": removed.evaluated, "sources": removed.sources}
@@ -275,17 +276,17 @@ def _remove_studies(config: dict[str, Any], removed: Removed, gone: set[str]) ->
 
 
 def _shorten(entry: dict[str, Any], key: str, names: set[str]) -> bool:
-    """Take names out of a list of an entry, and return whether it had one of them."""
+    """Remove ``names`` from the list ``entry[key]``, and return whether the list contained any of them."""
     listed = entry.get(key)
     if not isinstance(listed, list) or names.isdisjoint(_texts(listed)):
         return False
-    # A new list, since YAML lets several entries share one.
+    # Create a new list, because YAML anchors let several entries share one list.
     entry[key] = [name for name in listed if name not in names]
     return True
 
 
 def _texts(value: Any) -> Iterator[str]:
-    """All texts among the values of nested mappings and lists."""
+    """Yield all strings among the values of nested mappings and lists."""
     if isinstance(value, str):
         yield value
     elif isinstance(value, dict | list):

@@ -25,7 +25,7 @@ from supcore.workflow.config._short_form import expand_networks
 from supcore.workflow.config.removals import Keys, Removed, remove_dependents, remove_networks_without_weights
 from supcore.workflow.config.typed_values import read_as_yaml
 
-# Sections whose entries a later file removes even by a name without a value. Other optional keys need ``null``.
+# Sections in which an overlay can remove an entry by leaving its value blank. Other optional keys require `null`.
 REMOVABLE = (
     ("names",),
     ("networks",),
@@ -42,13 +42,13 @@ REMOVABLE = (
 def check_config_files(files: Iterable[str | Path]) -> set[Keys]:
     """Read the files of a configuration again, to find mistakes that Snakemake ignores.
 
-    With Snakemake, the last of two equal keys wins, and an empty section replaces that of an earlier file.
+    Snakemake silently keeps the last of two duplicate keys, and lets an empty section replace an earlier one.
 
     Returns:
         The keys within sections that have no value, not even ``null``.
 
     Raises:
-        SupError: a file with such a key; the message names the place.
+        SupError: a file has a duplicate key or an empty section, or cannot be read; the message names the location.
     """
     blank: set[Keys] = set()
     for name in files:
@@ -75,17 +75,17 @@ def complete_config(
 ) -> None:
     """Complete ``config`` in place: check all keys, fill in their defaults, and expand the short form of networks.
 
-    Optional keys and entries that are null are removed, with all that needs them; see
+    Optional keys and entries that are null are removed, together with the entries that depend on them; see
     :mod:`supcore.workflow.config.removals`.
 
     Args:
         config: the merged YAML configuration.
         schema: JSON schema, written as YAML.
         typed: the top-level keys that the command line sets, in which Snakemake leaves numbers as text.
-        blank: the keys that are null only for want of a value, from :func:`check_config_files`. They are errors.
+        blank: the keys left blank instead of set to ``null``, from :func:`check_config_files`. They are errors.
 
     Raises:
-        SupError: a key that is unknown or missing, or a value that it cannot have; the message names the key.
+        SupError: a key is unknown or missing, or has an invalid value; the message names the key.
     """
     try:
         check_size(config)
@@ -115,7 +115,7 @@ def complete_config(
     expand_networks(config, removed)
     remove_dependents(config, removed)
     _check_folders(config.get("pathvars", {}))
-    # A tile of the common size is called `full`, unless some pairs have another size.
+    # A tile as large as the global `image_size` is named `full`, unless some dataset has a different image size.
     has_other_sizes = any(
         list(entry.get("image_size", config["image_size"])) != list(config["image_size"])
         for entry in config["datasets"].values()
@@ -124,7 +124,7 @@ def complete_config(
     image_size = None if has_other_sizes else tuple(config["image_size"])
     for sizes in _tile_sizes(config):
         names = [canonical_size(size, image_size) for size in sizes]
-        sizes[:] = dict.fromkeys(names)  # each of them once
+        sizes[:] = dict.fromkeys(names)
 
 
 def _take_out(config: dict[str, Any], removed: Removed) -> None:
@@ -142,10 +142,10 @@ def _take_out(config: dict[str, Any], removed: Removed) -> None:
 
 
 def _take_out_optional(config: dict[str, Any], validator: Any, blank: Collection[Keys], removed: Removed) -> None:
-    """Remove the optional keys that are null, unless the schema gives that a meaning, as for ``sups.steps``."""
+    """Remove the optional keys that are null, unless the schema allows null as a value, as for ``sups.steps``."""
     if not any(_nulls(config)):
         return
-    trial = copy.deepcopy(config)  # since a validation fills in defaults
+    trial = copy.deepcopy(config)  # copied because validation fills in defaults
     refused = {tuple(error.absolute_path) for error in _all_errors(validator, trial)}
     unwanted = set()
     for keys, section in list(_nulls(trial)):
@@ -155,7 +155,7 @@ def _take_out_optional(config: dict[str, Any], validator: Any, blank: Collection
     if not unwanted:
         return
 
-    # Required keys stay, for the message that they are empty.
+    # Required keys are kept, so that validation reports them as empty instead of missing.
     for error in validator.iter_errors(trial):
         if error.validator == "required":
             unwanted -= {(*error.absolute_path, key) for key in error.validator_value}
@@ -167,7 +167,7 @@ def _take_out_optional(config: dict[str, Any], validator: Any, blank: Collection
 
 
 def _all_errors(validator: Any, config: dict[str, Any]) -> Iterator[Any]:
-    """Every violation of the schema, also those within each of several alternatives."""
+    """Yield every schema violation, including the violations nested in alternatives such as ``anyOf``."""
     waiting = list(validator.iter_errors(config))
     while waiting:
         error = waiting.pop()
@@ -176,7 +176,7 @@ def _all_errors(validator: Any, config: dict[str, Any]) -> Iterator[Any]:
 
 
 def _nulls(section: dict[str, Any], above: Keys = ()) -> Iterator[tuple[Keys, dict[str, Any]]]:
-    """Every key that is null, with those above it, and the mapping that has it."""
+    """Yield the path of every key whose value is null, together with the mapping that contains the key."""
     for key, value in section.items():
         if value is None:
             yield (*above, key), section
@@ -194,7 +194,7 @@ def _check_folders(folders: dict[str, str]) -> None:
 
 
 def _tile_sizes(config: dict[str, Any]) -> Iterator[list[str]]:
-    """Every list of sizes in a configuration."""
+    """Yield every list of tile sizes in a configuration."""
     entries = [config["sups"], *config["sups"].get("sources", {}).values()]
     for recipe in config.get("finetuning", {}).values():
         if "sups" in recipe:
@@ -206,14 +206,14 @@ def _tile_sizes(config: dict[str, Any]) -> Iterator[list[str]]:
 
 # ---- the schema ------------------------------------------------------------------------------------------------------
 def complete_schema(config: dict[str, Any], schema: str | Path) -> dict[str, Any]:
-    """The schema with the keys of the studies, which stand beside their code.
+    """Load the schema, and add the keys that each study defines in its class.
 
     Args:
-        config: the configuration, which may name studies that are not the library's own.
+        config: the configuration, which may include user-defined studies.
         schema: JSON schema, written as YAML.
 
     Raises:
-        SupError: a study that cannot be imported.
+        SupError: a study cannot be imported.
     """
     sections = {}
     for name in STUDIES:
@@ -221,23 +221,23 @@ def complete_schema(config: dict[str, Any], schema: str | Path) -> dict[str, Any
         if study.keys:
             sections[name] = study.schema()
 
-    # The user's own studies. Entries that are no mappings are wrong, and the schema will report them.
+    # Add the user-defined studies. Entries that are not mappings are skipped here and reported by schema validation.
     studies = config.get("studies")
     if isinstance(studies, dict):
         for name, entry in studies.items():
-            # A name may be one that a later release has given to a study of the library.
+            # A user-defined study may have the same name as a built-in study that was added in a later release.
             is_own = isinstance(entry, dict) and (name not in STUDIES or ("study" in entry and name != "transfer"))
             if is_own:
                 sections[name] = find_study(name, entry).schema()
-                sections[name]["properties"]["study"] = {"type": "string"}  # its import path
+                sections[name]["properties"]["study"] = {"type": "string"}  # the study's import path
 
     complete: dict[str, Any] = read_yaml(schema)
     complete["properties"]["studies"]["properties"] = sections
     return complete
 
 
-# What the schema's keyword ``registry`` may name. Each is imported when a configuration asks for it: corruptions need
-# OpenCV and SciPy, a quarter of a second. Nothing here imports PyTorch.
+# The allowed values of the schema keyword `registry`. Each registry is imported on demand, because corruptions need
+# OpenCV and SciPy, which take a quarter of a second to import. No registry imports PyTorch.
 REGISTRIES = {
     "networks": ["supcore.networks.registry:NETWORKS"],
     "layouts": ["supcore.data.layouts:GENERATED_LAYOUTS", "supcore.data.layouts:LAYOUTS"],
@@ -253,7 +253,7 @@ REGISTRIES = {
 
 
 def names_in(registry: str) -> list[str]:
-    """The names in one of the :data:`REGISTRIES`: keys, words of a ``Literal``, or what a function returns."""
+    """Return the names in one of the :data:`REGISTRIES`: dictionary keys, ``Literal`` values or a function's result."""
     names: list[str] = []
     for path in REGISTRIES[registry]:
         module, _, attribute = path.partition(":")
@@ -269,13 +269,13 @@ def names_in(registry: str) -> list[str]:
 
 
 def _is_further_corruption(name: str) -> bool:
-    """Whether a name may be a corruption that is not in the list; the study finds out."""
+    """Return whether a name may denote an unregistered corruption. The study validates the name later."""
     from supcore.corruptions.registry import is_gaussian, is_wave
 
     return is_import_path(name) or is_gaussian(name) or is_wave(name)
 
 
-# Registries that also take names that are not in their list, each with a function that recognizes such a name.
+# The registries that also accept unlisted names, each with a function that recognizes these names.
 _OPEN: dict[str, Callable[[str], bool]] = {
     "networks": lambda name: Architecture(name).is_known,
     "layouts": is_import_path,
@@ -285,7 +285,7 @@ _OPEN: dict[str, Callable[[str], bool]] = {
 
 
 def _in_registry(_: Any, registry: str, instance: Any, __: dict[str, Any]) -> Iterator[Any]:
-    """The keyword ``registry``: the value is a name that the library has there."""
+    """Implement the schema keyword ``registry``: check that the value is a name in the given registry."""
     known = names_in(registry)
     if instance in known:
         return
@@ -295,7 +295,7 @@ def _in_registry(_: Any, registry: str, instance: Any, __: dict[str, Any]) -> It
 
 
 def _fill_in(validator: Any, properties: dict[str, Any], instance: Any, schema: dict[str, Any]) -> Iterator[Any]:
-    """The keyword ``properties`` with the defaults, as the documentation of jsonschema suggests it."""
+    """Implement the schema keyword ``properties`` so that it fills in defaults, as the jsonschema docs suggest."""
     if validator.is_type(instance, "object"):
         for name, rule in properties.items():
             if "default" in rule:
@@ -304,12 +304,12 @@ def _fill_in(validator: Any, properties: dict[str, Any], instance: Any, schema: 
 
 
 def _is_integer(_: Any, value: Any) -> bool:
-    """Whether a value is an integer. JSON also counts 10.0, which Python's ``range`` refuses."""
+    """Return whether a value is an ``int``. JSON Schema would also accept 10.0, which Python's ``range`` rejects."""
     return isinstance(value, int) and not isinstance(value, bool)
 
 
 def _is_number(checker: Any, value: Any) -> bool:
-    """Whether a value is a number. YAML also has NaN and infinity, which the limits of the schema do not catch."""
+    """Return whether a value is a finite number. The schema's bounds do not catch YAML's NaN and infinity."""
     return _is_integer(checker, value) or (isinstance(value, float) and math.isfinite(value))
 
 

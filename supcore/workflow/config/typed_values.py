@@ -13,9 +13,9 @@ from jsonschema import ValidationError  # type: ignore[import-untyped]
 
 
 def read_as_yaml(config: dict[str, Any], given: Collection[str], validator: Any) -> None:
-    """Replace text by the number, true, false or null that the schema needs, in place.
+    """Convert command-line strings to the numbers, booleans or nulls that the schema requires, in place.
 
-    Text stays text where the schema takes it, so that a split may be called ``000150``.
+    A string is kept wherever the schema accepts it, so that a split can be named ``000150``.
 
     Args:
         config: the merged configuration.
@@ -38,7 +38,7 @@ def read_as_yaml(config: dict[str, Any], given: Collection[str], validator: Any)
 
 
 def _scalar(text: str) -> str | float | bool | None:
-    """The number, true, false or null that YAML reads in a text; otherwise the text."""
+    """Parse a string as a YAML number, boolean or null. Return other strings unchanged."""
     with suppress(yaml.YAMLError):
         value = yaml.safe_load(text)
         if value is None or isinstance(value, bool | int | float):
@@ -47,7 +47,7 @@ def _scalar(text: str) -> str | float | bool | None:
 
 
 def _wrong_values(errors: Iterable[ValidationError]) -> Iterator[ValidationError]:
-    """The errors about wrong types and unknown choices, also those inside of other errors."""
+    """Yield the validation errors about wrong types and invalid choices, including nested errors."""
     for error in errors:
         if error.validator in ("type", "enum"):
             yield error
