@@ -19,7 +19,7 @@ from supcore.workflow._kinds.work import Sup, Weights
 
 
 def _readers(pairs: str = "", weights: str = "") -> dict[str, Any]:
-    """The readers of the manifests and of the weights with these names, which spaces separate."""
+    """Map the space-separated file names in ``pairs`` and ``weights`` to the hash functions for their file types."""
     return dict.fromkeys(pairs.split(), read_pairs) | dict.fromkeys(weights.split(), read_weights)
 
 
@@ -66,10 +66,10 @@ _KINDS = [
 
 
 def kind(name: str) -> Kind:
-    """The kind of results with a name.
+    """Look up a result type (kind) by name.
 
     Raises:
-        SupError: there is none.
+        SupError: the name is unknown.
     """
     for known in _KINDS:
         if known.name == name:
@@ -78,18 +78,18 @@ def kind(name: str) -> Kind:
 
 
 def _kind_in(params: Any) -> Kind:
-    """The kind among the params of a job. In the job's own process, that is a copy."""
+    """Return the result type that a job's params declare, looked up by name because a job receives only a copy."""
     declared = [value.name for value in params if isinstance(value, Kind)]
     return kind(declared[0] if declared else "")
 
 
 def _result_of(rule: str, wildcards: Mapping[str, str], params: Any, inputs: Any, outputs: Any) -> Result:
-    """The result of a job, from Snakemake's lists."""
+    """Build the :class:`Result` of a job from Snakemake's params, inputs and outputs."""
     return Result(_kind_in(params), rule, wildcards, dict(params.items()), _by_name(inputs), _by_name(outputs))
 
 
 def _by_name(files: Any) -> Files:
-    """The paths in one of Snakemake's lists. Files without a name come first there, and are called ``files``."""
+    """Group Snakemake's input or output paths by name. Unnamed paths, which come first, get the name ``files``."""
     named = {}
     for name, value in files.items():
         named[name] = [value] if isinstance(value, str) else list(value)

@@ -14,15 +14,15 @@ logger = logging.getLogger(__name__)
 
 
 class Making(Work):
-    """The result of a job that has outputs, and is about to start.
+    """The result that a job is about to compute. The job must have outputs.
 
-    The inputs are hashed now. If the user edits one while the job runs, the next run finds it changed.
+    The inputs are hashed on construction, so the next run detects an input that was edited while the job ran.
 
     Args:
-        snakemake: the object of that name in a script.
+        snakemake: the ``snakemake`` object of the job's script.
 
     Raises:
-        SupError: an input is no longer the result that this run has planned with.
+        SupError: an input has changed since the run was planned.
     """
 
     def __init__(self, snakemake: Any) -> None:

@@ -19,19 +19,19 @@ from supcore.workflow._kinds.unverified import unverified_warning
 from supcore.workflow.fingerprints.kinds import _result_of
 from supcore.workflow.snakemake_internals import LOGGER, Invocation, PlannedJob, refusal
 
-_MOST_NAMED = 4  # differences of one rule in a warning
+_MOST_NAMED = 4  # the maximum number of differences that a warning lists per rule
 
 
 @earlier_members("members.EarlierPlanner", "working")
 class Planner:
-    """Judges the results on disk once Snakemake has its graph, and looks after them while it runs.
+    """Checks existing results for staleness once the job graph is built, and archives or restores them as jobs run.
 
     Args:
-        call: this call of Snakemake.
-        rules: is not used.
-        prepare: is called once, before the first result is judged.
-        stored: for folders of this run, the folder that has the same paths in a stored run, or several such folders in
-            order of precedence.
+        call: the current Snakemake invocation.
+        rules: unused.
+        prepare: a callback that runs once, before the first result is checked.
+        stored: maps each output folder of this run to the corresponding folder of a stored run, or to several such
+            folders in order of precedence.
     """
 
     def __init__(
@@ -67,7 +67,7 @@ class Planner:
         return stamp_of_job
 
     def _decide(self, jobs: Sequence[PlannedJob], others: Sequence[PlannedJob]) -> dict[PlannedJob, bool]:
-        """See :meth:`~supcore.workflow.snakemake_internals.Invocation.steer`."""
+        """Decide which jobs must run; see :meth:`~supcore.workflow.snakemake_internals.Invocation.steer`."""
         run = self._run
         new_steps = []
         for job in jobs:
@@ -90,7 +90,7 @@ class Planner:
         decisions = {}
         for job in jobs:
             step = run.steps[job.outputs[0]]
-            is_only_absent = step.absent and not step.changes and not step.is_asked_for  # which Snakemake sees itself
+            is_only_absent = step.absent and not step.changes and not step.is_asked_for  # Snakemake detects this itself
             if step not in run.unfinished or not is_only_absent:
                 decisions[job] = step in run.unfinished
         return decisions
@@ -104,7 +104,7 @@ class Planner:
     # ---- once the jobs are known ----
 
     def reasons(self, jobs: Sequence[PlannedJob]) -> dict[PlannedJob, tuple[str, list[str]]]:
-        """For each planned job, why it runs in a few words, and the settings and files that have changed."""
+        """Map each planned job to a short reason why it runs, and to the settings and files that have changed."""
         reasons: dict[PlannedJob, tuple[str, list[str]]] = {}
         for job in jobs:
             step = self._step(job)
@@ -121,14 +121,14 @@ class Planner:
         return reasons
 
     def _unused_stored(self, jobs: Sequence[PlannedJob]) -> list[str]:
-        """A warning for each stored run that has results of these jobs, with the settings and inputs that differ."""
+        """Return a warning for each stored run whose results these jobs cannot reuse, listing the differences."""
         words: dict[Path, dict[str, list[str]]] = {}
         for job in jobs:
             step = self._step(job)
             if step is None or step.is_asked_for or step.result.kind.is_quick:
                 continue
             for folder, changes in self._run.judge.why_not_stored(step).items():
-                # A table of errors with other perturbations still provides those that it has.
+                # A stored table with a different set of perturbations still provides the metrics of the shared ones.
                 if any(each.setting == "perturbations" for each in changes):
                     changes = [each for each in changes if each.setting != "perturbations" and "sups" not in each.words]
                 if changes:
@@ -148,10 +148,10 @@ class Planner:
         return warnings
 
     def protect(self, jobs: Sequence[PlannedJob]) -> None:
-        """Warn of each finished SUP and training that a planned job makes again, or record results as touched.
+        """Warn about finished SUPs and training runs that will be recomputed. With ``--touch``, mark them as current.
 
         Raises:
-            SupError: a record cannot be written.
+            SupError: a metadata file cannot be written.
         """
         replaced: Counter[tuple[str, Path, bool]] = Counter()
         for step in filter(None, map(self._step, jobs)):
@@ -191,5 +191,5 @@ class Planner:
 
 
 def _stored_folder(step: Step) -> Path:
-    """The stored run that a result was taken from. A table of errors that was joined counts for the first one."""
+    """Return the stored run that a result was copied from. An assembled table is attributed to the first stored run."""
     return next((copy for copy in step.stored if copy == step.taken), step.stored[0]).folder
