@@ -25,14 +25,14 @@ class CleanFirst:
         self._evaluations: set[tuple[str, str, str]] = set()  # dataset, network and weights
 
     def note_evaluation(self, wildcards: Any) -> list[str]:
-        """For ``evaluate_clean``: note that the graph contains this job. It adds no file."""
+        """Register that the job graph contains this ``evaluate_clean`` job. This input function adds no file."""
         self._evaluations.add((wildcards.dataset, wildcards.network, wildcards.weights))
         return []
 
     def clean_errors(self, wildcards: Any) -> list[str]:
-        """For the rules of SUPs: the clean errors of each attacked network, on the first dataset that has them."""
+        """Return the clean metrics files that a SUP job waits for: one per attacked network, from its first dataset."""
         chosen_jobs = self._call.options.chosen_jobs
-        if chosen_jobs.get("until") or chosen_jobs.get("omit-from"):  # these may leave out the evaluations
+        if chosen_jobs.get("until") or chosen_jobs.get("omit-from"):  # these options may exclude the evaluations
             return []
         paths = []
         for attacked in self._plan.attacked(wildcards.source):

@@ -17,7 +17,7 @@ from typing import IO
 from supcore.workflow.jobs.job_log import FOLLOWED
 from supcore.workflow.snakemake_internals import LOGGER, Invocation, PlannedJob
 
-_MOST_NAMED = 4  # jobs in one update
+_MOST_NAMED = 4  # the maximum number of jobs named in one progress update
 _SHORTEST_PAUSE = 20.0  # seconds between two updates
 _LONGEST_PAUSE = 300.0
 _QUIET = re.compile(r"-q|--quiet(=.*)?")
@@ -31,7 +31,7 @@ _VALIDATION = re.compile(
 
 
 class JobConsole:
-    """Follows the jobs of one call of Snakemake.
+    """Prints the progress of the jobs of one Snakemake invocation.
 
     Under plain ``snakemake`` on one machine, the jobs print their own logs, so only repeated warnings are suppressed.
     """
@@ -40,7 +40,7 @@ class JobConsole:
         self._call = call
         self._reads_logs = False
         self._is_remote = False
-        self._running: dict[str, str] = {}  # the name of each job by the path of its log, the longest unnamed first
+        self._running: dict[str, str] = {}  # job names by log path, least recently reported first
         self._warnings: set[str] = set()
         self._warnings_file: IO[bytes] | None = None
         self._last_update = self._last_end = time.monotonic()
@@ -49,7 +49,7 @@ class JobConsole:
         call.after_each_job(self._finish)
 
     def begin(self) -> None:
-        """Call this before the first job of a run that executes jobs."""
+        """Start reporting progress. Call this method before the first job, unless this is a dry run."""
         self._is_remote = self._call.local_limit("_cores") is None
         self._reads_logs = self._is_remote or FOLLOWED in os.environ
         self._last_update = self._last_end = time.monotonic()
@@ -82,7 +82,7 @@ class JobConsole:
                 LOGGER.warning(f"{message} ({job.log})")
 
     def _update_regularly(self) -> None:
-        """Break the silence while no job ends. In a long job, the pauses grow to a tenth of that silence."""
+        """Print progress updates periodically. The interval grows to a tenth of the time since the last job ended."""
         while True:
             time.sleep(_SHORTEST_PAUSE / 10)
             now = time.monotonic()
@@ -103,7 +103,7 @@ def _name(job: PlannedJob) -> str:
 
 
 def status_lines(running: dict[str, str]) -> list[str]:
-    """A line for each of the first jobs that reports progress, and one line for the other jobs.
+    """Return a status line for each of the first few jobs that reports progress, and one line for all other jobs.
 
     Args:
         running: the name of each job by the path of its log.
@@ -124,7 +124,7 @@ def status_lines(running: dict[str, str]) -> list[str]:
 
 
 def read_messages(log: str) -> list[str]:
-    """The complete lines of a job's log without their times; none if the log cannot be read yet."""
+    """Read the complete lines of a job's log, without timestamps. Return [] if the log cannot be read yet."""
     try:
         text = Path(log).read_text(encoding="utf-8", errors="replace")
     except OSError:
@@ -133,7 +133,7 @@ def read_messages(log: str) -> list[str]:
 
 
 def latest_progress(messages: list[str]) -> str:
-    """The last step in a log with the last validation before it, such as ``step 24 of 64, D1 71.3 %``; may be empty."""
+    """Summarize the latest logged step and validation, as in ``step 24 of 64, D1 71.3 %``; "" if there is no step."""
     latest = None
     text = ""
     for message in reversed(messages):
@@ -143,7 +143,7 @@ def latest_progress(messages: list[str]) -> str:
         if latest is None:
             latest = progress
             text = progress[0] + "".join(_ROUND.findall(message))
-        if latest["done"] is None:  # the lines of the second start include their errors
+        if latest["done"] is None:  # the lines of the second initialization already include their metrics
             break
         validation = _VALIDATION.search(message)
         if validation:
@@ -153,7 +153,7 @@ def latest_progress(messages: list[str]) -> str:
 
 
 def _main_error(validation: re.Match[str]) -> str:
-    """The number by which a validation judges a SUP."""
+    """Format the main metric of a validation log line: the percentage on target, or D1."""
     if validation["target"]:
         return f"{float(validation['target']):.1f} % on target"
     if validation["truth"] == "nan":

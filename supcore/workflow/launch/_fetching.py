@@ -12,12 +12,12 @@ from supcore.workflow.planning.configured_files import class_maps_lie_in, listed
 from supcore.workflow.planning.plan import Plan
 from supcore.workflow.snakemake_internals import LOGGER, Invocation, PlannedJob, refusal
 
-# For the kinds of results that read a user's files, the key of the configuration that names these.
+# Maps each result type that reads a user's files to the configuration key that specifies their path.
 _KEYS = {
     "listed pairs": "datasets.{dataset}.root",
     "user's weights": "networks.{network}.weights.{weights}.bundled",
 }
-# For the kinds that are a released file, what `needed_checkpoint` calls it.
+# Maps each result type that is a download to the rule name that `needed_checkpoint` expects.
 _DOWNLOADS = {
     "downloaded weights": "download_weights",
     "downloaded SUP": "download_sup",
@@ -28,17 +28,17 @@ _WILDCARD_OF_SECTION = {"networks": "network", "sups": "source", "datasets": "da
 
 
 def kind_of(job: PlannedJob) -> str:
-    """The name of the kind that the rule of a job declares; empty without one."""
+    """Return the name of the result type (kind) that a job's rule declares, or "" if it declares none."""
     params, _, _ = job.named_lists()
     return next((value.name for value in params if isinstance(value, Kind)), "")
 
 
 class Fetching:
-    """The files that a run needs from outside.
+    """Checks and downloads the external files that a run needs.
 
     Args:
-        call: of Snakemake.
-        plan: of its configuration.
+        call: the current Snakemake invocation.
+        plan: the plan of the configuration.
         class_maps: the folder into which a job unpacks the class maps.
     """
 
@@ -52,8 +52,8 @@ class Fetching:
         self._warned = ""
 
     def warn_of_missing_files(self) -> None:
-        """Name the data sets and weights of the configuration that are not there, whether or not a job needs them."""
-        # A stored run is meant to work without its data, and the planner says that these are absent.
+        """Warn about configured datasets and weights that are missing, whether or not a job needs them."""
+        # A stored run is meant to work without its datasets, and the planner already reports them as missing.
         datasets = self._plan.config["datasets"]
         stored = {f"datasets.{name}.root" for name in datasets if self._plan.is_stored(f"manifests/{name}")}
         missing = {key: path for key, path in self._missing.items() if key not in stored}
@@ -62,13 +62,13 @@ class Fetching:
             LOGGER.warning(f"Warning: {self._warned}")
 
     def unreadable_files(self, jobs: Sequence[PlannedJob]) -> str | None:
-        """A message about the datasets and weights that the jobs read, but that are not there; None if all are."""
+        """Return a message listing the missing datasets and weights that the jobs read, or None if all exist."""
         keys = {_KEYS.get(kind_of(job), "").format_map(job.wildcards) for job in jobs}
         needed = {key: path for key, path in self._missing.items() if key in keys}
         return _not_found(needed) if needed else None
 
     def missing_frames(self, jobs: Sequence[PlannedJob], *, of_fetched: bool) -> list[str]:
-        """A message for each dataset that lacks pairs of a split. Its own job might start hours later.
+        """Return a message for each dataset that lacks pairs of a split. Its manifest job might fail only hours later.
 
         Args:
             jobs: the planned jobs.
@@ -81,7 +81,7 @@ class Fetching:
                 continue
             entry = self._plan.dataset_entry(dataset)
             is_reported = dataset in problems or f"datasets.{dataset}.root" in self._missing
-            if is_reported or class_maps_lie_in(self._class_maps, entry):  # which a job has yet to unpack
+            if is_reported or class_maps_lie_in(self._class_maps, entry):  # the maps may not be unpacked yet
                 continue
             try:
                 listed_pairs(entry, job.wildcards["split"], self._plan.layout_options(dataset))
@@ -90,7 +90,7 @@ class Fetching:
         return list(problems.values())
 
     def warn_of_needed_files(self, jobs: Sequence[PlannedJob]) -> None:
-        """In a dry run, name the problems with datasets and weights that would stop a real run."""
+        """In a dry run, warn about problems with datasets and weights that would stop a real run."""
         problems = self.missing_frames(jobs, of_fetched=False)
         unreadable = self.unreadable_files(jobs)
         if unreadable and unreadable != self._warned:
@@ -99,9 +99,9 @@ class Fetching:
             LOGGER.warning(f"Warning: a real run would stop: {problem}")
 
     def fetch_released_files(self, jobs: Sequence[PlannedJob]) -> None:
-        """Download what the jobs need, and name everything that cannot be had.
+        """Download the files that the jobs need, and report all files that cannot be obtained.
 
-        ``supcore run`` then goes on without it. Snakemake alone stops, unless it is told to keep going.
+        ``supcore run`` then continues without these files. Plain Snakemake stops, unless ``--keep-going`` is passed.
         """
         downloads = self._plan.config["downloads"]
         if any(kind_of(job) in (*_DOWNLOADS, "downloaded data set") for job in jobs):
@@ -129,7 +129,7 @@ class Fetching:
             if kind_of(job) in _DOWNLOADS:
                 released = needed_checkpoint(self._plan, _DOWNLOADS[kind_of(job)], job.wildcards)
                 needs.append(Need(released, _dependent_results(job), _needing_entries(job)))
-        # Any job that reads the pairs counts, since the folder may have been deleted after they were listed.
+        # Check every job that reads the pairs, because the folder may have been deleted after its manifest was written.
         for dataset in self._plan.fetched_datasets:
             readers = [job for job in jobs if self._reads_dataset(job, dataset)]
             if readers:
@@ -137,14 +137,14 @@ class Fetching:
         return needs
 
     def _reads_dataset(self, job: PlannedJob, dataset: str) -> bool:
-        """Whether a job unpacks a data set, or reads the pairs in one of its manifests."""
+        """Return whether a job unpacks a dataset, or reads the pairs in one of its manifests."""
         if kind_of(job) in ("downloaded data set", "listed pairs"):
             return job.wildcards["dataset"] == dataset
         manifests = Path(self._shared, "manifests", dataset)
         return kind_of(job) != "summary" and any(Path(path).parent == manifests for path in job.inputs)
 
     def _stored_sources(self, needs: Sequence[Need]) -> dict[str, dict[str, list[str]]]:
-        """By data set and network, the sources of its stored errors; empty unless only such networks lack files."""
+        """Return the sources with stored metrics, by dataset and network; {} unless only stored networks lack files."""
         plan = self._plan
         sources: dict[str, dict[str, list[str]]] = {}
         for need in needs:
@@ -154,13 +154,13 @@ class Fetching:
                 return {}
             for dataset in datasets:
                 stored = [name for name in plan.sources if plan.is_stored(f"sups/{name}")]
-                if stored == plan.sources:  # so the network is to be measured again
+                if stored == plan.sources:  # no source is new, so the network itself needs to be reevaluated
                     return {}
                 sources.setdefault(dataset, {})[network] = stored
         return sources
 
     def _has_remaining_work(self, needs: Sequence[Need]) -> bool:
-        """Whether a source of SUPs, a network and pairs to evaluate it on remain without the missing files."""
+        """Return whether a SUP source, a network and an evaluation dataset remain without the missing files."""
         lost: set[tuple[str, ...]] = set()
         for need in needs:
             lost.update(need.entries)
@@ -178,7 +178,7 @@ class Fetching:
 
 
 def _needing_entries(job: PlannedJob) -> list[tuple[str, ...]]:
-    """The entries of the configuration that a job downloads a file for, each by its keys."""
+    """Return the key paths of the configuration entries that need the file that a job downloads."""
     if kind_of(job) == "downloaded weights":
         return [("networks", job.wildcards["network"])]
     if kind_of(job) == "downloaded SUP":
@@ -191,7 +191,7 @@ def _needing_entries(job: PlannedJob) -> list[tuple[str, ...]]:
 
 
 def _results_about(jobs: Sequence[PlannedJob], needs: Sequence[Need]) -> set[str]:
-    """The outputs of the jobs that are about a network, source or data set that needs one of these files."""
+    """Return the outputs of the jobs for any network, source or dataset that needs one of these files."""
     lost: set[str] = set()
     for need in needs:
         for section, *_, name in need.entries:
@@ -202,14 +202,14 @@ def _results_about(jobs: Sequence[PlannedJob], needs: Sequence[Need]) -> set[str
 
 
 def _dependent_results(job: PlannedJob) -> list[str]:
-    """The tables that cannot be made without a job, the transfer table first; if there are none, its own output."""
+    """Return the tables that depend on a job, with the transfer table first, or else the job's first output."""
     tables = [Path(later_job.outputs[0]).name for later_job in job.dependents() if kind_of(later_job) == "table"]
     tables.sort(key=lambda name: (name != "transfer.csv", name))
     return tables or job.outputs[:1]
 
 
 def _not_found(missing: Mapping[str, str | None]) -> str:
-    """A message with a line for each missing file or folder, by the keys that name them."""
+    """Format an error message that lists each missing file or folder with its configuration key."""
     lines = [f"  {key}: {path or '(not set)'}" for key, path in missing.items()]
     return (
         "these paths were not found or not readable; correct the configuration, create links at these paths, "

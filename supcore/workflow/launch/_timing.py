@@ -16,9 +16,9 @@ _PATIENCE_SECONDS = 180
 
 
 def timed(description: Mapping[str, Any]) -> dict[str, float] | None:
-    """Seconds of one core for a ``prediction`` and a ``step`` on one pair of ``STEP_SIZE``; None if that fails.
+    """Measure the single-core seconds per ``prediction`` and ``step`` on one pair of ``STEP_SIZE``; None on failure.
 
-    A process of its own keeps PyTorch and the user's code out of Snakemake's. A job reports a failure, with its remedy.
+    A subprocess keeps PyTorch and user code out of Snakemake's process. Failures are reported later, by the jobs.
 
     Args:
         description: the network's ``architecture``, ``options`` and ``precision``, and the entry of its ``weights``.
@@ -35,9 +35,9 @@ def timed(description: Mapping[str, Any]) -> dict[str, float] | None:
 
 
 def _seconds(action: Callable[[], object]) -> float:
-    """The CPU time of the second call of an action.
+    """Return the CPU time of the second call of ``action``.
 
-    The first call is never typical, however long it takes: it prepares kernels, and tries a user's module at this size.
+    The first call is a warm-up: it prepares kernels, and tests a user's module at this image size.
     """
     action()
     started = time.process_time()
@@ -46,7 +46,7 @@ def _seconds(action: Callable[[], object]) -> float:
 
 
 def _measure(description: dict[str, Any]) -> dict[str, float]:
-    """What :func:`timed` returns, measured in this process."""
+    """Measure the times that :func:`timed` returns, in the current process."""
     import torch
 
     from supcore.attack.sup.universal import UniversalAttack
@@ -55,7 +55,7 @@ def _measure(description: dict[str, Any]) -> dict[str, float]:
     from supcore.perturbation import StereoPerturbation
 
     torch.set_num_threads(1)
-    # The time does not depend on the weights, but the conventions of a user's module can only be probed with them.
+    # The time does not depend on the weights, but auto-detecting the conventions of a user's module requires them.
     weights = configured_weights(description["weights"])
     if weights.source is not Source.FILE:
         weights = Weights(Source.INITIAL)
@@ -63,13 +63,13 @@ def _measure(description: dict[str, Any]) -> dict[str, float]:
     left, right = torch.rand(2, 1, 3, *STEP_SIZE)
     prediction = _seconds(lambda: network.predict(left, right))
 
-    # Half a pair, as in the crops of most SUPs, needs half of the memory.
+    # Time the step on half the image width, like the crops of most SUPs, to halve the memory use.
     height, width = STEP_SIZE[0], STEP_SIZE[1] // 2
     attack = UniversalAttack(network, StereoPerturbation((64, 64), (height, width), 0.02))
     return {"prediction": prediction, "step": 2 * _seconds(lambda: attack.step(left[..., :width], right[..., :width]))}
 
 
 if __name__ == "__main__":
-    with noting_doubts(despite_doubts=True):  # the jobs report them
+    with noting_doubts(despite_doubts=True):  # the jobs report failed plausibility checks
         times = _measure(json.load(sys.stdin))
-    print(f"\n{json.dumps(times)}")  # the user's code may print, too
+    print(f"\n{json.dumps(times)}")  # start a new line, because the user's code may also print

@@ -6,7 +6,7 @@ from supcore.workflow.snakemake_internals import argument_parser, options_of
 
 
 def only_looks(arguments: Iterable[str]) -> bool:
-    """Whether a command line of Snakemake reads results without making any. A dry run does not count.
+    """Return whether a Snakemake command line only inspects results. A dry run does not count as an inspection.
 
     Examples:
         >>> only_looks(["--summary", "results/tables/transfer.csv"])

@@ -21,13 +21,13 @@ _CAN_GO_ON = ContextVar("can_go_on", default=False)
 
 
 class GoOnWithout(BaseException):
-    """Asks for another start. It is no ``Exception``, since Snakemake would print that as an error, and end.
+    """Requests a restart of the workflow. It is not an ``Exception``, which Snakemake would report as a fatal error.
 
     Attributes:
-        overlay: the file of configuration to add.
-        names: the entries that it removes.
-        lost: the paths of the results that are about these entries. They are no targets any more.
-        lines: what is missing, and where to put it.
+        overlay: the configuration file to add on restart.
+        names: the entries that the overlay removes.
+        lost: the paths of the results for these entries, which are no longer targets.
+        lines: messages that list the missing files and where to save them.
     """
 
     def __init__(self, overlay: Path, names: list[str], lost: Collection[str], lines: Collection[str]) -> None:
@@ -40,7 +40,7 @@ class GoOnWithout(BaseException):
 
 @contextmanager
 def able_to_go_on() -> Iterator[None]:
-    """Within the block, :func:`ask_to_go_on` raises. The caller catches that, and starts the workflow again."""
+    """Let :func:`ask_to_go_on` raise :class:`GoOnWithout` in this block. The caller must catch it and restart."""
     token = _CAN_GO_ON.set(True)
     try:
         yield
@@ -49,7 +49,7 @@ def able_to_go_on() -> Iterator[None]:
 
 
 def left_out(files: Iterable[str | Path]) -> list[str]:
-    """The networks, SUPs and data sets that a run goes on without, given the files of its configuration."""
+    """Return the networks, SUP sources and datasets that a ``left_out.yaml`` among the given files removes."""
     names = []
     for file in map(Path, files):
         if file.name == "left_out.yaml":
@@ -62,12 +62,14 @@ def left_out(files: Iterable[str | Path]) -> list[str]:
 
 
 def ask_to_go_on(error: MissingFilesError, lost: Collection[str], overlay: Path) -> None:
-    """Write the configuration that does without missing files, and raise; do nothing outside of ``supcore run``.
+    """Write an overlay that removes the entries with missing files, and raise :class:`GoOnWithout`.
+
+    Does nothing outside of ``supcore run``.
 
     Args:
-        error: what cannot be had.
+        error: the error that lists the unavailable files.
         lost: see :class:`GoOnWithout`.
-        overlay: where to write the configuration.
+        overlay: the path to which the overlay is written.
     """
     if not _CAN_GO_ON.get() or not all(need.entries for need in error.needs):
         return
@@ -89,7 +91,7 @@ def ask_to_go_on(error: MissingFilesError, lost: Collection[str], overlay: Path)
 def _ask_to_keep_stored(
     error: MissingFilesError, sources: Mapping[str, Mapping[str, list[str]]], overlay: Path
 ) -> None:
-    """The same for networks of a stored run, which keep their errors under the ``sources`` for each data set."""
+    """Like :func:`ask_to_go_on`, but keep the networks, restricted to the ``sources`` that have stored metrics."""
     if not _CAN_GO_ON.get():
         return
     datasets = {dataset: {"network_sources": networks} for dataset, networks in sources.items()}

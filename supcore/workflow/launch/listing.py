@@ -7,7 +7,7 @@ from supcore.workflow.planning.planned_studies import PlannedStudies
 
 
 def rows_of(plan: Plan) -> Mapping[str, list[Row]]:
-    """The rows of the three printed tables by their titles."""
+    """Return the rows of the three tables that ``supcore plan`` prints, by table title."""
     return {"SUPs": _sups(plan), "evaluations": _evaluations(plan), "tables": _tables(plan)}
 
 
@@ -28,7 +28,7 @@ def _sups(plan: Plan) -> list[Row]:
 
 
 def _maker(plan: Plan, sup: Row) -> str:
-    """How a SUP is made, such as ``40 steps, spectral``."""
+    """Describe how a SUP is obtained, for example ``40 steps, spectral``."""
     source = plan.source(sup["source"])
     if source.released:
         return f"released by {source.released}"

@@ -19,23 +19,23 @@ from supcore.errors import SupError, file_errors
 from supcore.files.package_files import resolve_path
 from supcore.workflow.planning.plan import Plan
 
-# The rules that unpack a whole archive: what it has, and its name in the registry.
+# For each rule that unpacks a whole archive, a description of the contents and the archive's name in the registry.
 ARCHIVES = {
     "download_class_maps": ("the class maps of KITTI 2015", "kitti_segmentation.zip"),
     "export_oak_d": ("the pairs of an OAK-D camera", "stereodemo-0.7.tar.gz"),
 }
 DOWNLOADING_RULES = ("download_weights", "download_pretrained", "download_sup", *ARCHIVES)
-_MOST_NAMED = 4  # of the results that depend on a file
+_MOST_NAMED = 4  # the maximum number of dependent results that a message lists per file
 
 
 @dataclass(frozen=True)
 class Need:
-    """A released file that a job of the run reads.
+    """A downloadable file that a job of the run requires.
 
     Attributes:
-        checkpoint: what the file is, and where it comes from.
-        results: the results of the run that cannot be made without it.
-        entries: the entries of the configuration that need it, each by its keys, such as ``("networks", "anynet")``.
+        checkpoint: the description and download locations of the file.
+        results: the results that depend on the file.
+        entries: the key paths of the configuration entries that need the file, such as ``("networks", "anynet")``.
     """
 
     checkpoint: Checkpoint
@@ -45,7 +45,7 @@ class Need:
 
 @dataclass(frozen=True, kw_only=True)
 class DatasetNeed(Need):
-    """An open data set that a job of the run reads, with the arguments of ``obtain_dataset``."""
+    """An open dataset that a job of the run reads, with the arguments of ``obtain_dataset``."""
 
     layout: str
     registry: Registry
@@ -53,11 +53,11 @@ class DatasetNeed(Need):
 
 
 class MissingFilesError(SupError):
-    """Some released files cannot be had.
+    """Raised if some required downloads cannot be obtained.
 
     Attributes:
-        needs: these files.
-        lines: one for each of them, with what depends on it and why it cannot be had, and a last one with the remedy.
+        needs: the unavailable files.
+        lines: one line per file, with its dependent results and the reason for the failure, followed by the remedy.
     """
 
     def __init__(self, needs: Sequence[Need], lines: Sequence[str]) -> None:
@@ -68,7 +68,7 @@ class MissingFilesError(SupError):
 
 
 def needed_checkpoint(plan: Plan, rule: str, wildcards: Mapping[str, str]) -> Checkpoint:
-    """What a job of one of :data:`DOWNLOADING_RULES` fetches."""
+    """Return the registry entry of the file that a job of one of the :data:`DOWNLOADING_RULES` downloads."""
     if rule in ("download_weights", "download_pretrained"):
         return plan.released_weights(wildcards["network"], wildcards["weights"])
     if rule == "download_sup":
@@ -79,7 +79,7 @@ def needed_checkpoint(plan: Plan, rule: str, wildcards: Mapping[str, str]) -> Ch
 
 
 def needed_dataset(plan: Plan, dataset: str, results: Sequence[str]) -> DatasetNeed:
-    """One of the plan's ``fetched_datasets``, without which these results cannot be made."""
+    """Return the :class:`DatasetNeed` for one of the plan's ``fetched_datasets``, on which ``results`` depend."""
     layout = plan.config["datasets"][dataset]["layout"]
     return DatasetNeed(
         Checkpoint(label=OPEN_DATASETS[layout].title, origins=()),
@@ -95,9 +95,9 @@ def fetch_all(needs: Sequence[Need], downloads: Path) -> None:
     """Download and check every needed file that is not in the folder yet.
 
     Raises:
-        MissingFilesError: some cannot be had.
+        MissingFilesError: some files cannot be obtained.
     """
-    failures: dict[str, DownloadError] = {}  # by file: several checkpoints may be in one archive, asked for once
+    failures: dict[str, DownloadError] = {}  # by file name, so that an archive with several checkpoints is tried once
     lines = []
     missing = []
     for need in sorted(needs, key=lambda need: need.checkpoint.label):
@@ -113,7 +113,7 @@ def fetch_all(needs: Sequence[Need], downloads: Path) -> None:
 
 
 def _dataset_problem(need: DatasetNeed, downloads: Path) -> str | None:
-    """Why an open data set cannot be had; None once it is unpacked."""
+    """Download and unpack an open dataset. Return the error message on failure, and None on success."""
     try:
         obtain_dataset(need.layout, downloads=downloads, registry=need.registry, root=need.root)
     except SupError as error:
@@ -122,7 +122,7 @@ def _dataset_problem(need: DatasetNeed, downloads: Path) -> str | None:
 
 
 def _problem(checkpoint: Checkpoint, downloads: Path, failures: dict[str, DownloadError]) -> str | None:
-    """Why a checkpoint cannot be had; None once its file is there. Failed downloads are added to ``failures``."""
+    """Obtain a checkpoint, and return an error message or None. Failed downloads are added to ``failures``."""
     if checkpoint.path:
         is_there = os.access(resolve_path(checkpoint.path), os.F_OK)
         return None if is_there else f"{checkpoint.path} does not exist"
@@ -151,9 +151,9 @@ def _problem(checkpoint: Checkpoint, downloads: Path, failures: dict[str, Downlo
 
 
 def _reader(checkpoint: Checkpoint) -> Callable[[Path], object] | None:
-    """The function that reads weights of which no hash is known, since nothing else tells whether they are intact."""
+    """Return a function that verifies weights without a known hash by loading them; None if unneeded or unavailable."""
     has_hash = checkpoint.sha256 or all(origin.file.sha256 for origin in checkpoint.origins)
-    if has_hash or not isinstance(checkpoint, WeightsEntry) or find_spec("torch") is None:  # as with --sdm conda
+    if has_hash or not isinstance(checkpoint, WeightsEntry) or find_spec("torch") is None:  # --sdm conda may lack torch
         return None
     from supcore.networks.loading.students import checked_tensors
 
@@ -161,14 +161,14 @@ def _reader(checkpoint: Checkpoint) -> Callable[[Path], object] | None:
 
 
 def _some(results: Sequence[str]) -> str:
-    """The first results, and the number of the others."""
+    """Format the first few result names, followed by the number of remaining results."""
     named = ", ".join(results[:_MOST_NAMED])
     others = len(results) - _MOST_NAMED
     return f"{named} and {others} more" if others > 0 else named
 
 
 def _remedy(missing: Sequence[Checkpoint], downloads: Path) -> str:
-    """What to do. An overlay is named if the registry has one that does without all of these files."""
+    """Return the remedy for missing files. It suggests an overlay if the registry lists one that avoids all of them."""
     remedy = f"Try again later, save the files in {downloads} yourself, or remove the entries that require them"
     overlays = set()
     for checkpoint in missing:

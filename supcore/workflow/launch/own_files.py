@@ -23,13 +23,13 @@ from supcore.files.package_files import expanded
 
 FRAMES = Path("data/real_frames")
 WEIGHTS = Path("downloads/own_weights")
-OVERLAY = Path("data/real_frames.yaml")  # what a configuration must know about the frames that were found
+OVERLAY = Path("data/real_frames.yaml")  # generated settings for the datasets that were found
 
 WITH_ACCOUNT = ("kitti2015", "kitti2012", "flyingthings3d")
 MARKS = {layout: DATASET_MARKS[layout] for layout in (*WITH_ACCOUNT, "eth3d", "middeval3", "middlebury2006")}
-# The data sets that each target reads.
+# The datasets that each Makefile target reads.
 USED = {"released": tuple(MARKS), "real": WITH_ACCOUNT, "paper": ("kitti2015",)}
-# The data sets of config/overlays/real/frames.yaml, each with a folder that it needs.
+# The datasets of config/overlays/real/frames.yaml, each with a folder that must exist.
 REAL_DATASETS = {
     "kitti2015_frames": "kitti2015",
     "kitti2015_with_classes": "kitti2015/training/semantic_train_id",
@@ -44,11 +44,11 @@ def prepare(target: str, frames: str, weights: str) -> list[str]:
 
     Args:
         target: a key of :data:`USED`.
-        frames: the value of ``REAL_FRAMES``. If it is empty, the frames of the latest call that named some stay.
-        weights: the value of ``WEIGHTS``, likewise.
+        frames: the value of ``REAL_FRAMES``. If it is empty, the links from earlier calls are kept.
+        weights: the value of ``WEIGHTS``. If it is empty, the link from earlier calls is kept.
 
     Raises:
-        SupError: a folder is not there, or has nothing that the target can use. No link has changed then.
+        SupError: a folder is missing, or contains nothing that the target can use. No link is changed in that case.
     """
     weights_folder = Path(expanded(weights))
     if weights and not weights_folder.is_dir():
@@ -71,7 +71,7 @@ def prepare(target: str, frames: str, weights: str) -> list[str]:
 
 
 def link_frames(top: Path, used: tuple[str, ...]) -> None:
-    """Let :data:`FRAMES` have the data sets in a folder, and none of earlier calls."""
+    """Link the datasets found in ``top`` into :data:`FRAMES`, replacing the links from earlier calls."""
     if not os.access(top, os.R_OK):
         raise SupError(f"REAL_FRAMES: {top} does not exist or is not readable; check the path")
     datasets = find_datasets(top)
@@ -83,7 +83,7 @@ def link_frames(top: Path, used: tuple[str, ...]) -> None:
         remedy = f"specify a folder that contains one of these, directly or in a subfolder: {expected}"
         raise SupError(f"REAL_FRAMES: found no dataset in {top}; {remedy}")
 
-    # A configuration of the user's may read the other folders there.
+    # Link the other subfolders too, because a user's configuration may refer to them.
     links = {folder.name: folder.resolve() for folder in folders_below(top, depth=1) if folder != top}
     links |= {name: folder.resolve() for name, folder in datasets.items()}
     for name in MARKS:
@@ -103,7 +103,7 @@ def link_frames(top: Path, used: tuple[str, ...]) -> None:
 
 
 def find_datasets(top: Path) -> dict[str, Path]:
-    """The data sets in a folder or up to three levels below it, or in an archive of an open one, by layout."""
+    """Find the datasets up to three levels below ``top``, including archives of open datasets, keyed by layout."""
     datasets = {}
     for name in MARKS:
         folder = find_dataset(name, top)
@@ -115,7 +115,7 @@ def find_datasets(top: Path) -> dict[str, Path]:
 
 
 def _folder_of_archives(layout: str, top: Path) -> Path | None:
-    """The folder with the publishers' archives of an open data set, near a path; None if there is none."""
+    """Find the folder in or near ``top`` that contains the original archives of an open dataset, or return None."""
     for folder in folders_below(top.parent if top.is_file() else top, depth=2):
         if own_archives(layout, folder):
             return folder
@@ -123,7 +123,7 @@ def _folder_of_archives(layout: str, top: Path) -> Path | None:
 
 
 def _present(names: tuple[str, ...]) -> dict[str, Path]:
-    """The data sets among the given layouts that :data:`FRAMES` has."""
+    """Return the folders of the given dataset layouts that exist in :data:`FRAMES`."""
     places = {name: FRAMES / name for name in names}
     for place in (FRAMES, *places.values()):
         if place.is_symlink() and not place.exists():
@@ -132,7 +132,7 @@ def _present(names: tuple[str, ...]) -> dict[str, Path]:
 
 
 def _released_overlays(present: Mapping[str, Path]) -> list[str]:
-    """The open data sets, from the user's copies where there are any, and each further data set that is there."""
+    """Return the overlays for the open datasets, preferring the user's copies, and for each other dataset found."""
     overlays = ["config/overlays/released/open_data.yaml"]
     changes = _changes_for_flyingthings3d(present, "flyingthings3d")
     unreadable = [name for name, entry in changes.items() if entry is None]
@@ -151,7 +151,7 @@ def _released_overlays(present: Mapping[str, Path]) -> list[str]:
 
 
 def _real_overlays(present: Mapping[str, Path]) -> list[str]:
-    """The overlay with real frames, without those that are not there."""
+    """Return the overlays that add the real-image datasets and remove the missing ones; [] if no dataset was found."""
     if not present:
         return []
     absent = [name for name, folder in REAL_DATASETS.items() if not (FRAMES / folder).is_dir()]
@@ -160,9 +160,10 @@ def _real_overlays(present: Mapping[str, Path]) -> list[str]:
 
 
 def _changes_for_flyingthings3d(present: Mapping[str, Path], name: str) -> dict[str, Any]:
-    """The entry ``name`` of ``datasets`` for a copy without the overlays' clean pass; None if the layout reads no pass.
+    """Return the ``datasets`` override for a FlyingThings3D copy that lacks the clean pass, or {} if none is needed.
 
-    Of the data sets with an account, only this one comes in several archives, of which a user may have any.
+    The override selects another rendering pass, or removes the dataset if no pass is readable. Among the datasets that
+    require an account, only FlyingThings3D is split into archives of which a user may have any subset.
     """
     if "flyingthings3d" not in present:
         return {}
@@ -179,7 +180,7 @@ def _changes_for_flyingthings3d(present: Mapping[str, Path], name: str) -> dict[
 
 
 def _overlay_of(datasets: Mapping[str, Any]) -> list[str]:
-    """Write entries of ``datasets`` to :data:`OVERLAY`, and return its path in a list; no path without entries."""
+    """Write the ``datasets`` entries to :data:`OVERLAY`, and return its path in a list; [] if there are no entries."""
     if not datasets:
         return []
     write_text(OVERLAY, f"# Written by make, for the frames in {FRAMES}.\n{yaml.safe_dump({'datasets': datasets})}")
@@ -187,7 +188,7 @@ def _overlay_of(datasets: Mapping[str, Any]) -> list[str]:
 
 
 def _link(place: Path, folder: Path) -> None:
-    """Make a link to a folder, in place of an earlier one."""
+    """Create a symbolic link to a folder, replacing any existing link."""
     with file_errors(f"{place}: cannot be replaced by a link", "move it elsewhere"):
         place.parent.mkdir(parents=True, exist_ok=True)
         if place.is_symlink():

@@ -28,13 +28,13 @@ from supcore.workflow.snakemake_internals import LOGGER, Invocation, PlannedJob,
 
 
 class Preparation:
-    """The work of one call before its first job.
+    """The checks, downloads and messages of one Snakemake invocation before its first job.
 
     Args:
-        call: of Snakemake.
-        planner: judges its results.
-        studies: those of its configuration, with the plan.
-        kept_errors: takes the wildcards of an evaluation, and returns the folder of its cells.
+        call: the current Snakemake invocation.
+        planner: checks the results for staleness.
+        studies: the planned studies, which also provide the plan.
+        kept_errors: maps the wildcards of an evaluation to the folder with its cached metrics.
         class_maps: the folder into which a job unpacks the class maps.
     """
 
@@ -56,10 +56,10 @@ class Preparation:
         self._uses_gpus = self._plan.config["device"] == "cuda"
         self._fetching = Fetching(call, self._plan, class_maps)
         self._console = JobConsole(call)
-        self._clean_first = CleanFirst(call, self._plan)  # for the inputs of rules
+        self._clean_first = CleanFirst(call, self._plan)  # provides input functions for the rules
 
     def before_planning(self) -> None:
-        """What every call does before its first result is judged."""
+        """Warn about configuration problems and apply resource settings, before any result is checked for staleness."""
         self._fetching.warn_of_missing_files()
         self._warn_of_missing_options()
         for warning in dict.fromkeys(each.as_warning() for each in selection_conflicts(self._plan).values()):
@@ -75,7 +75,7 @@ class Preparation:
             self._delete_cells()
 
     def after_planning(self) -> None:
-        """Say what has changed, and which finished work is made again."""
+        """Check the planned jobs, and report what has changed and which finished results will be recomputed."""
         jobs = self._call.jobs()
         self._tell_of_changes(jobs)
         for warning in self._planner._unused_stored(jobs):
@@ -104,7 +104,7 @@ class Preparation:
             self._tell_of_duration(jobs)
 
     def before_jobs(self) -> None:
-        """Stop a run that cannot finish before its first job, and fetch what its jobs need."""
+        """Download the files that the jobs need, and stop before the first job if the run cannot finish."""
         jobs = self._call.jobs()
         unreadable = self._fetching.unreadable_files(jobs)
         if unreadable:
@@ -117,7 +117,7 @@ class Preparation:
             self._tell_of_duration(jobs)
 
     def _refuse_missing_frames(self, jobs: Sequence[PlannedJob], *, of_fetched: bool) -> None:
-        """Stop if a dataset lacks pairs. A run that keeps going only warns."""
+        """Stop if a dataset lacks pairs. With ``--keep-going``, only warn."""
         for problem in self._fetching.missing_frames(jobs, of_fetched=of_fetched):
             if not self._call.keeps_going:
                 raise refusal(problem)
@@ -131,7 +131,7 @@ class Preparation:
                 raise refusal(problem.as_error())
 
     def _check_gpu(self, jobs: Sequence[PlannedJob]) -> None:
-        """Stop if local jobs need a GPU that is not usable. A dry run, or a run that keeps going, only warns."""
+        """Stop if local jobs need a GPU that is not usable. In a dry run or with ``--keep-going``, only warn."""
         if not self._uses_gpus or self._call.only_touches or not self._call._jobs_share_environment:
             return
         problem = gpu_problem(jobs)
@@ -144,10 +144,10 @@ class Preparation:
         else:
             raise refusal(problem)
 
-    # ---- files that are no outputs ----
+    # ---- files that are not rule outputs ----
 
     def _delete_cells(self) -> None:
-        """Delete the cached errors with the outputs, since Snakemake does not know of them."""
+        """Delete the cached metrics for ``--delete-all-output``, because Snakemake does not track these files."""
         for dataset in self._plan.transfer_datasets:
             for row in self._plan.evaluations(dataset):
                 folder = Path(self._kept_errors(**row))
@@ -156,7 +156,7 @@ class Preparation:
                 (folder / FORGOTTEN).touch()
 
     def _keep_earlier_results(self) -> None:
-        """Keep copies of the tables of an earlier release if a bundled configuration has changed since."""
+        """Back up the tables of an earlier release if a shipped configuration has changed since that release."""
         folders = (self._results, self._shared, not self._call.makes_results)
         replaced_sups = keep_replaced_sups(self._plan, self._call.config_files, *folders)
         replaced_benchmark = keep_replaced_benchmark(self._plan, *folders)
@@ -166,7 +166,7 @@ class Preparation:
     # ---- messages ----
 
     def _tell_of_changes(self, jobs: Sequence[PlannedJob]) -> None:
-        """Name each changed setting and file, by rule. ``supcore run -n`` prints a table of all reasons instead."""
+        """Log the changed settings and files for each rule. ``supcore run -n`` prints a table of reasons instead."""
         reasons = self._planner.reasons(jobs)
         changes_of_rules: dict[str, list[str]] = {}
         for job, (_, changes) in reasons.items():
@@ -189,12 +189,12 @@ class Preparation:
             spec = configured_spec(self._plan.built(network, weights), self._plan.config, network, weights)
             path = spec.weights.path
             if path is None or not os.path.isfile(path) or not os.access(path, os.R_OK):  # noqa: PTH113, never raises
-                continue  # no file of the user's, or one that other checks report
+                continue  # not a user's file, or an unreadable file that other checks report
             for doubt in examined(spec).doubts:
                 LOGGER.warning(doubt.text)
 
     def _tell_of_duration(self, jobs: Sequence[PlannedJob]) -> None:
-        """Say how long the jobs will take on this machine, if that is known."""
+        """Log the estimated run time of local jobs, if an estimate is available."""
         cores = self._call.local_limit("_cores")
         if cores is None:
             return
@@ -204,7 +204,7 @@ class Preparation:
             LOGGER.info(sentence)
 
     def _tell_of_unused_gpu(self, jobs: Sequence[PlannedJob]) -> None:
-        """Say so if jobs will run a network on the CPU, although this machine or its cluster has a GPU."""
+        """Warn if jobs will run a network on the CPU although the local machine or the cluster has a GPU."""
         params = (job.named_lists()[0] for job in jobs)
         if self._uses_gpus or not any("device" in each.get("settings", ()) for each in params):
             return
@@ -218,7 +218,7 @@ class Preparation:
         )
 
     def _tell_of_idle_gpus(self) -> None:
-        """Say so if this machine has more GPUs than Snakemake hands out."""
+        """Warn if the local machine has more GPUs than Snakemake's ``gpu`` resource limit allows jobs to use."""
         limit = self._call.local_limit("gpu")
         if not self._uses_gpus or limit is None:
             return

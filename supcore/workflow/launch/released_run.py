@@ -19,20 +19,20 @@ TABLE = Path("results/released/tables/transfer.csv")
 HEAT_MAP = Path("results/released/figures/transfer_heatmap_ground_truth.png")
 LEFT_OUT = Path("results/released/left_out.yaml")
 FIRST = "config/overlays/released/first.yaml"
-OPEN_FILES = ("eth3d", "middeval3", "hitnet")  # in the names of what open_data.yaml downloads
+OPEN_FILES = ("eth3d", "middeval3", "hitnet")  # substrings of the entry names that open_data.yaml downloads
 RUN = (sys.executable, "-m", "supcore", "run")
 
 
 def run_released(frames: str, weights: str, overlays: Sequence[str], command: Sequence[str] = RUN) -> int:
-    """Make the transfer table of the released matchers, and return the exit status.
+    """Compute the transfer table of the pretrained networks, and return the exit status.
 
-    A run that goes on without a file ends with an error, unless it has the user's frames and lacks only open files.
+    If a file is unavailable, the status is nonzero, unless the user provided datasets and only open downloads failed.
 
     Args:
         frames: the value of ``REAL_FRAMES``, see :func:`~supcore.workflow.launch.own_files.prepare`.
         weights: the value of ``WEIGHTS``.
-        overlays: further configurations. Without any, the table of the five small networks comes first.
-        command: what runs the workflow.
+        overlays: additional configuration files. Without any, a preliminary table of five small networks comes first.
+        command: the command that runs the workflow.
     """
     configuration = ["--configfile", "config/released.yaml", *prepare("released", frames, weights)]
     if not overlays and not TABLE.exists():
@@ -56,7 +56,7 @@ def run_released(frames: str, weights: str, overlays: Sequence[str], command: Se
 
 
 def _wait_for(command: Sequence[str]) -> int:
-    """The exit status of a command. Ctrl-C reaches it, too: it gets the time to save its work, and nothing follows."""
+    """Run a command and return its exit status. On Ctrl-C, wait for it to save its work, then raise the interrupt."""
     interruptions = []
     earlier_handler = signal.signal(signal.SIGINT, lambda number, frame: interruptions.append(number))
     try:
