@@ -33,50 +33,50 @@ from supcore.workflow._site.partitions import Partitions, lists_gpus
 from supcore.workflow._site.resources import Site
 
 NEWEST_TESTED = (9, 27)
-# The resources that take effect on the node, and not when a job is submitted.
+# The resources that take effect on the compute node instead of at job submission.
 _READ_ON_NODE = ("tmpdir", "shell_exec")
 
 
 def untested_version() -> str | None:
-    """The version of the installed Snakemake if it is newer than all that the tests have seen."""
+    """Return the installed Snakemake version if it is newer than the newest tested version, and None otherwise."""
     installed = version("snakemake")
     major, minor, *_ = installed.split(".")
     return installed if (int(major), int(minor)) > NEWEST_TESTED else None
 
 
 def refusal(problem: object) -> Exception:
-    """A ``WorkflowError`` about the user's input, which Snakemake prints without a place in our rules."""
+    """Return a ``WorkflowError`` for invalid user input, which Snakemake prints without a source location."""
     from snakemake import exceptions
 
     class WorkflowError(exceptions.WorkflowError):
-        # Snakemake takes the place from the traceback.
+        # Snakemake reads the source location from the traceback, so the traceback is hidden.
         __traceback__ = property(lambda self: None, lambda self, value: None)
 
     return WorkflowError(str(problem))
 
 
 # ---- the command line, which Snakemake does not pass on to a Snakefile -----------------------------------------------
-# Options with which Snakemake reads results or the workflow, and runs no job. A dry run is not among them.
+# Options with which Snakemake only inspects results or the workflow, and runs no job. `--dry-run` is not included.
 _LOOKING = (
     "summary", "detailed_summary", "report", "reporter", "lint", "print_compilation",
     "list_rules", "list_target_rules", "list_changes", "list_input_changes", "list_params_changes", "list_untracked",
     "list_conda_envs", "dag", "d3dag", "rulegraph", "filegraph",
 )  # fmt: skip
-# Options that choose jobs by rules or files.
+# Options that select jobs by rule name or output file.
 _CHOOSING = ("forcerun", "until", "omit-from", "prioritize")
 
 
 @dataclass(frozen=True)
 class Options:
-    """What a command line asks of Snakemake.
+    """The Snakemake command-line options that affect this workflow.
 
     Attributes:
-        only_looks: whether it reads results without making any, as ``--summary`` does.
-        deletes_outputs: whether it has ``--delete-all-output``, and is no dry run.
-        chosen_jobs: the rules and files of each option that chooses jobs, such as ``forcerun``.
-        ignores_settings: whether the command line itself has ``--rerun-triggers`` without ``params``.
-        site_resources: the ``default-resources`` of ``--profile``, which those of a workflow's profile replace.
-        reports: whether it asks for a report.
+        only_looks: whether the command only inspects results, as ``--summary`` does.
+        deletes_outputs: whether ``--delete-all-output`` is passed outside of a dry run.
+        chosen_jobs: the rules and files passed to each option that selects jobs, such as ``forcerun``.
+        ignores_settings: whether the command line, not a profile, passes ``--rerun-triggers`` without ``params``.
+        site_resources: the ``default-resources`` of ``--profile``, before the workflow's profile replaces them.
+        reports: whether a report is requested.
     """
 
     only_looks: bool = False
@@ -88,11 +88,11 @@ class Options:
     _site: Site = field(default_factory=Site, compare=False, repr=False)
     _starts_slurm_step: bool = field(default=False, compare=False, repr=False)
     _executor: str | None = field(default=None, compare=False, repr=False)
-    _profile_error: str = field(default="", compare=False, repr=False)  # what the parser printed if it rejected one
+    _profile_error: str = field(default="", compare=False, repr=False)  # the parser's output if it rejected a profile
 
 
 def argument_parser() -> ArgumentParser:
-    """The parser of Snakemake's command line. It reads no profile."""
+    """Return Snakemake's command-line parser, which does not read profiles."""
     from snakemake.cli import get_argument_parser
 
     parser: ArgumentParser = get_argument_parser()
@@ -100,23 +100,23 @@ def argument_parser() -> ArgumentParser:
 
 
 def read_options(arguments: Sequence[str]) -> Options:
-    """The options of a command line and of its profiles.
+    """Parse the options of a Snakemake command line and of its profiles.
 
     Args:
-        arguments: without the name of the program. Those of another program, which runs Snakemake from Python, ask for
-            nothing.
+        arguments: the arguments without the program name. Arguments that Snakemake cannot parse, such as those of a
+            program that calls its Python API, result in the default options.
     """
     from snakemake.cli import parse_args
 
     typed = parsed = of_site = None
     printed = StringIO()
-    with redirect_stderr(printed), suppress(SystemExit):  # its messages have been printed already
+    with redirect_stderr(printed), suppress(SystemExit):  # Snakemake has already printed any parser messages
         typed = parsed = argument_parser().parse_args(arguments)
-        # With --directory, this ends where the path of a profile is relative, since the working directory has changed.
+        # With --directory, this call exits if a profile path is relative, because the working directory has changed.
         _, parsed = parse_args(arguments)
         if typed.profile:
             options = takewhile(lambda word: word != "--", arguments)
-            _, of_site = parse_args([*options, "--workflow-profile", "none"])  # the last one counts
+            _, of_site = parse_args([*options, "--workflow-profile", "none"])  # the last occurrence applies
     if typed is None or parsed is None:
         return Options()
     site_partitions = _partition_file(of_site) or os.environ.get("SNAKEMAKE_SLURM_PARTITIONS")
@@ -138,7 +138,7 @@ def read_options(arguments: Sequence[str]) -> Options:
 
 
 def _written_defaults(parsed: Namespace | None) -> dict[str, Any]:
-    """The ``default-resources`` by name, without those that Snakemake adds wherever there are any."""
+    """Return the ``default-resources`` by name, without the implicit defaults that Snakemake adds."""
     from snakemake.resources import Resources
 
     added = Resources.default("full")
@@ -147,13 +147,13 @@ def _written_defaults(parsed: Namespace | None) -> dict[str, Any]:
 
 
 def _partition_file(parsed: Namespace | None) -> str | Path | None:
-    """The SLURM plugin's list of partitions. An option of a plugin that is not given has a marker in place of None."""
+    """Return the SLURM plugin's partition file, or None. An unset plugin option contains a sentinel, not None."""
     file = getattr(parsed, "slurm_partition_config", None)
     return file if isinstance(file, str | Path) else None
 
 
 def options_of(parsed: Namespace) -> Options:
-    """The options in what :func:`argument_parser` has read."""
+    """Extract the :class:`Options` from a namespace parsed by :func:`argument_parser`."""
     return Options(
         only_looks=any(getattr(parsed, name) for name in _LOOKING) and not parsed.report_after_run,
         deletes_outputs=parsed.delete_all_output and not parsed.dryrun,
@@ -166,7 +166,7 @@ def run_command(arguments: list[str]) -> Any:
     """Run Snakemake's command line in this process, and return its exit status."""
     from snakemake.cli import main
 
-    sys.argv = ["snakemake", *arguments]  # for Invocation
+    sys.argv = ["snakemake", *arguments]  # `Invocation` reads sys.argv
     try:
         main(arguments)
     except SystemExit as end:
@@ -177,31 +177,31 @@ def run_command(arguments: list[str]) -> Any:
 # ---- the log ---------------------------------------------------------------------------------------------------------
 LOGGER = logging.getLogger("snakemake.logging")
 
-# Only what `supcore run` prints depends on this wording, and no result does.
+# Fragments of Snakemake's log messages. They affect only the console output of `supcore run`, not any result.
 _NO_STATISTICS = "Benchmark: unable to collect"
 _NOTHING_TO_DO = "Nothing to be done"
 _FILE_OF_REPORT = ("Adding ", "Loading script code ")
 
 
 def logged_job(record: logging.LogRecord) -> tuple[str, str, Mapping[str, Any]] | None:
-    """The rule, the reason and the resources of the job that a record announces; None for other records."""
+    """Return the rule, reason and resources of the job that a log record announces; None for other records."""
     if not hasattr(record, "rule_name") or not hasattr(record, "reason"):
         return None
     return record.rule_name, record.reason, getattr(record, "resources", {})
 
 
 def says_nothing_to_do(record: logging.LogRecord) -> bool:
-    """Whether a record says that all results are up to date."""
+    """Return whether a log record reports that all results are up to date."""
     return record.getMessage().startswith(_NOTHING_TO_DO)
 
 
 def names_file_of_report(record: logging.LogRecord) -> bool:
-    """Whether a record is one of those for each file in a report."""
+    """Return whether a log record announces that a file is added to a report."""
     return record.getMessage().startswith(_FILE_OF_REPORT)
 
 
 def lacks_statistics(record: logging.LogRecord) -> bool:
-    """Whether a record says that the time and memory of a job could not be read, as after every job on macOS."""
+    """Return whether a log record reports that a job's time and memory are unavailable, as they are on macOS."""
     return record.getMessage().startswith(_NO_STATISTICS)
 
 
@@ -209,22 +209,22 @@ def lacks_statistics(record: logging.LogRecord) -> bool:
 @earlier_members("rule_names.EarlierRuleOptions", "apply_options")
 @earlier_members("snakemake_records.EarlierInvocation", "param before_planning _at_line plan_with")
 class Invocation:
-    """One call of Snakemake, as a Snakefile sees it.
+    """The current Snakemake invocation, as seen from a Snakefile.
 
     Args:
-        workflow: the global of that name in a Snakefile.
+        workflow: the global variable ``workflow`` of a Snakefile.
     """
 
     def __init__(self, workflow: Any) -> None:
-        prepare_process()  # for plain `snakemake` and for cluster nodes, where no command of ours has done so
+        prepare_process()  # needed under plain `snakemake` and on cluster nodes, which bypass the supcore CLI
         self._workflow = workflow
-        self._modifier = workflow.modifier  # of a module only while its Snakefile is read
-        self._rules_of_others = set(self.rule_names())  # of a workflow that uses this one as a module
+        self._modifier = workflow.modifier  # refers to a module only while its Snakefile is being parsed
+        self._rules_of_others = set(self.rule_names())  # the rules of a workflow that imports this one as a module
 
-    # What was asked for.
+    # The command line and the configuration.
     @property
     def arguments(self) -> list[str]:
-        """The words of the command line, among them the targets."""
+        """The command-line arguments, including the targets."""
         return sys.argv[1:]
 
     @cached_property
@@ -234,22 +234,22 @@ class Invocation:
 
     @property
     def is_main(self) -> bool:
-        """False in the process of a single job, which reads the Snakefile again."""
+        """Whether this is Snakemake's main process. A job's process also parses the Snakefile."""
         return bool(self._workflow.is_main_process)
 
     @property
     def is_from_local_git(self) -> bool:
-        """Whether the Snakefile that is being read has an address with ``git+file:``."""
+        """Whether the Snakefile that is being parsed comes from a ``git+file:`` URL."""
         return bool(self._workflow.current_basedir.get_path_or_uri(True).startswith("git+file:"))
 
     @property
     def has_configfile_option(self) -> bool:
-        """Whether ``--configfile`` names the configuration."""
+        """Whether ``--configfile`` was passed."""
         return bool(self._workflow.overwrite_configfiles)
 
     @property
     def config_files(self) -> list[Any]:
-        """The paths of all files of the configuration, in their order."""
+        """The paths of all configuration files, in merge order."""
         return list(self._workflow.configfiles)
 
     @property
@@ -258,7 +258,7 @@ class Invocation:
         return dict(self._workflow.config_settings.config)
 
     def command_for(self, target: str) -> str:
-        """A command that makes one file with the same configuration, in the working directory."""
+        """Return a shell command that builds ``target`` with the same configuration, from the working directory."""
         files = [Path(file) for file in dict.fromkeys(map(os.path.abspath, self.config_files))]
         words = ["snakemake", "--cores", "all", str(target), *(["--configfile"] if files else [])]
         words += [str(file.relative_to(Path.cwd()) if file.is_relative_to(Path.cwd()) else file) for file in files]
@@ -268,89 +268,89 @@ class Invocation:
 
     @property
     def will_only_look(self) -> bool:
-        """Whether the command line says that no job will run. Known while the Snakefile is read."""
+        """Whether this is a dry run or only inspects results. Available while the Snakefile is parsed."""
         return bool(self._workflow.output_settings.dryrun) or self.options.only_looks
 
     @property
     def makes_results(self) -> bool:
-        """Whether Snakemake is about to run or touch jobs. Known once Snakemake plans."""
+        """Whether Snakemake is about to run or touch jobs. Available once Snakemake builds its job graph."""
         return self._workflow.executor_plugin is not None and not self._workflow.dryrun
 
     @property
     def only_touches(self) -> bool:
-        """Whether jobs are marked as done instead of run. Known once Snakemake plans."""
+        """Whether jobs are marked as done instead of run. Available once Snakemake builds its job graph."""
         return bool(self._workflow.touch)
 
     @property
     def only_submits(self) -> bool:
-        """Whether a job counts as finished once a cluster has accepted it. Known once Snakemake plans."""
+        """Whether jobs are considered finished once submitted. Available once Snakemake builds its job graph."""
         return bool(self._workflow.remote_execution_settings.immediate_submit)
 
     @property
     def keeps_going(self) -> bool:
-        """Whether independent jobs go on after one has failed. Known once Snakemake plans."""
+        """Whether independent jobs continue after a failure. Available once Snakemake builds its job graph."""
         return bool(self._workflow.execution_settings.keep_going)
 
     @property
     def _jobs_share_environment(self) -> bool:
-        """Whether jobs run on this machine with this process's packages, or would do so if this were no dry run."""
+        """Whether jobs run locally in this process's Python environment, or would do so outside of a dry run."""
         methods = {method.name for method in self._workflow.deployment_settings.deployment_method}
         is_local = self._workflow.local_exec and self.options._executor in (None, "local")
         return bool(is_local and methods.isdisjoint(["CONDA", "APPTAINER"]))
 
     def local_limit(self, resource: str) -> int | None:
-        """How much of a resource the jobs on this machine share; None without a limit, and on a cluster."""
+        """Return the total amount of a resource available to local jobs; None if unlimited or on a cluster."""
         if not self._workflow.local_exec:
             return None
         limit: Any = self._workflow.global_resources.get(resource)
-        limit = getattr(limit, "value", limit)  # newer versions wrap the number
+        limit = getattr(limit, "value", limit)  # newer Snakemake versions wrap the number in an object
         return None if limit is None else int(limit)
 
     def has_gpu(self, is_on_this_machine: Callable[[], bool]) -> bool:
-        """Whether a GPU is available to the jobs. Local runs call ``is_on_this_machine``; others ask SLURM."""
+        """Return whether jobs can use a GPU, according to ``is_on_this_machine`` for local runs, or else to SLURM."""
         return is_on_this_machine() if self._workflow.local_exec else bool(lists_gpus())
 
     # Paths and rules.
     def place(self, folder: str) -> str:
-        """The path of a folder such as ``<shared>``, for params. In inputs and outputs, Snakemake puts it in itself.
+        """Resolve a path variable such as ``<shared>`` for params. Snakemake resolves only inputs and outputs.
 
-        If another workflow uses this one as a module, it may put a prefix before all paths. This path has it, too.
+        The result includes any path prefix of a workflow that imports this workflow as a module.
         """
         modifier = self._modifier
         return str(modifier.path_modifier.replace_prefix(modifier.pathvars.apply(folder)))
 
     def rule_names(self) -> list[str]:
-        """The names of all rules so far."""
+        """Return the names of all rules defined so far."""
         return [rule.name for rule in self._workflow.rules]
 
     def has_rule_for(self, path: str) -> bool:
-        """Whether a rule so far makes a file."""
+        """Return whether any rule defined so far produces the file."""
         return any(rule.is_producer(path) for rule in self._workflow.rules)
 
     def rules_with_options(self) -> set[str]:
-        """The names in ``--set-resources`` and ``--set-threads``, whether or not such rules exist."""
+        """Return the names in ``--set-resources`` and ``--set-threads``, whether or not such rules exist."""
         settings = self._workflow.resource_settings
         return {*settings.overwrite_resources, *settings.overwrite_threads}
 
     def apply_site_resources(self, *, uses_gpus: bool = False) -> None:
-        """Give all rules the resources of ``--profile`` that they lack, such as a partition and an account.
+        """Add the resources of ``--profile``, such as a partition and an account, to all rules that lack them.
 
         Args:
-            uses_gpus: whether the rules that have the resource ``gpu`` ask for one.
+            uses_gpus: whether the rules with the resource ``gpu`` actually request a GPU.
         """
         site = self.options._site
         for rule in self._workflow.rules:
             stated = self._stated_resources(rule) | self._apply_site_rule(rule)
             site.complete(rule.resources, stated, needs_gpu=uses_gpus and "gpu" in rule.resources)
 
-        # A job reads no profile. It gets only the options of this process.
+        # Jobs do not read profiles, so these resources are passed on through the options of the main process.
         for name in site.holding_defaults.keys() & _READ_ON_NODE:
             self._workflow.resource_settings._parsed_default_resources[name] = site.defaults[name]
         if self.options._starts_slurm_step:
             self._give_step_all_cpus()
 
     def _stated_resources(self, rule: Any) -> set[str]:
-        """The resources that a rule states, or that are set for it by name. Its others are copies of the defaults."""
+        """Return the names of the resources set in a rule or with ``set-resources``, as opposed to defaults."""
         if rule.name in self._rules_of_others:
             return set(rule.resources)
         settings = self._workflow.resource_settings
@@ -359,7 +359,7 @@ class Invocation:
         return stated | set(settings.overwrite_resources.get(rule.name, ()))
 
     def _apply_site_rule(self, rule: Any) -> set[str]:
-        """Give a rule the site's ``set-resources`` where ours have none, and return the names in the site's."""
+        """Apply the site's ``set-resources`` to a rule unless the workflow overrides them, and return their names."""
         from snakemake.resources import Resources
 
         set_by_name = self._workflow.resource_settings._parsed_overwrite_resources
@@ -368,27 +368,27 @@ class Invocation:
             if name in set_by_name.get(rule.name, ()):
                 continue
             rule.resources[name] = value
-            if value.raw is not None:  # its text, which Snakemake passes on to the jobs
+            if value.raw is not None:  # the unparsed value, which Snakemake passes on to the jobs
                 set_by_name.setdefault(rule.name, Resources())[name] = value
         return set(of_site)
 
     def _give_step_all_cpus(self) -> None:
-        """Let ``srun`` ask for the job's CPUs. With the rule's threads, it would get only the memory of as many."""
+        """Make ``srun`` request all CPUs of the SLURM job, because a step receives memory in proportion to its CPUs."""
         for name, count in cpus_with_memory().items():
-            self._workflow.register_resource(name, count)  # or a group would ask for as many for each of its jobs
+            self._workflow.register_resource(name, count)  # otherwise a job group would request this count once per job
             for rule in self._workflow.rules:
                 rule.resources[name] = count
 
     def apply_site_partitions(self) -> None:
-        """Let a site's list of SLURM partitions replace our example, and ask for requeuing unless it forbids that.
+        """Replace the example SLURM partitions with the site's, and enable requeuing unless the site forbids it.
 
-        Call this once Snakemake plans.
+        Call this method once Snakemake builds its job graph.
         """
         settings = self._workflow.executor_settings
         if not hasattr(settings, "partition_config"):
             return
-        # The plugin waits for a preempted job to start again, forever if SLURM has ended it. A profile cannot set this,
-        # because the plugin rejects it next to a site's slurm-no-requeue before any Snakefile is read.
+        # Without requeuing, the plugin waits forever for a preempted job to restart. A profile cannot enable requeuing,
+        # because the plugin rejects it together with a site's slurm-no-requeue before any Snakefile is read.
         if not getattr(settings, "no_requeue", False):
             settings.requeue = True
         file = self.options._site.partition_file()
@@ -396,40 +396,40 @@ class Invocation:
             settings.partition_config = Path(file)
 
     def limit_locally(self, resource: str, limit: int) -> None:
-        """Limit a resource of the jobs on this machine, unless the user has. A profile would limit a cluster, too."""
+        """Limit a resource for local runs, unless the user set a limit. A profile would also limit cluster runs."""
         if self.makes_results and self._workflow.local_exec and self.local_limit(resource) is None:
             self._workflow.register_resource(resource, limit)
 
     def steer(self, decide: "_Decide") -> None:
-        """Let a function decide which jobs run, once the graph is built. Call this from an input function.
+        """Register a callback that decides which jobs run once the graph is built. Call this from an input function.
 
         Args:
-            decide: takes the jobs with an input ``stamp``, each after those that it needs, and the other jobs that will
-                run. It returns whether each job must run. Snakemake decides on the jobs that it leaves out.
+            decide: receives the jobs with a ``stamp`` input, in topological order, and the other jobs that will run.
+                Returns whether each job must run. Snakemake decides for the jobs that are missing from the result.
         """
         dag = self._workflow.dag
         if any(isinstance(processor, _Steering) for processor in dag.dag_processors):
             return
         steering = _Steering(dag, decide)
         dag.dag_processors.append(steering)
-        # Snakemake calls processors only before it runs jobs. Otherwise the task that builds the graph is the last one.
+        # Snakemake calls DAG processors only if it will run jobs. Otherwise, hook into the task that builds the graph.
         building: Any = asyncio.current_task()
         if self.options.reports and (self.options.only_looks or self._workflow.scheduler is not None):
             building.add_done_callback(lambda _: steering.drop_absent())
         elif self.options.only_looks or self.options.deletes_outputs:
             building.add_done_callback(lambda task: None if task.exception() else steering.process())
 
-    # Moments of a run, by the events that Snakemake sends to its plugins for logging.
+    # Callbacks, triggered by the events that Snakemake sends to its logger plugins.
     def after_planning(self, prepare: Callable[[], None]) -> None:
-        """Have a function called once, when :meth:`jobs` are known and none has started; not if there are none.
+        """Register a callback that runs once after planning, before the first job. It is skipped if no job is planned.
 
-        Unlike ``onstart``, this also happens in a dry run, in a module, and with ``--no-hooks``.
+        Unlike ``onstart``, the callback also runs in a dry run, in a module, and with ``--no-hooks``.
         """
         waiting = [prepare]
         self._at_event("RUN_INFO", lambda _: waiting.pop()() if waiting else None)
 
     def after_each_job(self, finish: Callable[["PlannedJob"], None]) -> None:
-        """Have a function called with each job that has succeeded, once Snakemake has accepted its outputs."""
+        """Register a callback that runs for each successful job, after Snakemake has accepted its outputs."""
         jobs: dict[int, Any] = {}
 
         def find_job(record: Any) -> None:
@@ -441,7 +441,7 @@ class Invocation:
         self._at_event("JOB_FINISHED", find_job)
 
     def around_each_job(self, start: Callable[["PlannedJob"], None], fail: Callable[["PlannedJob"], None]) -> None:
-        """Have functions called before Snakemake deletes the outputs of a job, and after it has given the job up."""
+        """Register callbacks: ``start`` runs before a job's outputs are deleted, ``fail`` after its final failure."""
         told: set[tuple[str, Any]] = set()
 
         def tell(state: str, react: Callable[[PlannedJob], None]) -> None:
@@ -452,10 +452,11 @@ class Invocation:
                         react(PlannedJob(job, self._workflow.dag))
 
         self._at_event("JOB_STARTED", lambda _: tell("running", start))
-        self._at_event(None, lambda _: tell("failed", fail))  # the event of an error comes before the cleaning up
+        # Failures are detected at the next plain log record, because the error event precedes Snakemake's cleanup.
+        self._at_event(None, lambda _: tell("failed", fail))
 
     def _at_event(self, name: str | None, react: Callable[[logging.LogRecord], None]) -> None:
-        """Call a function with each record of an event, or with those of none; not in the process of a single job."""
+        """Call ``react`` for each log record of the event ``name`` (None: no event), in the main process only."""
         from snakemake_interface_logger_plugins.common import LogEvent
 
         def watch(record: logging.LogRecord) -> bool:
@@ -463,14 +464,14 @@ class Invocation:
                 react(record)
             return True
 
-        # This process may have run another workflow before. The new filter is the first, since others drop records.
+        # Remove the filters of earlier workflows in this process. The new filter is first, because others drop records.
         vars(watch)["owner"] = self._workflow
         others = [other for other in LOGGER.filters if getattr(other, "owner", self._workflow) is self._workflow]
         LOGGER.filters[:] = [watch, *others]
 
-    # The plan, from `after_planning` on.
+    # The planned jobs, which are available from `after_planning` on.
     def jobs(self) -> list["PlannedJob"]:
-        """The jobs that will run, each after those that it needs."""
+        """Return the jobs that will run, in topological order."""
         dag = self._workflow.dag
         return [PlannedJob(job, dag) for job in chain(*dag.toposorted(set(dag.needrun_jobs())))]
 
@@ -479,7 +480,7 @@ _Decide = Callable[[Sequence["PlannedJob"], Sequence["PlannedJob"]], Mapping["Pl
 
 
 class _Steering:
-    """A processor of Snakemake's graph. Snakemake plans again, with some jobs as forced and others as finished."""
+    """A Snakemake DAG processor that replans the run, marking jobs as forced or finished as ``decide`` specifies."""
 
     def __init__(self, dag: Any, decide: _Decide) -> None:
         self._dag = dag
@@ -495,14 +496,15 @@ class _Steering:
 
     def _plan_again(self) -> None:
         dag = self._dag
-        if dag.untilrules or dag.untilfiles or dag.omitrules or dag.omitfiles:  # the jobs that ask for these are gone
+        # These options remove the jobs that request the remaining outputs, so the outputs become targets.
+        if dag.untilrules or dag.untilfiles or dag.omitrules or dag.omitfiles:
             for job in dag.targetjobs:
                 dag.targetfiles.update(dag.reason(job).missing_output)
         finished = set(dag._finished)
         jobs = {job: PlannedJob(job, dag) for job in chain(*dag.toposorted()) if job not in finished}
         stamped = {job: jobs[job] for job in jobs if job.output and "stamp" in job.input.keys()}  # noqa: SIM118
 
-        # Jobs without a stamp may need absent results, and change the inputs of others.
+        # Jobs without a `stamp` input may need missing results or change other jobs' inputs, so repeat until stable.
         others: set[Any] = set()
         applied = None
         while (decisions := self._decide(list(stamped.values()), [jobs[job] for job in others])) != applied:
@@ -514,7 +516,7 @@ class _Steering:
                     dag._finished.add(job._job)
             for job in jobs:
                 dag._reason.pop(job, None)
-            dag.workflow.iocache.deactivate()  # results may have been put in place
+            dag.workflow.iocache.deactivate()  # results may have been restored since Snakemake cached file states
             dag.workflow.async_run(dag.update_needrun())
             dag._finished.intersection_update(finished)
             others |= set(dag.needrun_jobs()) - stamped.keys()
@@ -523,7 +525,7 @@ class _Steering:
             dag.workflow.async_run(dag.postprocess(update_needrun=False))
 
     def drop_absent(self) -> None:
-        """Leave out of a report the jobs whose tables and figures are not there."""
+        """Exclude jobs from the report if their tables or figures are missing."""
         for job in list(self._dag.jobs):
             if any("report" in file.flags and not Path(file).exists() for file in (*job.input, *job.output)):
                 self._dag.delete_job(job, recursive=False, add_dependencies=True)
@@ -533,10 +535,10 @@ class PlannedJob:
     """A job in Snakemake's plan.
 
     Attributes:
-        rule_name: the name of its rule.
-        wildcards: their values by name.
-        inputs: their paths.
-        outputs: their paths.
+        rule_name: the name of the job's rule.
+        wildcards: the wildcard values by name.
+        inputs: the paths of the input files.
+        outputs: the paths of the output files.
     """
 
     def __init__(self, job: Any, dag: Any) -> None:
@@ -549,12 +551,12 @@ class PlannedJob:
 
     @property
     def is_forced(self) -> bool:
-        """Whether ``--force``, ``--forcerun`` or ``--forceall`` asks for it, or it was interrupted."""
+        """Whether the job is forced by ``--force``, ``--forcerun`` or ``--forceall``, or was interrupted."""
         return bool(self._dag.reason(self._job).forced)
 
     @property
     def is_asked_for(self) -> bool:
-        """Whether the user has forced it. Snakemake also calls a job forced if it is stale or was interrupted."""
+        """Whether the user explicitly forced the job. :attr:`is_forced` also covers stale and interrupted jobs."""
         settings = self._dag.workflow.dag_settings
         files = {*settings.forcerun, *(settings.targets if settings.forcetargets else ())}
         is_named = not set(map(os.path.abspath, files)).isdisjoint(map(os.path.abspath, self.outputs))
@@ -562,28 +564,28 @@ class PlannedJob:
 
     @cached_property
     def targets(self) -> list[str]:
-        """The outputs that the command line asks for."""
+        """The job's outputs that are requested as targets on the command line."""
         is_named = self._job.rule in self._dag.targetrules
         return [path for path in self.outputs if is_named or path in self._dag.targetfiles]
 
     def mark_finished(self) -> None:
-        """Tell Snakemake that its outputs were put in place, though an earlier run may have been interrupted."""
+        """Clear Snakemake's metadata for restored outputs, which an interrupted run may have marked as incomplete."""
         self._dag.workflow.persistence.cleanup(self._job)
 
     @property
     def log(self) -> str | None:
-        """The path of its first log."""
+        """The path of the job's first log file, or None."""
         return next(map(str, self._job.log), None)
 
     @property
     def benchmark(self) -> str | None:
-        """The path of the file with its time and memory."""
+        """The path of the job's benchmark file, which contains its run time and memory use, or None."""
         return str(self._job.benchmark) if self._job.benchmark else None
 
     def named_lists(self) -> tuple[Any, Any, Any]:
-        """Its params, inputs and outputs, as its script gets them."""
+        """Return the job's params, inputs and outputs in the form that its script receives."""
         return self._job.params, self._job.input._plainstrings(), self._job.output._plainstrings()
 
     def dependents(self) -> list["PlannedJob"]:
-        """This job, and all that cannot run without it."""
+        """Return this job and all jobs that depend on it, directly or indirectly."""
         return [PlannedJob(job, self._dag) for job in self._dag.bfs(self._dag.depending, self._job)]
