@@ -28,20 +28,21 @@ nav:
   - Guide:
       - Start: index.md
       - The demo: tutorial/demo.md
-      - Pretrained networks: tutorial/released.md
-      - The paper:
-          - Reproduce the results: how-to/reproduce.md
+      - Your network in the paper's table: how-to/compare.md
+      - Your own network: how-to/own-network.md
+      - Test and defend a network: how-to/defense.md
+      - Other data and networks:
+          - Your own pairs: how-to/own-pairs.md
           - Datasets: how-to/data-sets.md
+          - Pretrained networks: tutorial/released.md
+      - Reproduce the results: how-to/reproduce.md
       - GPUs and clusters:
           - Installation, GPUs and caches: how-to/machines.md
           - Run on a SLURM cluster: how-to/cluster.md
-      - Your own pairs: how-to/own-pairs.md
-      - Your own network: how-to/own-network.md
-      - Your network in the paper's table: how-to/compare.md
-      - Test and defend a network: how-to/defense.md
-      - Train and fine-tune: how-to/train.md
-      - Extend: how-to/extend.md
-      - Add a rule: how-to/own-rule.md
+      - Training and extensions:
+          - Train and fine-tune: how-to/train.md
+          - Extend: how-to/extend.md
+          - Add a rule: how-to/own-rule.md
       - Troubleshooting: how-to/troubleshooting.md
   - Method:
       - The method: explanation/method.md
@@ -78,6 +79,7 @@ nav:
           - RAFT small: reference/networks/raft_small.md
       - Conventions of your network: reference/conventions.md
       - Dataset layouts: reference/layouts.md
+      - Other runs: reference/runs.md
       - The paper's grid: reference/paper-grid.md
       - Configuration: reference/configuration.md
       - Commands: reference/commands.md
