@@ -1,4 +1,4 @@
-"""What do 8 bits keep of an image with finer values, and which range of values would keep more?"""
+"""Detect images that lose too many gray levels in the conversion to 8 bits, and suggest a better value range."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -8,23 +8,23 @@ import numpy as np
 from supcore.checking.doubts import Doubt
 from supcore.data.encodings import range_text
 
-TOPIC = "gray levels"  # of the doubt, whose text has these words, too
-FEW_LEVELS = 64  # one hot pixel leaves so many of an image with 14 bits
-FEW_STATED_LEVELS = 32  # if the user has given a range or the bits. Dark scenes then have few levels by right
-MOST_PIXELS = 0.95  # the share of the pixels whose levels are counted
-MOST_CLIPPED = 0.2  # the share of the pixels that may lie outside a given range
-_JUDGED_SIDE = 128  # so many rows and columns of an image are looked at, or up to twice as many
+TOPIC = "gray levels"  # identifies this plausibility check; must also occur in the check's messages
+FEW_LEVELS = 64  # warning threshold; a 14-bit image with one hot pixel is left with this many levels
+FEW_STATED_LEVELS = 32  # threshold for a user-specified range or bit depth, where dark scenes may have few levels
+MOST_PIXELS = 0.95  # the fraction of pixels whose gray levels are counted
+MOST_CLIPPED = 0.2  # the fraction of pixels that may lie outside a user-specified range
+_JUDGED_SIDE = 128  # images are subsampled to at least this many rows and columns, and at most twice as many
 
 
 @dataclass(frozen=True)
 class Levels:
-    """What reading has kept of one image.
+    """Statistics of the gray levels that remain after one image is converted to 8 bits.
 
     Attributes:
-        file: the image.
-        loss: what it has lost, in words; empty if it keeps enough.
-        band: the lowest and the highest of its stored values, without outliers.
-        quantiles: 256 of these values, which tell whether another range would keep more; none without a loss.
+        file: the path of the image.
+        loss: a description of the lost information; empty if enough gray levels remain.
+        band: the lowest and the highest stored value, excluding outliers.
+        quantiles: 256 quantiles of the stored values, used to test other ranges; empty if ``loss`` is empty.
     """
 
     file: str
@@ -34,7 +34,7 @@ class Levels:
 
 
 def stretched(stored: np.ndarray, value_range: Sequence[float]) -> np.ndarray:
-    """Values as uint8, with 0 at the low end of a range and 255 at the high one. Others are clipped, and NaN is 0."""
+    """Map ``value_range`` linearly to 0..255 as uint8. Values outside the range are clipped, and NaN becomes 0."""
     low, high = value_range
     shares = (np.clip(stored.astype(np.float64), low, high) - low) / (high - low)
     return np.rint(255 * np.nan_to_num(shares)).astype(np.uint8)
@@ -43,14 +43,14 @@ def stretched(stored: np.ndarray, value_range: Sequence[float]) -> np.ndarray:
 def measure_levels(
     file: str, stored: np.ndarray, read: np.ndarray, bits: int | None, value_range: Sequence[float] | None
 ) -> Levels | None:
-    """Compare an image with what has been read of it; None for an image without content.
+    """Measure the gray levels lost in the 8-bit conversion of an image. Return None if the image is blank.
 
     Args:
-        file: the image.
-        stored: its values, H×W×3.
-        read: the same in uint8.
-        bits: the bits that the user has given, if any.
-        value_range: the same for the range.
+        file: the path of the image.
+        stored: the values in the file, H×W×3.
+        read: the image after conversion to uint8.
+        bits: the bit depth that the user specified, if any.
+        value_range: the value range that the user specified, if any.
     """
     rows, columns = (slice(None, None, max(1, side // _JUDGED_SIDE)) for side in stored.shape[:2])
     is_finite = np.isfinite(stored[rows, columns])
@@ -58,7 +58,7 @@ def measure_levels(
     if not values.size:
         return None
 
-    # The extremes do not count: they are borders of the rectification, saturated areas, and dead or hot pixels.
+    # Ignore the minimum and the maximum, which come from rectification borders, saturation, and dead or hot pixels.
     is_inner = (values > values.min()) & (values < values.max())
     inner = values[is_inner]
     if not inner.size:
@@ -77,14 +77,14 @@ def measure_levels(
 
 
 def _count_levels(values: np.ndarray) -> int:
-    """How many different values most pixels have."""
+    """Return the smallest number of distinct values that covers the fraction ``MOST_PIXELS`` of the pixels."""
     _, counts = np.unique(values, return_counts=True)
     covered = np.cumsum(np.sort(counts)[::-1])
     return int(np.searchsorted(covered, MOST_PIXELS * values.size)) + 1
 
 
 def _band(values: np.ndarray, inner: np.ndarray) -> tuple[float, float]:
-    """The lowest and the highest value that is close to most of the inner ones."""
+    """Return the minimum and maximum of ``values``, ignoring outliers far from the central quantiles of ``inner``."""
     tail = (1 - MOST_PIXELS) / 2
     low, high = np.quantile(inner, [tail, 1 - tail], method="nearest")
     margin = (high - low) / 2
@@ -93,7 +93,10 @@ def _band(values: np.ndarray, inner: np.ndarray) -> tuple[float, float]:
 
 
 def doubts_about_levels(images: Sequence[Levels]) -> list[Doubt]:
-    """One doubt if some images have lost their content, with a range for all of the images; otherwise none."""
+    """Return one failed plausibility check if any image lost too many gray levels, and an empty list otherwise.
+
+    The message suggests a value range that suits all images, if such a range exists.
+    """
     poor = [image for image in images if image.loss]
     if not poor:
         return []
@@ -116,11 +119,11 @@ def doubts_about_levels(images: Sequence[Levels]) -> list[Doubt]:
 
 
 def _keeps_enough(image: Levels, value_range: tuple[float, float]) -> bool:
-    """Whether a range leaves enough gray levels of an image, or as many as it has."""
+    """Return whether a value range preserves enough gray levels of an image, or more than half of its levels."""
     count = _count_levels(stretched(image.quantiles, value_range))
     return count > FEW_STATED_LEVELS or 2 * count > _count_levels(image.quantiles)
 
 
 def _short(value: float) -> float:
-    """A stored value without the digits that floating-point images do not have."""
+    """Round a non-integer pixel value to six significant digits, the precision of floating-point images."""
     return value if value.is_integer() else float(f"{value:.6g}")

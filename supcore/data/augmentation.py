@@ -1,4 +1,4 @@
-"""Augmentation of training pairs, which keeps left, right and disparity consistent."""
+"""Augment training pairs while keeping the left view, the right view and the disparity consistent."""
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
@@ -21,14 +21,14 @@ class AugmentationOptions:
     Attributes:
         crop_size: (H, W) of the random crop; None keeps whole images.
         vertical_flip: probability of flipping both views upside down, which keeps the disparity.
-        inverted_flip: treat ``vertical_flip`` as the probability of not flipping, as the release does.
-        color: factors of brightness and contrast are drawn from 1 ± ``color``, those of the channels from half that
-            range, once for both views.
-        view_color: the same, drawn for each view; small, as between two real cameras.
+        inverted_flip: treat ``vertical_flip`` as the probability of not flipping, as the paper's code does.
+        color: brightness and contrast factors are drawn from 1 ± ``color``, and per-channel gains from half that range.
+            Both views use the same factors.
+        view_color: like ``color``, but drawn separately for each view; small, as between two real cameras.
         noise: largest standard deviation of Gaussian noise, drawn per view. It is 0 by default, because networks
             trained with noise are more robust to perturbations of that size than the published ones.
         input_diversity: probability of shrinking a whole batch, see :func:`shrink_and_pad`.
-        skip_last_offset: crops never end at the last row or column, as in the release's fine-tuning.
+        skip_last_offset: crops never end at the last row or column, as in the paper's fine-tuning code.
     """
 
     crop_size: tuple[int, int] | None
@@ -42,19 +42,19 @@ class AugmentationOptions:
 
     @property
     def flip_probability(self) -> float:
-        """Probability of a flip."""
+        """The probability of a vertical flip."""
         return 1 - self.vertical_flip if self.inverted_flip else self.vertical_flip
 
     @property
     def photometric(self) -> bool:
-        """Whether pixel values change; they do not in the published recipes."""
+        """Whether any color or noise augmentation is enabled. The published training recipes use none."""
         return any((self.color, self.view_color, self.noise))
 
 
 def augment(
     pair: StereoPair, options: AugmentationOptions, random: np.random.Generator
 ) -> tuple[Tensor, Tensor, Tensor]:
-    """Random crop, vertical flip and photometric change.
+    """Apply a random crop, a vertical flip and a photometric change to one pair.
 
     Args:
         pair: one pair, 3×H×W uint8 views and 1×H×W disparity.
@@ -78,19 +78,19 @@ def augment(
 def shrink_and_pad(
     left: Tensor, right: Tensor, disparity: Tensor, options: AugmentationOptions, random: np.random.Generator
 ) -> tuple[Tensor, Tensor, Tensor]:
-    """Input diversity for training, see :func:`diversify`: the same for the whole batch.
+    """Randomly shrink and pad a training batch with :func:`diversify`, using one transform for the whole batch.
 
-    The padding has the mean color, which is zero after a network's normalization.
+    The padding has the ImageNet mean color, which is zero after a network's normalization.
 
     Args:
         left: N×3×h×w in [0, 1].
-        right: the same shape.
+        right: N×3×h×w in [0, 1].
         disparity: N×1×h×w, pixels.
         options: only ``input_diversity`` is used.
         random: the only source of randomness.
 
     Returns:
-        Left, right and disparity of the same shapes.
+        The left views, the right views and the disparities, with unchanged shapes.
     """
     if random.random() >= options.input_diversity:
         return left, right, disparity
@@ -111,20 +111,20 @@ def diversify(
     padding: Tensor | float = 0.0,
     nearest: str = "nearest-exact",
 ) -> tuple[list[Tensor], Tensor]:
-    """Input diversity (DI², Xie et al., CVPR 2019): shrink images, and pad them at a random place.
+    """Apply input diversity (DI², Xie et al., CVPR 2019): shrink images, and pad them at a random offset.
 
-    Height and width are drawn independently, from 90 % of the side (rounded down) to the side. All images get the same
-    size and place, so that pairs stay rectified. Disparity (N×1×H×W, pixels) is multiplied by the ratio of widths; it
-    is 0 in the padding, no ground truth.
+    The new height and width are drawn independently, between 90 % (rounded down) and 100 % of the original. All images
+    get the same size and offset, so that pairs stay rectified. The disparity (N×1×H×W, pixels) is multiplied by the
+    width ratio, and padded with 0, which means no ground truth.
 
     Args:
-        images: N×3×H×W each; gradients pass.
+        images: N×3×H×W each; the transform is differentiable with respect to them.
         disparity: the disparity of the left views.
-        draw: returns a random whole number between two limits, both included.
+        draw: returns a random integer between two inclusive bounds.
         padding: color around the images.
-        nearest: PyTorch's name of the interpolation of disparity.
+        nearest: PyTorch's interpolation mode for the disparity.
     """
-    # The order of the draws decides the results of a seed.
+    # Reordering these random draws would change the results for a given seed.
     height, width = disparity.shape[-2:]
     h = draw(9 * height // 10, height)
     w = draw(9 * width // 10, width)
@@ -144,12 +144,12 @@ def diversify(
 def _random_window(
     size: torch.Size, options: AugmentationOptions, random: np.random.Generator
 ) -> tuple[EllipsisType, slice, slice]:
-    """The part of an image of this size that a random crop keeps, as an index."""
+    """Draw a random crop for an image of the given size, and return it as an index tuple."""
     height, width = size
     h, w = options.crop_size or size
     if h > height or w > width:
         raise SupError(f"training crop {h}x{w} is larger than the images, {height}x{width}; choose a smaller crop_size")
-    # A crop as large as the image has one offset, even if the last one is skipped.
+    # A crop as large as the image still needs one valid offset, even if the last offset is skipped.
     skipped = int(options.skip_last_offset)
     y = int(random.integers(max(1, height - h + 1 - skipped)))
     x = int(random.integers(max(1, width - w + 1 - skipped)))
@@ -159,7 +159,7 @@ def _random_window(
 def _change_photometry(
     views: Sequence[Tensor], options: AugmentationOptions, random: np.random.Generator
 ) -> list[Tensor]:
-    """Change the colors of both views together, then those of each view a little, and add noise."""
+    """Apply a shared color change to both views, then a small color change and noise to each view."""
     gain, contrast = _color_change(options.color, random)
     changed = []
     for view in views:
@@ -173,7 +173,7 @@ def _change_photometry(
 
 
 def _color_change(strength: float, random: np.random.Generator) -> tuple[Tensor, float]:
-    """Draw the gain of each channel, 3×1×1, and the factor of the contrast."""
+    """Draw random per-channel gains, 3×1×1, and a contrast factor."""
     brightness, contrast = random.uniform(1 - strength, 1 + strength, 2)
     channels = random.uniform(1 - strength / 2, 1 + strength / 2, 3)
     gain = torch.tensor(brightness * channels, dtype=torch.float32).view(3, 1, 1)
@@ -181,6 +181,6 @@ def _color_change(strength: float, random: np.random.Generator) -> tuple[Tensor,
 
 
 def _apply_color(image: Tensor, gain: Tensor, contrast: float) -> Tensor:
-    """Change the contrast around the mean of the image, then the gain of its channels."""
+    """Scale the contrast around the image mean, then multiply the channels by ``gain``."""
     mean = image.mean()
     return ((image - mean) * contrast + mean) * gain

@@ -1,4 +1,4 @@
-"""Make stereo pairs from the recordings of stereo cameras, and from the images of two Python packages."""
+"""Extract stereo pairs from stereo camera recordings, and from the sample images of scikit-image and stereodemo."""
 
 from collections.abc import Sequence
 from pathlib import Path
@@ -16,7 +16,7 @@ from supcore.data.synthetic.surfaces import photograph_file
 from supcore.errors import SupError
 from supcore.files import atomic_folder, has_files, read_json
 
-# The calibration in the package stereodemo, and the pattern of its images.
+# The calibration file of the package stereodemo, and the glob pattern of the package's images.
 CALIBRATION = "stereodemo_calibration.json"
 FILES = "*/datasets/oak-d/*"
 
@@ -32,22 +32,22 @@ def cut_frames(
 ) -> int:
     """Write the two views of each frame to ``left`` and ``right`` in a new folder, as PNG.
 
-    The views may be side by side, the left one above the right one, or the two pictures of an MPO file.
+    The views may be side by side, one above the other, or the two pictures of an MPO file.
 
     Args:
-        source: a video or an image, or a folder or pattern of them. Files are taken in the order of their numbers.
+        source: a video or an image, or a folder or pattern of such files, which are read in numerical order.
         folder: the folder to write to. It must not exist yet, or be empty.
-        every: 3 keeps every third frame. By default, all images are kept, and one frame for each second of a video.
-        right: the same as ``source``, if that has only the left view and this the right one.
-        views: where the views are in a frame, the left one first: ``left-right``, ``right-left``, ``top-bottom`` or
-            ``bottom-top``. By default, frames from all over the recording tell.
+        every: the frame stride; 3 keeps every third frame. By default, all images or one video frame per second.
+        right: the recording of the right view, in the same form as ``source``, if ``source`` has only the left view.
+        views: the positions of the left and the right view in a frame: ``left-right``, ``right-left``, ``top-bottom``
+            or ``bottom-top``. By default, they are detected from frames sampled throughout the recording.
         value_range: the stored values of black and white, see :func:`~supcore.data.image_io.read_images`.
 
     Returns:
         The number of pairs.
 
     Raises:
-        SupError: the folder has files, or the source cannot be read or has only one view.
+        SupError: the folder is not empty, or the source cannot be read or has only one view.
     """
     folder = Path(folder)
     if folder.exists() and has_files(folder):
@@ -66,7 +66,7 @@ def cut_frames(
 def write_motorcycle(folder: str | Path) -> list[dict[str, str]]:
     """Write scikit-image's pair Motorcycle (500×741 px, disparities of 7.2 to 59.9 px) in the layout of KITTI 2015.
 
-    Pixels without ground truth are infinite in the original and 0 here.
+    Pixels without ground truth are infinite in the original file, and are written as 0.
 
     Returns:
         One manifest row.

@@ -1,4 +1,4 @@
-"""Find damaged files among stereo pairs before hours of work reach them."""
+"""Detect damaged files in a dataset before a long computation fails on them."""
 
 from collections.abc import Iterable
 from multiprocessing.pool import ThreadPool
@@ -14,7 +14,7 @@ _MOST_NAMED = 20
 
 
 class _Problem(NamedTuple):
-    """A file that fails its check, with the message, and whether the readers decode it all the same."""
+    """A damaged file, its error message, and whether it can still be decoded."""
 
     file: str
     text: str
@@ -22,9 +22,9 @@ class _Problem(NamedTuple):
 
 
 def doubt_damaged_files(samples: Iterable[StereoSample]) -> None:
-    """Report the files that are cut short or have a wrong checksum, as a doubt, since a run may not read them.
+    """Report truncated files and files with a wrong checksum as a failed plausibility check.
 
-    Files that can be decoded all the same get only a warning.
+    Damaged files that can still be decoded cause only a warning.
     """
     files: dict[str, None] = {}
     for sample in samples:
@@ -43,7 +43,7 @@ def doubt_damaged_files(samples: Iterable[StereoSample]) -> None:
 
 
 def _problem(file: str) -> _Problem | None:
-    """What is wrong with a file; None for a whole one."""
+    """Check a file for damage, and return the problem, or None if the file is intact."""
     suffix = Path(file).suffix.lower()
     try:
         if suffix == ".pfm":
@@ -51,9 +51,9 @@ def _problem(file: str) -> _Problem | None:
         elif suffix in (".png", ".jpg", ".jpeg", ".webp", ".ppm", ".pgm", ".bmp", ".tif", ".tiff"):
             with decoding(file, "image") as image:
                 if image.format == "PNG":
-                    image.verify()  # its checksums spare the decoding
+                    image.verify()  # verifying the checksums is faster than decoding
                 else:
-                    image.draft("L", (1, 1))  # a JPEG at an eighth of its size
+                    image.draft("L", (1, 1))  # decode a JPEG at 1/8 scale, which is faster
                     image.load()
     except SupError as error:
         if suffix != ".pfm" and _is_decoded(file):
@@ -65,7 +65,6 @@ def _problem(file: str) -> _Problem | None:
 
 
 def _is_decoded(file: str) -> bool:
-    """Whether the readers get all pixels of an image or a map."""
     try:
         _read_pixels(file)
     except SupError:

@@ -1,4 +1,4 @@
-"""Read stereo pairs and their ground truth at the working size: data sets, batches, and a user's own files."""
+"""Read stereo pairs and their ground truth at the working size, from datasets or from a user's own files."""
 
 import logging
 import mmap
@@ -44,12 +44,12 @@ FARTHEST = 65535  # the 16-bit value of a depth beyond the range of the file, su
 
 @dataclass
 class StereoPair:
-    """One stereo pair, or a batch of them with a leading N.
+    """One stereo pair, or a batch of pairs with a leading dimension N.
 
     Attributes:
         left: 3×H×W uint8 RGB.
         right: 3×H×W uint8 RGB.
-        disparity: 1×H×W float32 of the left view, in pixels of this size; 0 means no ground truth.
+        disparity: 1×H×W float32 of the left view, in pixels at this resolution; 0 means no ground truth.
         classes: 1×H×W uint8 Cityscapes train ids; 255 where unknown.
     """
 
@@ -59,7 +59,7 @@ class StereoPair:
     classes: Tensor
 
     def views(self, device: torch.device | str = "cpu") -> tuple[Tensor, Tensor]:
-        """Left and right view on a device as networks take them: N×3×H×W float32 in [0, 1]; N is 1 for one pair."""
+        """Return both views on ``device`` as network inputs: N×3×H×W float32 in [0, 1], with N = 1 for one pair."""
         left = to_unit_range(self.left).to(device)
         right = to_unit_range(self.right).to(device)
         is_batch = left.dim() == 4
@@ -71,11 +71,11 @@ class StereoDataset(Dataset[StereoPair]):
 
     Args:
         samples: the pairs, as :func:`supcore.data.manifest.read_manifest` returns them.
-        image_size: working size (H, W); None keeps the stored size. As in the release, images are resized by Lanczos on
-            8 bits and disparity by nearest neighbor, with values scaled by the ratio of widths. Pairs whose ``fit`` is
-            ``crop`` are cropped instead.
-        keep_in_memory: decode each pair only once; for small data sets.
-        known: hashes of the files, see :func:`supcore.data.file_hashes.known_contents`.
+        image_size: working size (H, W); None keeps the stored size. As in the paper's code, 8-bit images are resized
+            with Lanczos interpolation, and disparities with nearest-neighbor interpolation and scaled by the width
+            ratio. Pairs whose ``fit`` is ``crop`` are cropped instead.
+        keep_in_memory: decode each pair only once; intended for small datasets.
+        known: cached hashes of the files, see :func:`supcore.data.file_hashes.known_contents`.
     """
 
     def __init__(
@@ -90,7 +90,7 @@ class StereoDataset(Dataset[StereoPair]):
         self.image_size = image_size
         self._memory: dict[int, _KeptPair] | None = {} if keep_in_memory else None
         self._known = known
-        self._has_warned = False  # of too few gray levels, which every epoch would repeat
+        self._has_warned = False  # warn about too few gray levels only once, not in every epoch
 
     def __len__(self) -> int:
         return len(self.samples)
@@ -112,7 +112,7 @@ class StereoDataset(Dataset[StereoPair]):
         return _completed(sample, views, self.image_size)
 
     def visible(self, index: int) -> Tensor | None:
-        """Which pixels of the left view both cameras see, 1×H×W bool at the working size; None if unknown."""
+        """Return the mask of left-view pixels that both cameras see: 1×H×W bool at the working size, or None."""
         sample = self.samples[index]
         if not sample.visible:
             return None
@@ -124,7 +124,7 @@ class StereoDataset(Dataset[StereoPair]):
         return torch.from_numpy(seen > 0)[None]
 
     def identity(self) -> dict[str, Any]:
-        """Working size, number and a hash of all files, which identify the pairs regardless of file names."""
+        """Return the working size, the number of pairs and a content hash, which identify the dataset."""
         return {
             "image_size": None if self.image_size is None else list(self.image_size),
             "pairs": len(self),
@@ -135,8 +135,8 @@ class StereoDataset(Dataset[StereoPair]):
 class _KeptPair:
     """A copy of a pair in its own memory mapping, outside the C heap.
 
-    Any long-lived allocation on the heap, even a tensor's header, splits the large blocks that decoding and prediction
-    free. A pair that is kept as tensors therefore occupies two to three times its size.
+    Any long-lived heap allocation, even a tensor's header, fragments the large blocks that are freed after decoding and
+    prediction. A pair that is kept as ordinary tensors therefore occupies two to three times its size.
     """
 
     def __init__(self, pair: StereoPair) -> None:
@@ -161,7 +161,7 @@ class _KeptPair:
 
 
 def pairs_digest(samples: Sequence[StereoSample], known: Known | None = None) -> str:
-    """One hash of the contents of all files. The numbers of pairs that are read in an unusual way follow it."""
+    """Return one hash of all file contents, followed by the number of pairs with each non-default read option."""
     files: list[str] = []
     words: Counter[str] = Counter()
     for sample in samples:
@@ -177,7 +177,7 @@ def load_pair(sample: StereoSample, image_size: tuple[int, int] | None = None) -
 
 
 def _completed(sample: StereoSample, views: Sequence[np.ndarray], image_size: tuple[int, int] | None) -> StereoPair:
-    """The two views of a pair, H×W×3 uint8, with its maps and at the working size."""
+    """Build a pair from two H×W×3 uint8 views: read its disparity and class maps, and resize or crop everything."""
     left, right = views
     stored_size = left.shape[:2]
     disparity = read_ground_truth(sample) if sample.disparity else np.zeros(stored_size, np.float32)
@@ -200,14 +200,14 @@ def _completed(sample: StereoSample, views: Sequence[np.ndarray], image_size: tu
 
 
 def stored_pair(sample: StereoSample) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
-    """A pair at its stored size: both views, H×W×3 uint8 RGB, and H×W float32 disparities, 0 where unknown."""
-    views, _ = _views_of(sample)  # `warn_of_doubts` judges the gray levels of many pairs at once
+    """Read a pair at its stored size: both views, H×W×3 uint8 RGB, and H×W float32 disparities, 0 where unknown."""
+    views, _ = _views_of(sample)  # the caller checks gray levels for many pairs at once, in `warn_of_doubts`
     pair = _completed(replace(sample, segmentation=""), views, None)
     return pair.left.permute(1, 2, 0).numpy(), pair.right.permute(1, 2, 0).numpy(), pair.disparity[0].numpy()
 
 
 def read_ground_truth(sample: StereoSample) -> np.ndarray:
-    """Disparity of the left view as H×W float32, in pixels of the stored size; 0 if unknown or masked out.
+    """Read the left view's disparity as H×W float32, in pixels at the stored size; 0 if unknown or masked out.
 
     Args:
         sample: a pair with a disparity file.
@@ -231,7 +231,7 @@ def read_ground_truth(sample: StereoSample) -> np.ndarray:
 
 
 def _from_depth(path: str, product: float, *, in_meters: bool) -> np.ndarray:
-    """Disparity, ``product`` / depth; 0 where depth is unknown."""
+    """Read a depth map and return the disparity ``product`` / depth, or 0 where the depth is unknown."""
     depth, _ = stored_map(path)
     if in_meters and depth.dtype.kind in "iu":
         raise SupError(
@@ -246,7 +246,7 @@ def _from_depth(path: str, product: float, *, in_meters: bool) -> np.ndarray:
 
 
 def stack_pairs(pairs: Sequence[StereoPair]) -> StereoPair:
-    """Stack pairs of one size to a batch."""
+    """Stack pairs of equal size into a batch."""
     return StereoPair(
         torch.stack([p.left for p in pairs]),
         torch.stack([p.right for p in pairs]),
@@ -256,30 +256,29 @@ def stack_pairs(pairs: Sequence[StereoPair]) -> StereoPair:
 
 
 def to_unit_range(image: Tensor) -> Tensor:
-    """8-bit values as float32 in [0, 1]."""
+    """Convert 8-bit values to float32 in [0, 1]."""
     return image.to(torch.float32) / 255
 
 
 def resize_image(image: np.ndarray, size: tuple[int, int]) -> np.ndarray:
-    """H×W×3 uint8 to (H, W) = ``size`` by Lanczos on 8 bits, as the release does; may ring at edges."""
+    """Resize an H×W×3 uint8 image to ``size`` (H, W) with Lanczos, as the paper's code does. Edges may ring."""
     return _resize(image, size, cv2.INTER_LANCZOS4)
 
 
 def resize_disparity(disparity: np.ndarray, size: tuple[int, int]) -> np.ndarray:
-    """H×W float32 to ``size`` by nearest neighbor, with values scaled by the ratio of widths."""
+    """Resize H×W float32 disparities to ``size`` by nearest neighbor, and scale the values by the width ratio."""
     ratio = np.float32(size[1] / disparity.shape[1])
     return (_resize(disparity, size) * ratio).astype(np.float32)
 
 
 def _resize(array: np.ndarray, size: tuple[int, ...], interpolation: int = cv2.INTER_NEAREST) -> np.ndarray:
-    """An array of H×W or H×W×3 at another size (H, W)."""
     if array.shape[:2] == tuple(size):
         return array
     return cv2.resize(array, (size[1], size[0]), interpolation=interpolation)
 
 
 def _crop(array: np.ndarray, sample: StereoSample, size: tuple[int, int] | None) -> np.ndarray:
-    """The top left part of an array that has this size; the whole array if the pair is resized instead."""
+    """Crop an array to ``size`` from the top left corner, or return it unchanged if the pair is resized instead."""
     if size is None or sample.fit != CROP:
         return array
     if array.shape[0] < size[0] or array.shape[1] < size[1]:
@@ -291,7 +290,7 @@ def _crop(array: np.ndarray, sample: StereoSample, size: tuple[int, int] | None)
 
 
 def _check_size(path: str, array: np.ndarray, size: tuple[int, ...], other: str = "left image") -> None:
-    """Raise if the content of a file differs in height or width from another file of its pair."""
+    """Raise an error if a file's array differs in height or width from another file of the same pair."""
     if array.shape[:2] == size:
         return
     height, width = array.shape[:2]
@@ -307,9 +306,9 @@ def load_batches(
     """Load the given batches in their order.
 
     Args:
-        pairs: the data set.
+        pairs: the dataset.
         batches: indices of the pairs of each batch.
-        workers: number of threads that decode ahead; 0 for none. The batches do not depend on it.
+        workers: number of threads that prefetch batches; 0 for none. It does not affect the results.
     """
 
     def read_batch(indices: list[int]) -> StereoPair:
@@ -319,12 +318,12 @@ def load_batches(
 
 
 def load(read: Callable[[Key], Item], keys: Sequence[Key], *, workers: int = 0) -> Iterator[Item]:
-    """The result of a function for each key, in the order of the keys.
+    """Yield ``read(key)`` for each key, in order.
 
     Args:
-        read: the function.
-        keys: what it is called with, one after the other.
-        workers: number of threads that call it ahead; 0 for none. The results do not depend on it.
+        read: the function that loads one item.
+        keys: the arguments of the successive calls.
+        workers: number of threads that prefetch items; 0 for none. It does not affect the results.
     """
     if workers == 0:
         for key in keys:
@@ -334,7 +333,7 @@ def load(read: Callable[[Key], Item], keys: Sequence[Key], *, workers: int = 0) 
     ahead: deque[Future[Item]] = deque()
     try:
         for key in keys:
-            ahead.append(pool.submit(copy_context().run, read, key))  # so that overruled doubts stay so
+            ahead.append(pool.submit(copy_context().run, read, key))  # inherit plausibility-check overrides
             if len(ahead) > 2 * workers:
                 yield ahead.popleft().result()
         while ahead:
@@ -356,10 +355,10 @@ def read_pair(
     """Read a stereo pair in the form that networks and perturbations accept.
 
     Args:
-        left: image file: PNG, JPEG, WebP, TIFF, PPM or BMP, see :func:`~supcore.data.read_image`; gray is repeated in
-            the three channels.
+        left: the left image: PNG, JPEG, WebP, TIFF, PPM or BMP, see :func:`~supcore.data.read_image`. A grayscale image
+            is repeated in all three channels.
         right: the right image.
-        image_size: (H, W) to resize to, by Lanczos; None keeps the stored size.
+        image_size: (H, W) to resize to, with Lanczos interpolation; None keeps the stored size.
         value_range: the stored values that become 0 and 1 in both views, see
             :func:`~supcore.data.image_io.read_images`; by default, the upper 8 bits are read.
 
@@ -389,25 +388,25 @@ def find_pairs(
     baseline: float | None = None,
     value_range: Sequence[float] | None = None,
 ) -> list[StereoSample]:
-    """Pair the files of two folders, optionally with ground truth in a third.
+    """Match the left and right images of two folders into pairs, optionally with ground truth from a third folder.
 
-    Files with the same name, or the same digits in it, belong together, see
+    Files are matched if their names are equal or contain the same digits, see
     :func:`supcore.data.pairing.counterparts`. Path patterns such as ``cam0_{frame}.png`` and ``cam1_{frame}.png`` also
     work, see :func:`supcore.data.layouts.own.listed_pairs`.
 
     Args:
         left: folder of left images, a single image, or a pattern.
-        right: the same for the right images.
-        disparity: the same for the left views' disparity maps, see :func:`supcore.data.read_disparity`.
-        disparity_scale: value of a disparity of 1 px in the maps; None is the usual one of their format.
-        focal_length: the focal length in pixels, if the maps contain depth. Then ``disparity_scale`` is the value of a
-            meter.
-        baseline: distance of the cameras in meters, for depth.
+        right: folder, file or pattern of the right images.
+        disparity: folder, file or pattern of the left views' disparity maps, see :func:`supcore.data.read_disparity`.
+        disparity_scale: the stored value for a disparity of 1 px; None selects the default of the file format.
+        focal_length: the focal length in pixels, if the maps contain depth. ``disparity_scale`` is then the stored
+            value for 1 m.
+        baseline: the distance between the cameras in meters, if the maps contain depth.
         value_range: the stored values of black and white in all images, see :func:`read_pair`.
 
     Returns:
-        The pairs, sorted by the path of the left image. A few of them are read, and a warning says if their views are
-        swapped, not rectified or left with too few gray levels, or the ground truth does not fit them.
+        The pairs, sorted by the path of the left image. A few pairs are read, and a warning is issued if their views
+        are swapped, are not rectified or have too few gray levels, or if the ground truth does not match the views.
 
     Raises:
         SupError: files are missing, or the ground truth has a wrong unit.
@@ -418,14 +417,14 @@ def find_pairs(
     if any(path.is_absolute() for path in paths.values()):
         paths = {role: path.absolute() for role, path in paths.items()}
 
-    # Patterns are relative to the deepest folder that exists and contains all files. So braces and stars in the path of
-    # this folder are no placeholders.
+    # Patterns are relative to the deepest existing folder that contains all files, so braces and asterisks in the path
+    # of that folder are not treated as placeholders.
     folders = [_existing_folder(path) for path in paths.values()]
     root = Path(os.path.commonpath(folders))
     patterns: dict[str, Any] = {role: path.relative_to(root).as_posix() for role, path in paths.items()}
     stored = {"disparity_scale": disparity_scale, "focal_length": focal_length, "baseline": baseline}
     check_listed_pairs(**patterns, **stored)
-    # `index_pairs` would do the same, but refuse a root that the user may not list.
+    # `index_pairs` is not used here, because it rejects a root folder that the user has no permission to list.
     pairs = listed_pairs(root, **patterns)
 
     encoding = listed_pairs_encoding(**stored) if disparity else ""
@@ -442,12 +441,11 @@ def find_pairs(
 
 
 def _existing_folder(path: Path) -> Path:
-    """The deepest folder that exists and contains a path."""
     return next(folder for folder in path.parents if folder.is_dir())
 
 
 def distinct_names(files: Sequence[str | Path]) -> list[str]:
-    """Names of files. If several have the same name, all names begin with the folders that tell them apart.
+    """Return the file names, or the paths relative to the common parent folder if the names are not unique.
 
     Examples:
         >>> distinct_names(["rig/a/im0.png", "rig/b/im0.png"]), distinct_names(["rig/a.png", "rig/b.png"])
@@ -461,7 +459,7 @@ def distinct_names(files: Sequence[str | Path]) -> list[str]:
 
 
 def png_names(files: Sequence[str | Path]) -> list[str]:
-    """Different names for a PNG of each file, see :func:`distinct_names`."""
+    """Return a unique PNG file name for each file, see :func:`distinct_names`."""
     names = distinct_names(files)
     without_suffix = [str(Path(name).with_suffix("")) for name in names]
     if len(set(without_suffix)) == len(names):
@@ -470,12 +468,15 @@ def png_names(files: Sequence[str | Path]) -> list[str]:
 
 
 def cropped(samples: Sequence[StereoSample]) -> list[StereoSample]:
-    """Mark pairs to be cropped at the right and bottom instead of resized, which keeps disparities."""
+    """Mark pairs to be cropped at the right and bottom instead of resized, which leaves disparities unchanged."""
     return [replace(sample, fit=CROP) for sample in samples]
 
 
 def whole_tiles(samples: Sequence[StereoSample], tile: tuple[int, int]) -> tuple[int, int]:
-    """(H, W) of the largest image of whole tiles that fits into every pair; warns if one is much smaller."""
+    """Return the largest size (H, W) that is a multiple of ``tile`` and fits into every pair.
+
+    A warning is logged if one pair is much smaller than another.
+    """
     sizes = {sample.left: read_image_size(sample.left) for sample in samples}
     _warn_of_thumbnails(sizes)
     for file, (height, width) in sizes.items():
@@ -487,7 +488,7 @@ def whole_tiles(samples: Sequence[StereoSample], tile: tuple[int, int]) -> tuple
 
 
 def _warn_of_thumbnails(sizes: Mapping[str, tuple[int, int]]) -> None:
-    """Say which image all pairs are cropped to, if a side of it has less than half the pixels of another image's."""
+    """Warn if an image is less than half as high or wide as another, since all pairs are cropped to the smallest."""
     for axis in (0, 1):
         smallest = min(sizes, key=lambda file: sizes[file][axis])
         largest = max(sizes, key=lambda file: sizes[file][axis])

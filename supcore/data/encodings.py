@@ -8,7 +8,7 @@ empty           as usual for its format, see :func:`supcore.data.image_io.read_d
 ``meters 500``  depth in meters, in a file of floating-point numbers; the disparity is 500 / depth
 ==============  ====================================================================================================
 
-The images of a pair have columns of their own: ``bits``, with one of :data:`BITS`, and ``value_range``, see
+Two other columns describe how the images are stored: ``bits``, which is one of :data:`BITS`, and ``value_range``, see
 :func:`range_text`.
 """
 
@@ -21,28 +21,28 @@ from supcore.errors import SupError
 
 SATURATED = "saturated"
 KITTI_SCALE = 256
-BITS = (8, 10, 12, 14, 16)  # bits per channel that cameras have
+BITS = (8, 10, 12, 14, 16)  # the usual camera bit depths per channel
 _NUMBERED = re.compile(r"(scale|depth|meters) (\d{1,20}(?:\.\d{1,20})?)")
 
 
 def scale(divisor: float | None) -> str:
-    """The encoding of files whose values / ``divisor`` are disparities. None stands for the usual one of the format."""
+    """Return the encoding for files that store disparity × ``divisor``. None selects the file format's default."""
     return "" if divisor is None else f"scale {_number(divisor)}"
 
 
 def depth(product: float, *, in_meters: bool = False) -> str:
-    """The encoding of files that store depth. The disparity is ``product`` / depth.
+    """Return the encoding for files that store depth. The disparity is ``product`` / depth.
 
     Args:
         product: focal length in pixels × baseline in the unit of the depth.
-        in_meters: whether the unit is 1 m. Only files of floating-point numbers may have it.
+        in_meters: whether the unit is 1 m, which is allowed only for floating-point files.
     """
     word = "meters" if in_meters else "depth"
     return f"{word} {_number(product)}"
 
 
 def numbered(encoding: str) -> tuple[str, float] | None:
-    """The word and the number of an encoding such as ``scale 128``; None for any other text."""
+    """Parse an encoding such as ``scale 128`` into its keyword and number. Return None for any other string."""
     match = _NUMBERED.fullmatch(encoding)
     if match is None or float(match[2]) == 0:
         return None
@@ -50,15 +50,15 @@ def numbered(encoding: str) -> tuple[str, float] | None:
 
 
 def is_encoding(text: str) -> bool:
-    """Whether a text is a valid encoding."""
+    """Return whether a string is a valid value of the manifest column ``encoding``."""
     return text in ("", SATURATED) or numbered(text) is not None
 
 
 def range_text(value_range: Sequence[float]) -> str:
-    """The stored values of black and of white as one word, as in a manifest and on a command line.
+    """Format the black and white levels as ``low:high``, the form used in manifests and on the command line.
 
     Raises:
-        SupError: these are not two finite numbers, of which the first is lower.
+        SupError: ``value_range`` is not two finite numbers in increasing order.
 
     Examples:
         >>> range_text((51200.0, 52200)), range_text([-0.00001, 1.5])
@@ -70,12 +70,12 @@ def range_text(value_range: Sequence[float]) -> str:
         low = high = math.nan
     if isinstance(value_range, str) or not 0 < high - low < math.inf:
         raise SupError(f"value_range {value_range!r}: must be two numbers, the lower one first; write [0, 4095]")
-    # No exponents, since YAML takes 1e-05 for text.
+    # Avoid exponents, since YAML parses 1e-05 as a string.
     return ":".join(f"{Decimal(repr(end)):f}".removesuffix(".0") for end in (low, high))
 
 
 def parsed_range(text: str) -> tuple[float, float] | None:
-    """The two numbers of a :func:`range_text`; None for any other text."""
+    """Parse a ``low:high`` string from :func:`range_text` into two numbers. Return None for any other string."""
     try:
         low, high = map(float, text.split(":"))
     except ValueError:
@@ -84,5 +84,5 @@ def parsed_range(text: str) -> tuple[float, float] | None:
 
 
 def _number(value: float) -> str:
-    """The number without an exponent, and without zeros at its end."""
+    """Format a number without an exponent or trailing zeros."""
     return f"{value:.9f}".rstrip("0").rstrip(".")

@@ -1,7 +1,7 @@
-"""Notice changed stereo pairs by hashes of their files.
+"""Detect changes to stereo pairs by hashing their files.
 
-Hashing a large data set takes minutes, so the hashes are recorded next to each manifest. A file is hashed again only if
-its size, its times or its inode have changed.
+Hashing a large dataset takes minutes, so the hashes are cached next to each manifest. A file is rehashed only if its
+size, its timestamps or its inode have changed.
 """
 
 import hashlib
@@ -16,13 +16,13 @@ from pathlib import Path
 from supcore.data.manifest import StereoSample
 from supcore.files import read_json, sha256, write_json
 
-# For each path: the size, modification time, inode and time of the last change, and the hash of its content.
+# The hash cache, which maps each path to ([size, mtime, inode, ctime], content hash).
 Known = MutableMapping[str, tuple[list[int], str]]
 MISSING = "missing"
 
 
 def known_contents(manifest: str | Path) -> Known:
-    """The hashes recorded next to a manifest; empty if the record is missing or damaged."""
+    """Read the file hashes cached next to a manifest. Return an empty dict if the cache is missing or damaged."""
     try:
         hashes: Known = read_json(_record(manifest))["files"]
     except (OSError, ValueError, LookupError, TypeError):
@@ -31,22 +31,22 @@ def known_contents(manifest: str | Path) -> Known:
 
 
 def remember_contents(manifest: str | Path, known: Known) -> None:
-    """Record hashes next to a manifest, for :func:`known_contents`."""
+    """Write file hashes to the cache next to a manifest, which :func:`known_contents` reads."""
     stored = {}
     with suppress(OSError, ValueError, TypeError):
-        stored = dict(read_json(_record(manifest)))  # results of earlier releases are judged by its other entries
+        stored = dict(read_json(_record(manifest)))  # keep the other entries, which validate older results
     write_json(_record(manifest), stored | {"files": known})
 
 
 def listed_digest(samples: Sequence[StereoSample], known: Known) -> str | None:
-    """One hash of the files of some pairs and of how they are read. A file that is absent counts by its known hash.
+    """Return one hash of the pairs' files and read options. For a missing file, its cached hash is used.
 
     Args:
         samples: the pairs.
-        known: hashes from :func:`known_contents`, to avoid reading these files, even after a move; others are added.
+        known: cached hashes from :func:`known_contents`, which remain valid if files are moved. New hashes are added.
 
     Returns:
-        None if a file is absent and unknown.
+        The hash, or None if a file is missing and has no cached hash.
     """
     files = _files(samples)
     known.update(_with_moved_files(known, files))
@@ -57,15 +57,15 @@ def listed_digest(samples: Sequence[StereoSample], known: Known) -> str | None:
 
 
 def contents_digest(files: Iterable[str], known: Known | None = None) -> str:
-    """One hash of the contents of files in their order, regardless of their names.
+    """Return one hash of the contents of the files in the given order, independent of their names.
 
     Args:
-        files: paths.
-        known: hashes from :func:`known_contents`, to avoid reading these files; others are added.
+        files: the paths of the files.
+        known: cached hashes from :func:`known_contents`, which avoid rereading the files. New hashes are added.
     """
     known = {} if known is None else known
-    # Threads help, since hashing and reading release Python's lock. ``imap`` needs less memory than futures, which take
-    # a kilobyte for each file.
+    # Threads help, since hashing and reading release the GIL. ``imap`` needs less memory than futures, which take a
+    # kilobyte for each file.
     with ThreadPool(8) as pool:
         hashes = pool.imap(lambda file: _hash(file, known), files, chunksize=64)
         return hashlib.sha256("\n".join(hashes).encode()).hexdigest()
@@ -78,10 +78,10 @@ def _hash(file: str, known: Known) -> str:
         status = Path(file).stat()
     except (OSError, ValueError):  # ValueError for invalid names
         return MISSING
-    if not stat.S_ISREG(status.st_mode):  # reading a pipe may never end
+    if not stat.S_ISREG(status.st_mode):  # reading from a pipe could block forever
         return MISSING
     state = _state(status)
-    if file in known and known[file][0] == state[:3]:  # of a release that noted no time of the last change
+    if file in known and known[file][0] == state[:3]:  # cache entries of older releases lack the ctime
         known[file] = (state, known[file][1])
     if file not in known or known[file][0] != state:
         known[file] = (state, sha256(file))
@@ -89,13 +89,12 @@ def _hash(file: str, known: Known) -> str:
 
 
 def _state(status: os.stat_result) -> list[int]:
-    """What changes with the content of a file, see :data:`Known`."""
-    # Only the last of these notices `cp -p` over a file of the same size and age.
+    """Return the size, mtime, inode and ctime of a file, which are used to detect changes to its content."""
+    # Only the ctime reveals that `cp -p` has overwritten a file with another of the same size and mtime.
     return [status.st_size, status.st_mtime_ns, status.st_ino, status.st_ctime_ns]
 
 
 def _files(samples: Iterable[StereoSample]) -> list[str]:
-    """The paths of all files of stereo pairs."""
     files: list[str] = []
     for sample in samples:
         files += filter(None, sample.files)
@@ -103,7 +102,7 @@ def _files(samples: Iterable[StereoSample]) -> list[str]:
 
 
 def _ways(samples: Iterable[StereoSample]) -> str:
-    """How many pairs are read in each unusual way, such as ``, crop: 12``; empty without such pairs."""
+    """Format the number of pairs with each non-default read option, such as ``, crop: 12``; empty if there are none."""
     ways: Counter[str] = Counter()
     for sample in samples:
         ways.update(sample.reading)
@@ -111,7 +110,7 @@ def _ways(samples: Iterable[StereoSample]) -> str:
 
 
 def _with_moved_files(known: Known, files: Iterable[str]) -> Known:
-    """The known hashes, and those of files that have moved.
+    """Return the hash cache extended with entries for the new paths of moved files.
 
     If a folder moves within a file system, its files keep their sizes, times and inodes.
     """
@@ -128,5 +127,5 @@ def _with_moved_files(known: Known, files: Iterable[str]) -> Known:
 
 
 def _record(manifest: str | Path) -> Path:
-    """The path of the record next to a manifest."""
+    """Return the path of the hash cache next to a manifest."""
     return Path(manifest).with_suffix(".contents")

@@ -33,17 +33,17 @@ class StaleCacheError(SupError):
 class CachedStereoDataset(StereoDataset):
     """The pairs of a :class:`StereoDataset`, read from a cache through memory maps.
 
-    Opening it finds truncated files, but not other damage.
+    Truncated cache files are detected on construction, but other damage is not.
 
     Args:
         folder: written by :func:`write_cache`.
         samples: the cached pairs, in the same order.
         image_size: working size (H, W) of the cache.
-        known: hashes of the pairs' files, see :func:`supcore.data.file_hashes.known_contents`.
+        known: cached hashes of the pairs' files, see :func:`supcore.data.file_hashes.known_contents`.
 
     Raises:
         StaleCacheError: the cache was made from other images or at another size.
-        SupError: it is incomplete or damaged.
+        SupError: the cache is incomplete or damaged.
     """
 
     def __init__(
@@ -66,7 +66,7 @@ class CachedStereoDataset(StereoDataset):
     def __getitem__(self, index: int) -> StereoPair:
         height, width = self._arrays["left"].shape[-2:]
         tensors = {
-            "disparity": torch.zeros(1, height, width),  # unknown, if there is no array
+            "disparity": torch.zeros(1, height, width),  # 0 means no ground truth; replaced below if cached
             "classes": torch.full((1, height, width), 255, dtype=torch.uint8),
         }
         for name, array in self._arrays.items():
@@ -74,11 +74,11 @@ class CachedStereoDataset(StereoDataset):
         return StereoPair(**tensors)
 
     def __reduce__(self) -> tuple[Any, ...]:
-        """Unpickling opens the maps again; a pickled map would be the whole array."""
+        """Pickle only the constructor arguments, because pickling a memory map would copy the whole array."""
         return type(self), (self.folder, self.samples, self.image_size, self._known)
 
     def identity(self) -> dict[str, Any]:
-        """Working size, number of pairs, and the stored hashes of the arrays instead of those of the files."""
+        """Return the working size, the number of pairs, and the hashes of the cached arrays (not the image files)."""
         hashes = _read_description(self.folder)["sha256"]
         return {"image_size": list(self.image_size or ()), "pairs": len(self), "contents": hashes}
 
@@ -112,7 +112,7 @@ def open_pairs(
 
 
 def _has_warning_of_levels(manifest: str | Path) -> bool:
-    """Whether the provenance of a manifest warns of too few gray levels. Tables repeat that, so no job needs to."""
+    """Return whether the manifest's metadata file has a gray-level warning, which jobs then need not repeat."""
     try:
         return any(
             TOPIC in warning for warning in read_json(Path(manifest).with_suffix(".json"))["settings"]["warnings"]
@@ -135,18 +135,18 @@ def write_cache(
         samples: the stereo pairs.
         image_size: working size (H, W).
         folder: created if necessary; files of an earlier cache are replaced.
-        workers: number of threads that decode and resize ahead; 0 for none.
-        known: hashes of the pairs' files, see :func:`supcore.data.file_hashes.known_contents`.
+        workers: number of threads that decode and resize pairs in advance; 0 for none.
+        known: cached hashes of the pairs' files, see :func:`supcore.data.file_hashes.known_contents`.
     """
     folder = Path(folder)
     (folder / "cache.json").unlink(missing_ok=True)
-    arrays = {"left": ("|u1", 3), "right": ("|u1", 3)}  # type and channels
+    arrays = {"left": ("|u1", 3), "right": ("|u1", 3)}  # dtype and number of channels
     if any(sample.disparity for sample in samples):
         arrays["disparity"] = ("<f4", 1)
     if any(sample.segmentation for sample in samples):
         arrays["classes"] = ("|u1", 1)
     with ExitStack() as stack:
-        streams = {}  # not memory maps, which would crash on a full disk
+        streams = {}  # plain files, because writing to a memory map crashes the process if the disk is full
         for name, (dtype, channels) in arrays.items():
             temporary = stack.enter_context(atomic_path(folder / f"{name}.npy"))
             streams[name] = stack.enter_context(temporary.open("wb"))
@@ -162,7 +162,7 @@ def write_cache(
 
 
 def _description(samples: Sequence[StereoSample], image_size: tuple[int, int], known: Known | None) -> dict[str, Any]:
-    """Identify the pairs that a cache is made from, by their number, the working size and a hash of their files."""
+    """Return the working size, the number of pairs and a hash of their files, which identify a cache's contents."""
     return {
         "image_size": list(image_size),
         "number_of_pairs": len(samples),
@@ -174,7 +174,7 @@ def _description(samples: Sequence[StereoSample], image_size: tuple[int, int], k
 def _find_change(
     stored: dict[str, Any], samples: Sequence[StereoSample], image_size: tuple[int, int], known: Known | None
 ) -> str | None:
-    """What a cache was made with that these pairs do not have, such as ``image size``; None for a cache of them.
+    """Return the first property that differs between a cache and the pairs, such as ``image size``, or None.
 
     Args:
         stored: the description of the cache.
@@ -189,7 +189,7 @@ def _find_change(
 
 
 def _read_description(folder: Path) -> dict[str, Any]:
-    """The content of ``cache.json``: what the cache was made from, and the hashes of its arrays."""
+    """Read ``cache.json``, which describes the cached pairs and contains the hashes of the arrays."""
     stored: dict[str, Any] = {}
     try:
         stored = read_json(folder / "cache.json")
@@ -202,7 +202,6 @@ def _read_description(folder: Path) -> dict[str, Any]:
 
 
 def _open_array(folder: Path, name: str) -> np.memmap:
-    """An array of the cache as a memory map."""
     try:
         return np.lib.format.open_memmap(folder / f"{name}.npy", mode="r")
     except Exception as error:  # a damaged header surfaces as almost any exception
@@ -210,5 +209,4 @@ def _open_array(folder: Path, name: str) -> np.memmap:
 
 
 def _refusal(folder: Path, reason: str) -> SupError:
-    """The error for an incomplete or damaged cache."""
     return SupError(f"{folder}: {reason}; delete the folder and run again")

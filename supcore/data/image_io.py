@@ -1,6 +1,6 @@
 """Read and write images, disparity maps and class maps.
 
-Every reader checks the content, and its errors name the file.
+Every reader validates the file's content, and includes the file's path in its error messages.
 """
 
 import re
@@ -24,22 +24,22 @@ from supcore.files import atomic_path, require_regular
 MAX_DISPARITY_PNG = 65535 / 256
 TRAIN_IDS = 19  # number of Cityscapes classes that are evaluated
 IGNORED = 255
-LARGEST = 89_478_485  # pixels, Pillow's own limit: a small file can decompress to more than fits into memory
-PNG_DENSITY = 8 * 1032  # the most pixels that a byte of a PNG can hold, in black and white at the best compression
-# Pillow reads more formats, and some of them start other programs. The content decides, not the suffix.
+LARGEST = 89_478_485  # pixels, Pillow's own limit: a small file can decompress to more than the available memory
+PNG_DENSITY = 8 * 1032  # the maximum number of pixels per byte of a PNG (1-bit pixels at the best compression)
+# Other formats are rejected, since Pillow runs external programs for some. The format is detected from the content.
 IMAGE_FORMATS = ("PNG", "WEBP", "JPEG", "TIFF", "PPM", "BMP")
-LARGEST_VALUE = 65535  # of 16 bits
-GRAY16 = ("I;16", "I;16B", "I")  # Pillow's modes of a gray PNG of 16 bits
+LARGEST_VALUE = 65535  # the largest 16-bit value
+GRAY16 = ("I;16", "I;16B", "I")  # Pillow's modes for a 16-bit grayscale PNG
 ORIENTATION = 0x112  # EXIF tag
-_FILTERS = Lock()  # all threads share Python's filters of warnings, so only one may change them at a time
+_FILTERS = Lock()  # Python's warning filters are shared by all threads, so only one thread may change them at a time
 
 
 class _Pixels(NamedTuple):
     """The content of an image file.
 
     Attributes:
-        stored: its values, H×W×3.
-        usual: the same in uint8, if the file says how many bits it uses.
+        stored: the pixel values in the file, H×W×3.
+        usual: the values converted to uint8, or None if the file does not specify how many bits it uses.
     """
 
     stored: np.ndarray
@@ -47,7 +47,7 @@ class _Pixels(NamedTuple):
 
 
 def read_image(path: str | Path, *, value_range: Sequence[float] | None = None) -> np.ndarray:
-    """Read an image as H×W×3 uint8 RGB, turned as its EXIF tag says; gray is repeated in the three channels.
+    """Read an image as H×W×3 uint8 RGB, applying its EXIF orientation. Grayscale is repeated in all three channels.
 
     Images of more than 8 bits are scaled as by :func:`read_images`, which also explains ``value_range``.
     """
@@ -60,15 +60,15 @@ def read_images(
 ) -> list[np.ndarray]:
     """Read the views of one scene like :func:`read_image`.
 
-    Cameras store 10, 12 or 14 bits in files of 16. The lowest bits are dropped, so that 8 remain. All views lose the
-    same bits, since networks match their brightness. A warning says if too few gray levels remain.
+    Cameras store 10, 12 or 14 bits in 16-bit files. Only the 8 most significant bits are kept. All views are scaled
+    equally, since stereo matching compares their brightness. A warning is issued if too few gray levels remain.
 
     Args:
         *paths: paths of the images.
-        bits: number of bits that the cameras use. By default, the header of a PGM or PPM says it. In other formats, the
-            largest value in all views does, which makes a dark scene brighter.
-        value_range: in place of the bits, the stored values that become 0 and 255 in all views. Values beyond them are
-            clipped, and NaN is black. An epsilon is a share of this range. Floating-point images need one.
+        bits: the bit depth of the cameras. By default, it is read from the header of a PGM or PPM. For other formats,
+            it is inferred from the largest value in all views, which brightens a dark scene.
+        value_range: the stored values that become 0 and 255 in all views; an alternative to ``bits``. Other values are
+            clipped, and NaN is black. Epsilon is a fraction of this range. Required for floating-point images.
     """
     images, levels = _read_views(paths, bits, value_range)
     report(*doubts_about_levels(levels))
@@ -76,9 +76,9 @@ def read_images(
 
 
 def comparable_pixels(path: str | Path) -> np.ndarray:
-    """The H×W×3 values by which an image is recognized in other files, whatever range it is read with.
+    """Return H×W×3 pixel values for detecting duplicate images, independent of the ``value_range`` option.
 
-    They are those of :func:`read_image`, or the stored ones if 8 bits would make different images alike.
+    The values are those of :func:`read_image`, or the raw values if an 8-bit conversion would lose too much detail.
     """
     pixels = _read_pixels(path)
     if pixels.stored.dtype == np.uint8 or not _fits_16_bits(pixels.stored):
@@ -91,12 +91,12 @@ def comparable_pixels(path: str | Path) -> np.ndarray:
 def _read_views(
     paths: Sequence[str | Path], bits: int | None, value_range: Sequence[float] | None
 ) -> tuple[list[np.ndarray], list[Levels]]:
-    """The images of :func:`read_images`, and what those that had to be scaled have kept."""
+    """Read images as :func:`read_images` does, and also return gray-level statistics for the rescaled images."""
     views = [_read_pixels(path) for path in paths]
     if value_range is None:
         images = _by_bits(paths, views, bits)
     else:
-        range_text(value_range)  # which checks it
+        range_text(value_range)  # raises an error if the range is invalid
         value_range = [float(end) for end in value_range]
         images = [stretched(view.stored, value_range) for view in views]
 
@@ -108,7 +108,7 @@ def _read_views(
 
 
 def _by_bits(paths: Sequence[str | Path], views: Sequence[_Pixels], bits: int | None) -> list[np.ndarray]:
-    """The upper 8 bits of some views, see :func:`read_images`."""
+    """Convert views to uint8 by keeping the 8 most significant bits, see :func:`read_images`."""
     remedy = "specify the black and white levels with --value-range (value_range in a configuration)"
     largest = 0
     for path, view in zip(paths, views, strict=True):
@@ -129,31 +129,31 @@ def _by_bits(paths: Sequence[str | Path], views: Sequence[_Pixels], bits: int | 
 
 
 def _fits_16_bits(stored: np.ndarray) -> bool:
-    """Whether all values are whole numbers from 0 to 65535."""
+    """Return whether the array has an integer dtype and all values are between 0 and 65535."""
     return bool(stored.dtype.kind != "f" and stored.min() >= 0 and stored.max() <= LARGEST_VALUE)
 
 
 def _extent(stored: np.ndarray) -> str:
-    """The lowest and the highest finite value, for a message; empty if there is none."""
+    """Format the range of the finite values for an error message; return an empty string if there are none."""
     finite = stored[np.isfinite(stored)]
     return f" from {finite.min():g} to {finite.max():g}" if finite.size else ""
 
 
 def _upper_bits(image: np.ndarray, bits: int) -> np.ndarray:
-    """The upper 8 of these bits, as uint8."""
+    """Return the 8 most significant bits of ``bits``-bit values as uint8."""
     return (image >> (bits - 8)).astype(np.uint8)
 
 
 def _read_pixels(path: str | Path) -> _Pixels:
-    """Decode an image of any depth."""
+    """Decode an image of any bit depth."""
     with decoding(path, "image") as unread:
         has_deep_colors = _has_deep_colors(unread)
         largest_value = max(_largest_values(unread), default=LARGEST_VALUE)
-    has_stated_bits = 255 < largest_value < LARGEST_VALUE  # in the header of a PGM or PPM
+    has_stated_bits = 255 < largest_value < LARGEST_VALUE  # a PGM or PPM header can specify the bit depth
     image = _open(path, "image")
     if has_deep_colors:
-        # Pillow would keep the upper 8 of 16 bits. An image of 12 bits would then have 16 levels. OpenCV also turns the
-        # image as its EXIF tag says.
+        # Pillow would keep only the upper 8 of 16 bits, which leaves 16 levels of a 12-bit image. OpenCV keeps all
+        # bits, and also applies the EXIF orientation.
         colors = cv2.imread(str(path), cv2.IMREAD_COLOR | cv2.IMREAD_ANYDEPTH)
         if colors is None:
             raise SupError(f"{path}: has more than 8 bits per color, which cannot be decoded; convert it to 8 bits")
@@ -166,7 +166,7 @@ def _read_pixels(path: str | Path) -> _Pixels:
             gray = gray.astype(np.uint16)
         if not has_stated_bits:
             return _Pixels(gray)
-        # Pillow has scaled the numbers to 16 bits.
+        # Undo Pillow's scaling of the values to 16 bits.
         return _Pixels(np.rint(gray * (largest_value / LARGEST_VALUE)).astype(np.uint16), _upper_bits(gray, 16))
     if image.mode not in ("RGB", "L", "1", "P", "RGBA", "LA"):
         raise SupError(f"{path}: expected an RGB or gray image, found Pillow mode {image.mode}; convert it to RGB")
@@ -175,12 +175,12 @@ def _read_pixels(path: str | Path) -> _Pixels:
 
 
 def _is_deep(image: ImageFile.ImageFile) -> bool:
-    """Whether an image that is not read yet has more than 8 bits a channel."""
+    """Return whether an opened, not yet decoded image has more than 8 bits per channel."""
     return image.mode in (*GRAY16, "F") or _has_deep_colors(image)
 
 
 def read_top_rows(path: str | Path, rows: int) -> np.ndarray:
-    """The first rows of :func:`comparable_pixels`, at most rows×W×3.
+    """Return the first ``rows`` rows of :func:`comparable_pixels`, at most rows×W×3.
 
     Only these rows of a PNG are decoded, unless it is interlaced. For 8 of KITTI's 375 rows this takes a twentieth of
     the time.
@@ -213,19 +213,19 @@ def write_image(path: str | Path, image: np.ndarray) -> None:
 def read_disparity(path: str | Path, scale: float | None = None) -> np.ndarray:
     """Read a disparity map as H×W float32, in pixels of the stored size; 0 means no ground truth.
 
-    Infinite, NaN and negative values become 0. Disparities beyond the width of the map also become 0 in two cases. One
-    is a map of integers or with a ``scale``, where a matcher's -1 may have become 65535. The other is a map in which
-    all of them are the same number, such as 10000.
+    Infinite, NaN and negative values become 0. Disparities larger than the image width also become 0 in two cases: if
+    the map contains integers or has a ``scale``, where a stereo method's -1 may have become 65535; and if all such
+    disparities have the same value, such as 10000.
 
     Args:
-        path: gray PNG, PGM or TIFF, one-channel PFM, or npy of H×W numbers.
-        scale: value of a disparity of 1 px; by default 256 in a PNG of 16 bits, as KITTI's, and 1 in PFM, npy and
-            floating-point TIFF. Other images need a scale. In PFM, npy and floating-point TIFF, a scale of 256 is
-            ignored if the numbers may be pixels, since most are below the width of the map.
+        path: grayscale PNG, PGM or TIFF, one-channel PFM, or npy with an H×W array.
+        scale: the stored value for a disparity of 1 px. The default is 256 for 16-bit PNG, as in KITTI, and 1 for PFM,
+            npy and floating-point TIFF; other formats require a scale. For PFM, npy and floating-point TIFF, a scale of
+            256 is ignored if most values are below the image width and thus appear to be in pixels.
 
     Raises:
-        SupError: there is no such map, all of its values are negative, or its scale is unknown.
-        DoubtError: its values seem to need another scale.
+        SupError: the file is missing or invalid, all of its values are negative, or its scale is unknown.
+        DoubtError: the values are implausible for the scale.
     """
     stored, usual_scale = stored_map(path)
     if scale is None and usual_scale is None:
@@ -234,13 +234,13 @@ def read_disparity(path: str | Path, scale: float | None = None) -> np.ndarray:
             "or as disparity_scale in a configuration"
         )
     if scale == KITTI_SCALE and usual_scale == 1 and _are_pixels(stored):
-        scale = None  # the files beside this one are PNGs with this scale
+        scale = None  # the scale of 256 applies only to the dataset's PNG files
     disparity = (stored / np.float32(scale or usual_scale)).astype(np.float32)
     known = np.isfinite(disparity) & (disparity > 0)
     if not known.any() and (disparity < 0).any():
         raise SupError(f"{path}: no disparity is positive; change the sign, so that nearer points have larger values")
 
-    # In these files, a disparity beyond the width of the map stands for an unknown one.
+    # In scaled or integer maps, a disparity larger than the image width marks a pixel without ground truth.
     width = disparity.shape[1]
     has_integers = stored.dtype.kind in "iu"
     if scale or (usual_scale == 1 and has_integers):
@@ -260,8 +260,8 @@ def read_disparity(path: str | Path, scale: float | None = None) -> np.ndarray:
             )
             report(Doubt(text, is_strong=True, topic="disparities below 1 px"))
 
-    # In any file, a single number for all disparities beyond the width stands for unknown ones, too. Real disparities
-    # of this size, of objects close to the camera, differ from each other.
+    # In any format, if all disparities larger than the image width are equal, that value marks missing ground truth.
+    # Real disparities of this size, from objects close to the camera, would vary.
     beyond = disparity[known & (disparity >= width)]
     if beyond.size > 1 and beyond.min() == beyond.max():
         known &= disparity < width
@@ -269,14 +269,14 @@ def read_disparity(path: str | Path, scale: float | None = None) -> np.ndarray:
 
 
 def _are_pixels(stored: np.ndarray) -> bool:
-    """Whether most positive numbers of a map are below its width, as disparities in pixels are."""
+    """Return whether most positive values of a map are below its width, which suggests that the unit is pixels."""
     known = np.isfinite(stored) & (stored > 0)
     inside = known & (stored < stored.shape[1])
     return bool(2 * inside.sum() >= known.sum())
 
 
 def stored_map(path: str | Path) -> tuple[np.ndarray, float | None]:
-    """The H×W numbers of a disparity or depth map, and the usual value of 1 px in such files, if there is one."""
+    """Read the raw H×W values of a disparity or depth map, and the format's default value for 1 px (or None)."""
     suffix = Path(path).suffix.lower()
     if suffix == ".pfm":
         return read_pfm(path), 1
@@ -300,7 +300,7 @@ def stored_map(path: str | Path) -> tuple[np.ndarray, float | None]:
 
 
 def saturate(disparity: np.ndarray) -> np.ndarray:
-    """Round a disparity map as the release's conversion to 16-bit PNG does: down to 1/256 px, at most 255.996 px.
+    """Round disparities down to 1/256 px and clip them at 255.996 px, like the paper's conversion to 16-bit PNG.
 
     Examples:
         >>> saturate(np.array([12.5, 1.999, 300.0], np.float32)).tolist()
@@ -313,7 +313,7 @@ def write_disparity(path: str | Path, disparity: np.ndarray) -> None:
     """Write an H×W disparity map as 16-bit PNG, value = disparity × 256; values <= 0 become 0 (no ground truth).
 
     Raises:
-        ValueError: a disparity above 255.996 px, the limit of the format.
+        ValueError: a disparity is not finite, or exceeds 255.996 px, the limit of the format.
 
     Examples:
         >>> write_disparity("disparity.png", np.array([[12.5, 0.001, -1.0]]))
@@ -328,13 +328,13 @@ def write_disparity(path: str | Path, disparity: np.ndarray) -> None:
 
 
 def read_class_map(path: str | Path) -> np.ndarray:
-    """Read a class map (8-bit PNG of Cityscapes train ids, 255 = ignore; or the authors' ``.npy``) as H×W uint8.
+    """Read a class map as H×W uint8, from an 8-bit PNG of Cityscapes train IDs (255 = ignore) or an ``.npy`` file.
 
-    Values outside 8 bits, such as -1, become 255.
+    The paper's authors provide ``.npy`` files. Values outside the 8-bit range, such as -1, become 255.
 
     Raises:
-        SupError: the map is invalid, or has values from 19 to 254. These are probably label ids, as in KITTI 2015's
-            folder ``semantic``, which mean other classes.
+        SupError: the map is invalid, or contains values from 19 to 254. These are probably label IDs, as in KITTI
+            2015's folder ``semantic``, which number the classes differently.
     """
     classes: np.ndarray
     if Path(path).suffix.lower() == ".npy":
@@ -353,10 +353,10 @@ def read_class_map(path: str | Path) -> np.ndarray:
 
 
 def read_mask(path: str | Path) -> np.ndarray:
-    """Read a mask as H×W bool: True at 255 in an 8-bit gray PNG, or above 0 in a 16-bit one.
+    """Read a mask as H×W bool: True where an 8-bit grayscale PNG is 255, or where a 16-bit PNG is above 0.
 
-    In masks of Middlebury and ETH3D, 255 is visible to both cameras, 128 occluded, and 0 without ground truth. KITTI
-    has 16-bit disparity maps without the occluded pixels instead.
+    In Middlebury and ETH3D masks, 255 means visible to both cameras, 128 occluded, and 0 no ground truth. KITTI instead
+    provides 16-bit disparity maps in which occluded pixels are 0.
     """
     image = _open(path, "mask", ("PNG",))
     if image.mode in GRAY16:
@@ -367,7 +367,7 @@ def read_mask(path: str | Path) -> np.ndarray:
 
 
 def read_image_size(path: str | Path) -> tuple[int, int]:
-    """(H, W) of an image, from its header."""
+    """Read the size (H, W) of an image from its header."""
     with decoding(path, "image") as image:
         is_turned_by_a_quarter = image.getexif().get(ORIENTATION, 1) > 4
         return (image.width, image.height) if is_turned_by_a_quarter else (image.height, image.width)
@@ -376,7 +376,7 @@ def read_image_size(path: str | Path) -> tuple[int, int]:
 def read_pfm(path: str | Path) -> np.ndarray:
     """Read a one-channel PFM file as H×W float32, top row first.
 
-    Pillow reads such files, too, but refuses a scale of more than ten characters.
+    Pillow also reads PFM files, but rejects a scale field of more than ten characters.
     """
     try:
         require_regular(path)
@@ -409,14 +409,14 @@ def read_pfm(path: str | Path) -> np.ndarray:
 
 
 def _check_map(path: str | Path, array: np.ndarray, what: str, numbers: str, kinds: str) -> None:
-    """Raise if an array is not H×W, or has other numbers than a map may have.
+    """Raise an error if an array is not H×W, is too large, or has a dtype that is not allowed.
 
     Args:
-        path: file that the array is from.
-        array: its content.
+        path: the file that the array was read from.
+        array: the file's content.
         what: the kind of map, for the message.
-        numbers: the numbers that it may have, for the message.
-        kinds: the same as NumPy's letters of ``dtype.kind``.
+        numbers: a description of the allowed dtypes, for the message.
+        kinds: the allowed values of NumPy's ``dtype.kind``.
     """
     if array.ndim != 2 or array.dtype.kind not in kinds or array.size > LARGEST:
         raise SupError(
@@ -426,7 +426,7 @@ def _check_map(path: str | Path, array: np.ndarray, what: str, numbers: str, kin
 
 
 def _open_npy(path: str | Path, what: str) -> np.ndarray:
-    """The array of an npy file as a memory map, because the header of a damaged file may claim any size."""
+    """Open an npy file as a memory map, so that a damaged header cannot cause a huge allocation."""
     try:
         require_regular(path)
         return np.lib.format.open_memmap(path, mode="r")
@@ -435,7 +435,7 @@ def _open_npy(path: str | Path, what: str) -> np.ndarray:
 
 
 def _open(path: str | Path, what: str, formats: tuple[str, ...] = IMAGE_FORMATS) -> Image.Image:
-    """Open an image or a map, and decode all of it, so that a truncated file is an error here."""
+    """Open an image or a map and decode it completely, so that a truncated file raises an error immediately."""
     with decoding(path, what, formats) as image:
         is_map = what != "image"
         if is_map and _has_deep_colors(image):
@@ -449,23 +449,23 @@ def _open(path: str | Path, what: str, formats: tuple[str, ...] = IMAGE_FORMATS)
 
 
 def _has_deep_colors(image: ImageFile.ImageFile) -> bool:
-    """Whether an image that is not read yet has three or four channels of more than 8 bits."""
+    """Return whether an opened, not yet decoded image is RGB or RGBA with more than 8 bits per channel."""
     if not image.mode.startswith("RGB"):
         return False
     return max(_largest_values(image), default=0) > 255 or ";16" in str(image.tile)
 
 
 def _largest_values(image: ImageFile.ImageFile) -> set[Any]:
-    """The largest value that the header of a PPM or PGM states; empty for other formats.
+    """Return a set with the maximum value from the header of a PPM or PGM, or an empty set for other formats.
 
-    Pillow scales the numbers of such files by it.
+    Pillow rescales the pixel values of these files by this maximum.
     """
     return {list(tile.args or ())[-1] for tile in image.tile if tile.codec_name.startswith("ppm")}
 
 
 @contextmanager
 def decoding(path: str | Path, what: str, formats: tuple[str, ...] = IMAGE_FORMATS) -> Iterator[ImageFile.ImageFile]:
-    """Open an image. All errors become a :class:`SupError`, also that of more pixels than :data:`LARGEST`."""
+    """Open an image. Raise a :class:`SupError` if it cannot be decoded or has more than :data:`LARGEST` pixels."""
     try:
         require_regular(path)
         with _FILTERS, warnings.catch_warnings():

@@ -1,4 +1,4 @@
-"""Which stereo pairs does a data set on disk have, and which of them are in a split?"""
+"""List the stereo pairs of a dataset on disk, and select the pairs of a split."""
 
 import re
 import sys
@@ -16,7 +16,7 @@ from supcore.errors import SupError
 from supcore.files.package_files import resolve_path
 from supcore.files.tables import read_lines
 
-EXAMPLES = 3  # unmatched lines of an exclusion list that a warning shows
+EXAMPLES = 3  # the number of unmatched lines of an exclusion list that a warning shows
 # For each ground-truth folder of KITTI 2012 and 2015, the folder that can replace it, and how that folder differs.
 _OTHER_GROUND_TRUTH = {
     "disp_occ": ("disp_noc", "omits occluded pixels"),
@@ -32,8 +32,8 @@ class IndexedPairs:
 
     Attributes:
         rows: manifest rows, one per pair of the split.
-        found: number of pairs in the whole data set, before exclusion and split.
-        expected: the same for the complete data set; None if unknown.
+        found: number of pairs in the whole dataset, before exclusions and the split are applied.
+        expected: number of pairs in a complete copy of the dataset; None if unknown.
         excluded: number of excluded pairs; None without an exclusion list.
         unmatched: sorted lines of the exclusion list that match no pair.
     """
@@ -46,7 +46,7 @@ class IndexedPairs:
 
     @property
     def warnings(self) -> list[str]:
-        """Warnings about a data set that can still be used."""
+        """Warnings about problems that do not prevent the use of the dataset."""
         warnings = []
         if self.expected is not None and self.found != self.expected:
             warnings.append(f"{self.found} pairs found, the complete dataset has {self.expected}")
@@ -72,14 +72,14 @@ def index_pairs(
     images_only: bool = False,
     **options: Any,
 ) -> IndexedPairs:
-    """List the stereo pairs of a data set, sorted by the path of the left image.
+    """List the stereo pairs of a dataset, sorted by the path of the left image.
 
     Args:
-        layout: a key of :data:`~supcore.data.layouts.LAYOUTS`, or the import path of your own.
-        root: folder of the data set.
+        layout: a key of :data:`~supcore.data.layouts.LAYOUTS`, or the import path of your own layout.
+        root: folder of the dataset.
         frames: the split, see :func:`choose`.
-        exclude: text file of pairs to leave out before the split is taken, see :func:`read_exclusions`.
-        images_only: leave out ground truth, masks and class maps, which then need not exist.
+        exclude: text file of pairs to exclude before the split is selected, see :func:`read_exclusions`.
+        images_only: omit ground truth, masks and class maps, which then need not exist.
         **options: options of the layout.
     """
     root = resolve_path(Path(root))
@@ -92,7 +92,7 @@ def index_pairs(
     pairs = dataset_layout.pairs(root, **options)
     expected = dataset_layout.expected(options)
 
-    # Excluded pairs leave first, since a slice counts the pairs that remain.
+    # Exclusions are applied first, because a slice indexes the remaining pairs.
     exclusions = set() if exclude is None else read_exclusions(exclude)
     kept, unmatched = _without_excluded(pairs, exclusions, root)
     chosen = choose(kept, frames, root, numbered=dataset_layout.numbered)
@@ -100,7 +100,7 @@ def index_pairs(
         raise SupError(
             f"{root}: {len(kept)} pairs found, but none in the split {frames!r}; correct the split or add pairs"
         )
-    # A line may match nothing because its part of the data set is not there. In complete data it is a mistake.
+    # An unmatched exclusion is tolerated only if the dataset is incomplete, since the pair may be in a missing part.
     if unmatched and expected in (None, len(pairs)):
         raise SupError(f"{exclude}: {min(unmatched)} matches no pair below {root}; correct the line or remove it")
 
@@ -112,7 +112,7 @@ def index_pairs(
             encoding = dataset_layout.encoding_of_pair(pair, **options)
         if encoding and not images_only:
             row["encoding"] = encoding
-        if layout == "pairs" and options.get("bits"):  # in a layout of the user's, the name may mean anything
+        if layout == "pairs" and options.get("bits"):  # a custom layout may use `bits` with another meaning
             row["bits"] = str(options["bits"])
         rows.append(row)
     return IndexedPairs(
@@ -125,23 +125,23 @@ def index_pairs(
 
 
 def choose(rows: list[Paths], frames: str | Sequence[str], root: Path, *, numbered: bool) -> list[Paths]:
-    """The pairs of a split.
+    """Select the pairs of a split.
 
     Args:
         rows: all pairs, sorted.
-        frames: a slice such as ``":160"`` or ``"160:"``, or a list of frames. A frame is named by the beginning or end
-            of the left image's path below the root, e.g. ``"000150_10"``. A slice has the pairs in the order of the
-            numbers in these paths, so that ``frame_2`` comes before ``frame_10``. Pairs from a table keep its order.
-            A name that ends in a slash stands for all pairs in that folder, in the order of a slice.
-        root: folder of the data set.
-        numbered: whether slices go by frame number, as for KITTI 2012 and 2015: ``"160:"`` is 000160 and up, even if
-            frames are missing or excluded. Otherwise they go by the position.
+        frames: a slice such as ``":160"`` or ``"160:"``, or a list of frames. A frame is specified by the beginning or
+            end of the left image's path below the root, e.g. ``"000150_10"``. A slice sorts these paths numerically, so
+            that ``frame_2`` comes before ``frame_10``; pairs from a table keep the table's order. A name that ends in a
+            slash selects all pairs in that folder, in the same order as a slice.
+        root: folder of the dataset.
+        numbered: whether slices refer to frame numbers, as for KITTI 2012 and 2015: ``"160:"`` is 000160 and up, even
+            if frames are missing or excluded. Otherwise slices refer to positions in the list.
 
     Returns:
         The pairs in the order of the slice or of the list of frames.
 
     Raises:
-        SupError: a frame does not exist or is named twice, or a name has no number.
+        SupError: a frame does not exist or is listed twice, or a file name has no frame number.
     """
     if isinstance(frames, str):
         return _pairs_of_slice(rows, frames, numbered=numbered)
@@ -149,7 +149,6 @@ def choose(rows: list[Paths], frames: str | Sequence[str], root: Path, *, number
 
 
 def _pairs_of_slice(rows: list[Paths], frames: str, *, numbered: bool) -> list[Paths]:
-    """The pairs of a slice such as ``"160:"``, see :func:`choose`."""
     if frames == ":":
         return rows
     first, last = frames.split(":")
@@ -163,14 +162,13 @@ def _pairs_of_slice(rows: list[Paths], frames: str, *, numbered: bool) -> list[P
 
 
 def _pairs_of_frames(rows: list[Paths], frames: Sequence[str], root: Path) -> list[Paths]:
-    """The pairs of a list of frames, see :func:`choose`."""
     matches: dict[str, list[Paths]] = {name: [] for name in frames}
     for row in rows:
         place = str(below(row["left"], root))
         for name in _frame_names(place) & matches.keys():
             matches[name].append(row)
 
-    chosen: dict[Path, Paths] = {}  # by their left images
+    chosen: dict[Path, Paths] = {}  # keyed by the path of the left image
     for name in frames:
         if name.endswith("/") and not matches[name]:
             raise SupError(f"{root}: has no pairs in a folder {name!r}; add that folder, or correct the split")
@@ -184,7 +182,7 @@ def _pairs_of_frames(rows: list[Paths], frames: Sequence[str], root: Path) -> li
 
 
 def _frame_names(path: str) -> set[str]:
-    """Every text that names a path: from the beginning of a folder or file to the end of one, or to a dot.
+    """Return all names that match a path: substrings from the start of a path component to a component's end or a dot.
 
     For ``a/10.png`` these are ``a``, ``a/``, ``a/10``, ``a/10.png``, ``10`` and ``10.png``.
     """
@@ -202,14 +200,14 @@ def _frame_names(path: str) -> set[str]:
 
 
 def read_exclusions(path: str | Path) -> set[PurePosixPath]:
-    """Read a list of pairs to leave out.
+    """Read a list of pairs to exclude.
 
     Each line is a folder below the data root, such as a drive of KITTI raw, or a file of a pair, with or without
-    suffix. The pair may lack files. Comments begin with ``#``.
+    suffix. An excluded pair may be incomplete. Comments begin with ``#``.
     """
     exclusions = set()
     for line in read_lines(path).values():
-        with_slashes = line.replace("\\", "/")  # in lists from Windows
+        with_slashes = line.replace("\\", "/")  # for lists written on Windows
         exclusions.add(PurePosixPath(normalize("NFC", with_slashes)))
     return exclusions
 
@@ -217,7 +215,7 @@ def read_exclusions(path: str | Path) -> set[PurePosixPath]:
 def _without_excluded(
     pairs: list[Paths], exclusions: set[PurePosixPath], root: Path
 ) -> tuple[list[Paths], set[PurePosixPath]]:
-    """The pairs that no line of an exclusion list matches, and the lines that match no pair."""
+    """Return the pairs that are not excluded, and the lines of the exclusion list that match no pair."""
     if not exclusions:
         return pairs, set()
     kept = []
@@ -231,9 +229,9 @@ def _without_excluded(
 
 
 def _excluding_lines(row: Paths, root: Path) -> set[PurePosixPath]:
-    """Every line of an exclusion list that would leave out a pair.
+    """Return every line that would exclude the pair if an exclusion list contained it.
 
-    These are its files, with and without suffix, and the folders around the left image. The files need not exist.
+    These are the pair's files, with and without suffix, and the left image's parent folders. The files need not exist.
     """
     lines = set()
     for role, path in row.items():
@@ -245,7 +243,7 @@ def _excluding_lines(row: Paths, root: Path) -> set[PurePosixPath]:
 
 
 def _manifest_row(pair: Paths, layout: DatasetLayout, images_only: bool) -> dict[str, str]:
-    """The row of a pair in a manifest. Raises if one of its files is missing."""
+    """Return the manifest row of a pair. Raise an error if one of its files is missing."""
     row = {"disparity": ""}
     for role, path in pair.items():
         if images_only and role not in ("left", "right"):
@@ -257,7 +255,7 @@ def _manifest_row(pair: Paths, layout: DatasetLayout, images_only: bool) -> dict
 
 
 def _missing_file(pair: Paths, role: str, layout: DatasetLayout) -> SupError:
-    """The error for a pair without its file of a role."""
+    """Create the error for a pair whose file for ``role``, such as ``right`` or ``disparity``, is missing."""
     path = pair[role]
     if isinstance(pair, ListedPair):
         return SupError(f"{pair.place}: {path} not found; correct the path")
@@ -270,7 +268,7 @@ def _missing_file(pair: Paths, role: str, layout: DatasetLayout) -> SupError:
             "images, or set layout_options.disparity to '' (--layout-option disparity=) to run without ground truth"
         )
 
-    # If the folder of the file is missing as well, name the outermost folder that is.
+    # If the file's folder is missing as well, report the outermost missing folder.
     absent = path
     while not absent.parent.exists():
         absent = absent.parent

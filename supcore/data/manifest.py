@@ -16,7 +16,7 @@ from supcore.files.package_files import portable_path, resolve_path
 REQUIRED = ("left", "right", "disparity")
 OPTIONAL = ("segmentation", "mask", "visible", "encoding", "fit", "bits", "value_range")
 FILES = ("left", "right", "disparity", "segmentation", "mask", "visible")  # columns with paths
-CROP = "crop"  # in the column fit
+CROP = "crop"  # the value of the column `fit` that selects cropping
 
 
 @dataclass(frozen=True)
@@ -28,13 +28,13 @@ class StereoSample:
         right: image file.
         disparity: ground-truth file.
         segmentation: class map.
-        mask: mask of the pixels whose ground truth counts; without one, all count.
+        mask: mask of the pixels whose ground truth is evaluated; by default, all pixels are evaluated.
         visible: mask of the pixels that both cameras see.
         encoding: how the ground-truth file stores disparity, see :mod:`supcore.data.encodings`.
         fit: how the pair is brought to the working size: resized if empty, ``crop`` to crop it at the right and bottom.
         bits: number of bits per channel that the cameras use; empty if unknown, see
             :func:`supcore.data.image_io.read_images`.
-        value_range: in place of the bits, the stored values of black and white in both views, such as ``51200:52200``.
+        value_range: the stored black and white levels of both views, such as ``51200:52200``; replaces ``bits``.
     """
 
     left: str
@@ -52,16 +52,16 @@ class StereoSample:
     def files(self) -> tuple[str, ...]:
         """The paths in the order of :data:`FILES`, with empty strings for missing files other than masks.
 
-        Masks were added later and are left out if missing, so that hashes of pairs without masks stay the same.
+        Missing masks are omitted, so that pairs without masks have the same hashes as in releases without mask support.
         """
         masks = filter(None, [self.mask, self.visible])
         return (self.left, self.right, self.disparity, self.segmentation, *masks)
 
     @property
     def reading(self) -> tuple[str, ...]:
-        """Words for how the files are read; together with their contents, they decide what the pair is."""
+        """Labels for the pair's non-default read options. Together with the file contents, they identify the pair."""
         words = [self.encoding, self.fit]
-        if self.visible and not self.mask:  # the same file could be either
+        if self.visible and not self.mask:  # `files` alone does not distinguish a `visible` mask from a `mask`
             words.append("visible")
         if self.bits:
             words.append(f"{self.bits} bits")
@@ -71,7 +71,7 @@ class StereoSample:
 
 
 def write_manifest(path: str | Path, rows: Iterable[Mapping[str, str]]) -> None:
-    """Write rows with the keys left, right, disparity and, if any row has them, those of :data:`OPTIONAL`."""
+    """Write a manifest with the columns left, right and disparity, plus the :data:`OPTIONAL` columns that are used."""
     rows = list(rows)
     if not rows:
         raise SupError(f"{path}: no stereo pairs found; check the data root and the layout of the dataset")
@@ -91,7 +91,7 @@ def write_manifest(path: str | Path, rows: Iterable[Mapping[str, str]]) -> None:
 
 
 def _check_files(path: str | Path, row: Mapping[str, str]) -> None:
-    """Raise if a row for the manifest ``path`` names a file that does not exist, or one that no table can name."""
+    """Raise an error if a manifest row refers to a missing file, or to a path that cannot be stored in a table."""
     for column in FILES:
         file = row.get(column)
         if not file:
@@ -102,7 +102,7 @@ def _check_files(path: str | Path, row: Mapping[str, str]) -> None:
 
 
 def read_manifest(path: str | Path) -> list[StereoSample]:
-    """Read a manifest, in its order."""
+    """Read the pairs of a manifest, in the order of its rows."""
     samples = []
     for place, row in read_pair_rows(path, (*REQUIRED, *OPTIONAL)):
         encoding = row.get("encoding", "")

@@ -1,4 +1,4 @@
-"""Find the images that two data sets share, such as frames that were both trained on and reported."""
+"""Find the images that two datasets share, such as frames that were used for both training and evaluation."""
 
 import hashlib
 from collections.abc import Callable, Hashable, Mapping, Sequence
@@ -23,28 +23,27 @@ Fingerprint = Callable[[Path], Hashable]
 def shared_images(
     first: Sequence[StereoSample], second: Sequence[StereoSample], fingerprints: Sequence[Fingerprint] | None = None
 ) -> list[str]:
-    """Left images of ``first`` that are also in ``second``, each once, in the order of ``first``.
+    """Return the left images of ``first`` that also occur in ``second``, without duplicates and in order.
 
-    Images are the same if their paths lead to one file or their pixels are equal, regardless of compression and file
-    format. An image that was resized, cropped or compressed with loss is not recognized, and neither is another frame
-    of the same scene.
+    Two images are the same if their paths resolve to the same file or their pixels are equal, regardless of the file
+    format. Resized, cropped or lossily compressed copies are not detected, and neither are other frames of a scene.
 
     Args:
-        first: the pairs in question, e.g. the reported ones.
+        first: the pairs to check, e.g. the evaluated pairs.
         second: the pairs to search.
-        fingerprints: the result of :func:`image_fingerprints`. Several calls with the same one read no file twice.
+        fingerprints: the result of :func:`image_fingerprints`. Reuse it across calls to avoid rereading files.
     """
     if fingerprints is None:
         fingerprints = image_fingerprints()
 
-    # Several paths may lead to one file.
+    # Several paths may resolve to the same file.
     file_of_path = {sample.left: Path(sample.left).resolve() for sample in first}
     paths_of_second = {sample.left for sample in second}
     files_of_second = {Path(path).resolve() for path in paths_of_second}
     same_files = files_of_second.intersection(file_of_path.values())
 
-    # Other files may have equal pixels. Each fingerprint compares only the images that the one before could not tell
-    # apart.
+    # Different files may have equal pixels. Each comparison is applied only to the images that the previous, cheaper
+    # comparison could not distinguish.
     in_first = set(file_of_path.values()) - same_files
     in_second = files_of_second
     for fingerprint in fingerprints:
@@ -57,16 +56,16 @@ def shared_images(
 
 
 def _alike(files: set[Path], others: set[Path], fingerprint: Fingerprint) -> set[Path]:
-    """The files that have the same fingerprint as one of the others."""
+    """Return the ``files`` that have the same image fingerprint as any file in ``others``."""
     fingerprints_of_others = {fingerprint(file) for file in others}
     return {file for file in files if fingerprint(file) in fingerprints_of_others}
 
 
 def image_fingerprints() -> tuple[Fingerprint, ...]:
-    """Functions that tell images apart by size, first rows, and all pixels. Each caches its results.
+    """Return three cached functions that distinguish images by their size, their top rows, and all their pixels.
 
-    The cheap ones come first. Few images have the same first rows, and reading these takes a twentieth of the time of
-    all pixels: comparing KITTI raw takes about a minute instead of a quarter of an hour.
+    The cheapest function comes first. Few images have the same top rows, and reading these rows is 20 times faster than
+    reading all pixels: comparing KITTI raw takes about one minute instead of 15.
     """
     return cache(read_image_size), cache(_top_rows), cache(_pixels)
 
@@ -74,16 +73,16 @@ def image_fingerprints() -> tuple[Fingerprint, ...]:
 def overlap_table(
     roles: Mapping[str, Sequence[StereoSample]], reported: Mapping[str, Sequence[StereoSample]]
 ) -> list[dict[str, Any]]:
-    """How many of the reported frames were also used in another role.
+    """Count how many evaluated frames were also used for another purpose, such as training.
 
     Args:
-        roles: pairs by what they are used for, e.g. ``{"training": …, "selection": …}``.
-        reported: evaluated pairs by the name of their data set and split.
+        roles: the pairs used for each purpose, e.g. ``{"training": …, "selection": …}``.
+        reported: the evaluated pairs, keyed by the name of their dataset and split.
 
     Returns:
         One row for each role and reported split, with the keys :data:`COLUMNS`: ``role``, ``reported`` (the name),
-        ``shared`` (number of reported left images that the role also has), ``share`` (the same as a fraction of the
-        reported frames), ``examples`` (the first three of them) and ``method`` (how images were compared).
+        ``shared`` (the number of evaluated left images that the role also uses), ``share`` (that number as a fraction
+        of the evaluated frames), ``examples`` (the first three such images) and ``method`` (how they were compared).
     """
     fingerprints = image_fingerprints()
     method = "same file or equal pixels of the left image"
@@ -95,17 +94,16 @@ def overlap_table(
 
 
 def stated_overlap(role: str, name: str, reported: Sequence[StereoSample], frames: str) -> dict[str, Any]:
-    """A row of :func:`overlap_table` that needs no images, e.g. for the frames that released weights were trained on.
+    """Build a row of :func:`overlap_table` from frame numbers alone, e.g. for the training set of pretrained weights.
 
     Args:
         role: what the frames were used for.
-        name: the name of the reported data set and split.
+        name: the name of the evaluated dataset and split.
         reported: the evaluated pairs.
-        frames: the frames that were used: ``":"``, or for KITTI 2012 and 2015 also a slice by their numbers,
-            ``"160:"``.
+        frames: the frames that were used: ``":"`` for all, or for KITTI 2012 and 2015 a slice such as ``"160:"``.
     """
     pairs = [{"left": Path(sample.left)} for sample in reported]
-    used = choose(pairs, frames, root=Path(), numbered=True)  # a slice needs no root
+    used = choose(pairs, frames, root=Path(), numbered=True)  # `root` is unused for slices
     shared = [str(pair["left"]) for pair in used]
     return overlap_row(role, name, reported, shared, "stated with the release")
 
@@ -113,14 +111,14 @@ def stated_overlap(role: str, name: str, reported: Sequence[StereoSample], frame
 def overlap_row(
     role: str, name: str, reported: Sequence[StereoSample], shared: Sequence[str], method: str
 ) -> dict[str, Any]:
-    """A row of :func:`overlap_table`.
+    """Build one row of :func:`overlap_table`.
 
     Args:
         role: what the other pairs were used for.
-        name: the name of the reported data set and split.
+        name: the name of the evaluated dataset and split.
         reported: the evaluated pairs.
-        shared: left images that both have.
-        method: how they were found.
+        shared: the left images that occur in both sets of pairs.
+        method: a description of how the shared images were found.
     """
     return {
         "role": role,

@@ -1,8 +1,8 @@
 """Find the files of stereo pairs by path patterns, or by similar names.
 
-Placeholders in a pattern, such as ``{frame}``, stand for what the files of a pair have in common. ``{part/}`` stands
-for any number of folders. ``*`` and ``?`` match anything, as in a shell, and ``**/`` matches any folders. Nothing else
-crosses a ``/``.
+Placeholders in a pattern, such as ``{frame}``, stand for the path parts that the files of a pair share. ``{part/}`` and
+``**/`` match any number of folders. ``*`` and ``?`` are wildcards, as in a shell. Wildcards and ordinary placeholders
+never match a ``/``.
 """
 
 import os
@@ -18,7 +18,7 @@ from supcore.errors import SupError, sanitized
 
 # The files of a stereo pair by role: left, right and, if there are such files, disparity, segmentation, mask, visible.
 Paths = dict[str, Path]
-Parts = tuple[tuple[str, str], ...]  # name and value of every placeholder, sorted
+Parts = tuple[tuple[str, str], ...]  # the name and value of every placeholder, sorted by name
 
 IMAGES = (".png", ".jpg", ".jpeg", ".webp", ".tif", ".tiff", ".ppm", ".pgm", ".bmp")
 VIDEOS = (".avi", ".mp4", ".mov", ".mkv", ".m4v", ".webm", ".mpg", ".mts")
@@ -31,10 +31,10 @@ SUFFIXES = {
     "visible": (".png",),
 }
 LONGEST_PATH = 4095  # bytes, on Linux
-# What a path may not contain: control characters, line ends, and bytes that are not UTF-8.
+# Characters that are not allowed in a path: control characters, line breaks, and bytes that are not valid UTF-8.
 _UNUSABLE = re.compile("[\x00-\x1f\x7f\x85\u2028\u2029\ud800-\udfff]")
 _PLACEHOLDER = re.compile(r"\{([A-Za-z_]\w*)(/?)\}")
-# A part of a pattern: a placeholder, a wildcard, or any other character.
+# One token of a pattern: a placeholder, a wildcard, or any other character.
 _TOKEN = re.compile(rf"{_PLACEHOLDER.pattern}|(\*\*/|\*|\?)|.", re.DOTALL)
 _WILDCARDS = {"**/": "(?:[^/]+/)*", "*": "[^/]*", "?": "[^/]"}  # as regular expressions
 
@@ -42,16 +42,16 @@ _WILDCARDS = {"**/": "(?:[^/]+/)*", "*": "[^/]*", "?": "[^/]"}  # as regular exp
 def match_pairs(root: Path, *patterns: Mapping[str, str]) -> list[Paths]:
     """List the stereo pairs whose files match patterns.
 
-    Patterns may have stars instead of placeholders. The n-th star of each pattern then stands for the same text in all
+    Patterns may use ``*`` instead of placeholders. The n-th ``*`` of each pattern then matches the same text in all
     files of a pair.
 
-    A missing file is listed with the path that it should have. It is an error only if its pair is in the chosen split,
-    see :func:`supcore.data.indexing.index_pairs`.
+    A missing file is listed with its expected path. It causes an error only if its pair is in the selected split, see
+    :func:`supcore.data.indexing.index_pairs`.
 
     Args:
         root: folder that the patterns are relative to.
-        *patterns: a pattern for each role, all with the same placeholders. Each of these mappings adds its own pairs,
-            such as those in another image format.
+        *patterns: mappings from each role, such as ``left``, to a pattern; all patterns of a mapping need the same
+            placeholders. Each mapping adds its own pairs, for example in another image format.
 
     Returns:
         The pairs, sorted by the left image.
@@ -78,9 +78,9 @@ def match_pairs(root: Path, *patterns: Mapping[str, str]) -> list[Paths]:
             files[role] = files_by_parts(root, pattern, SUFFIXES[role])
         left_count += len(files["left"])
 
-        # The files of a pair have the same values of the placeholders, their parts. A right image without a left one is
-        # a pair as well, so that it can be named later.
-        parts_of_pairs = dict.fromkeys([*files["left"], *files["right"]])  # each once, in this order
+        # The files of a pair have equal placeholder values (`parts`). A right image without a left image is also listed
+        # as a pair, so that the missing file can be reported later.
+        parts_of_pairs = dict.fromkeys([*files["left"], *files["right"]])  # remove duplicates, keeping the order
         for parts in parts_of_pairs:
             pair = {}
             for role, pattern in pattern_of_role.items():
@@ -92,15 +92,15 @@ def match_pairs(root: Path, *patterns: Mapping[str, str]) -> list[Paths]:
 
 
 def counterparts(lefts: Sequence[Path], others: Sequence[Path], place: str | Path) -> list[Path]:
-    """Return the matching file of each left image, in the same order. For a missing one, the path does not exist.
+    """Return the matching file for each left image, in order. A missing file is represented by its expected path.
 
     Files match if they have the same name without suffix. If the names differ, files with the same digits match
     (``left_0012.png`` and ``right_0012.png``). Two single files always match.
 
     Args:
         lefts: left images.
-        others: right images, or maps of the left ones; there may be more.
-        place: folder or pattern of the others, for the message.
+        others: the right images, or maps that belong to the left images; may include unmatched files.
+        place: the folder or pattern of ``others``, for the error message.
 
     Raises:
         SupError: no file has a counterpart, or the names are ambiguous.
@@ -113,7 +113,7 @@ def counterparts(lefts: Sequence[Path], others: Sequence[Path], place: str | Pat
         others_by_name = {name_of(file): file for file in others}
         are_unique = len(set(names)) == len(names) and len(others_by_name) == len(others)
         if not are_unique or others_by_name.keys().isdisjoint(names):
-            continue  # names of this kind do not tell which files belong together
+            continue  # this matching criterion is ambiguous or matches nothing
 
         matches = []
         for left, name in zip(lefts, names, strict=True):
@@ -131,12 +131,12 @@ def counterparts(lefts: Sequence[Path], others: Sequence[Path], place: str | Pat
 
 
 def _comparable_stem(file: Path) -> str:
-    """The name without suffix. macOS writes an umlaut as two characters, other systems as one; here it is one."""
+    """Return the file name without suffix, normalized to Unicode NFC because macOS stores decomposed characters."""
     return normalize("NFC", file.stem)
 
 
 def _digits(file: Path) -> str:
-    """The numbers in a name, such as ``0_0012`` for ``cam0_0012.png``."""
+    """Return the digit groups in a file name, such as ``0_0012`` for ``cam0_0012.png``."""
     return "_".join(re.findall(r"\d+", file.stem))
 
 
@@ -144,45 +144,45 @@ def _digits(file: Path) -> str:
 
 
 def placeholders(pattern: str) -> frozenset[str]:
-    """Names of the placeholders in a pattern."""
+    """Return the names of the placeholders in a pattern."""
     return frozenset(name for name, _ in _PLACEHOLDER.findall(pattern))
 
 
 def name_stars(pattern: str) -> str:
-    """The pattern with a placeholder for every single star: ``{star1}``, ``{star2}`` and so on."""
+    """Replace each single ``*`` in a pattern with a numbered placeholder: ``{star1}``, ``{star2}`` and so on."""
     numbers = count(1)
     return re.sub(r"(?<!\*)\*(?!\*)", lambda _: f"{{star{next(numbers)}}}", pattern)
 
 
 def as_glob(pattern: str) -> str:
-    """Shell pattern of all files that a pattern may match."""
+    """Convert a pattern with placeholders to a glob pattern."""
     escaped = str(PurePosixPath(pattern)).replace("[", "[[]")
     return _PLACEHOLDER.sub(lambda match: "**/" if match[2] else "*", escaped)
 
 
 def folders_of(pattern: str) -> str:
-    """Shell pattern of the folders that contain the matching files."""
+    """Return a glob pattern for the folders that contain the matching files."""
     path = PurePosixPath(as_glob(pattern))
     has_wildcard = re.search("[*?]", path.name) is not None
-    if has_wildcard:  # which stands for files
+    if has_wildcard:  # the last component matches files, not a folder
         return f"{path.parent}/"
     return str(path)
 
 
 def matching_files(root: Path, pattern: str, suffixes: Collection[str], *, strict: bool = True) -> list[Path]:
-    """Sorted files below ``root`` that match a relative pattern and have one of the suffixes, given in lower case.
+    """Return the sorted files below ``root`` that match a relative pattern and have one of the lowercase suffixes.
 
-    The path of a folder stands for the files in it.
+    If the pattern is the path of a folder, it matches the files in that folder.
 
     Raises:
-        SupError: there are none, if ``strict``.
+        SupError: no file matches and ``strict`` is True.
     """
     glob = as_glob(pattern)
     if (root / pattern).is_dir():
         glob += "/*"
     found = []
     for file in visible_files(root, glob):
-        # A link to a file that is gone counts, so that it is named instead of left out.
+        # Include broken symlinks, so that they are reported instead of silently skipped.
         if file.suffix.lower() in suffixes and not file.is_dir():
             found.append(file)
     if strict and not found:
@@ -198,18 +198,17 @@ def matching_files(root: Path, pattern: str, suffixes: Collection[str], *, stric
 
 
 def files_by_parts(root: Path, pattern: str, suffixes: Collection[str]) -> dict[Parts, Path]:
-    """:func:`matching_files` by the values of their placeholders.
+    """Return the :func:`matching_files`, keyed by the values of their placeholders.
 
     Raises:
-        SupError: two files have the same values. Or a placeholder stands twice in the pattern, and for two different
-            texts in every file.
+        SupError: two files have the same placeholder values, or no file has equal values for a repeated placeholder.
     """
     expression = _expression(str(PurePosixPath(pattern)))
     files = matching_files(root, pattern, suffixes, strict=False)
     found: dict[Parts, Path] = {}
     for file in files:
         match = expression.fullmatch(file.relative_to(root).as_posix())
-        if match is None:  # a placeholder stands for two different texts
+        if match is None:  # a repeated placeholder has two different values
             continue
         values = {name: normalize("NFC", value) for name, value in match.groupdict().items()}
         parts = tuple(sorted(values.items()))
@@ -223,7 +222,7 @@ def files_by_parts(root: Path, pattern: str, suffixes: Collection[str]) -> dict[
 
 
 def _expression(pattern: str) -> re.Pattern[str]:
-    """The regular expression for a pattern, with a group for each placeholder."""
+    """Compile a pattern to a regular expression with a named group for each placeholder."""
     seen = set[str]()
 
     def translated(token: re.Match[str]) -> str:
@@ -233,7 +232,7 @@ def _expression(pattern: str) -> re.Pattern[str]:
         if name is None:
             return re.escape(token[0])
         if name in seen:
-            return f"(?P={name})"  # the same text as before
+            return f"(?P={name})"  # a repeated placeholder must match the same text
         seen.add(name)
         text = _WILDCARDS["**/"] if slash else "[^/]+"
         return f"(?P<{name}>{text})"
@@ -242,7 +241,7 @@ def _expression(pattern: str) -> re.Pattern[str]:
 
 
 def filled(root: Path, pattern: str, parts: Parts) -> Path:
-    """The path with values in place of the placeholders.
+    """Substitute values for the placeholders of a pattern, and return the path below ``root``.
 
     Raises:
         SupError: a placeholder has no value, because another pattern of the pair lacks it.
@@ -259,7 +258,7 @@ def filled(root: Path, pattern: str, parts: Parts) -> Path:
 
 
 def matching(folder: Path, pattern: str) -> Iterator[Path]:
-    """Paths that match a shell pattern, as by ``Path.glob``, but with ``**`` through links to folders."""
+    """Yield the paths that match a glob pattern, like ``Path.glob``, except that ``**`` follows symlinks."""
     beginning, stars, rest = pattern.partition("**/")
     if not stars:
         yield from folder.glob(pattern)
@@ -274,12 +273,11 @@ def matching(folder: Path, pattern: str) -> Iterator[Path]:
 
 
 def _folders(folder: Path, outer_folders: frozenset[str]) -> Iterator[Path]:
-    """A folder and all folders in it, also those behind links.
+    """Yield a folder and all its subfolders recursively, following symlinks.
 
     Args:
-        folder: where to begin.
-        outer_folders: real paths of the folders that contain it. A link to one of them is not followed, since it leads
-            in a circle.
+        folder: the folder to start from.
+        outer_folders: the real paths of its ancestors. Symlinks to these folders are skipped to avoid cycles.
     """
     real_path = os.path.realpath(folder)
     if real_path in outer_folders or not folder.is_dir():
@@ -293,11 +291,11 @@ def _folders(folder: Path, outer_folders: frozenset[str]) -> Iterator[Path]:
 
 
 def visible_files(folder: Path, *patterns: str) -> Iterator[Path]:
-    """Files below a folder that match any of the shell patterns, unsorted.
+    """Yield the non-hidden files below a folder that match any of the glob patterns, unsorted.
 
     Names with a leading dot are skipped, such as the AppleDouble files (``._000000_10.png``) that macOS leaves on
-    foreign disks. So are hidden folders, such as Jupyter's ``.ipynb_checkpoints`` with its copies of images, unless the
-    pattern has their dot.
+    non-Apple file systems. Hidden folders, such as Jupyter's ``.ipynb_checkpoints`` with its copies of images, are also
+    skipped unless the pattern explicitly includes the leading dot.
     """
     for pattern in patterns:
         for file in matching(folder, pattern):
@@ -308,7 +306,7 @@ def visible_files(folder: Path, *patterns: str) -> Iterator[Path]:
 
 
 def _is_hidden(folder_name: str, pattern: str) -> bool:
-    """Whether a folder's name begins with a dot, and no part of a shell pattern asks for that dot."""
+    """Return whether a folder's name begins with a dot that the glob pattern does not explicitly match."""
     if not folder_name.startswith("."):
         return False
     parts_with_dot = [part for part in pattern.split("/") if part.startswith(".")]
@@ -316,26 +314,25 @@ def _is_hidden(folder_name: str, pattern: str) -> bool:
 
 
 def _no_match(folder: Path, patterns: Sequence[str]) -> SupError:
-    """The error for patterns that match no file."""
     listed = sanitized(" or ".join(patterns), 200)
     return SupError(f"{folder}: no files match {listed}; check the data root and the layout")
 
 
 def by_number(path: str | Path) -> str:
-    """Key that sorts ``frame_2`` before ``frame_10``, and names with equally long numbers as usual."""
-    folder_by_folder = str(path).replace("/", "\0")  # so that a/1 comes before a-b/1, as if paths are compared
+    """Return a natural sort key for a path, so that ``frame_2`` sorts before ``frame_10``."""
+    folder_by_folder = str(path).replace("/", "\0")  # compare by component, so that a/1 sorts before a-b/1
     return re.sub("[0-9]+", lambda number: number[0].zfill(20), folder_by_folder)
 
 
 def below(path: Path, root: Path) -> Path:
-    """The path relative to the root; unchanged if it is elsewhere, as a table may list it."""
+    """Return the path relative to ``root``, or unchanged if it is outside ``root``."""
     return path.relative_to(root) if path.is_relative_to(root) else path
 
 
 def as_spelled(path: Path) -> Path:
-    """The path, in the spelling of the file that exists.
+    """Return the spelling of a path that exists on disk, or the unchanged path if no variant exists.
 
-    An umlaut may be one character or two, and a list from Windows has backslashes instead of slashes.
+    The variants are Unicode NFC and NFD forms, and slashes in place of the backslashes of a list written on Windows.
     """
     if path.exists():
         return path
@@ -348,16 +345,16 @@ def as_spelled(path: Path) -> Path:
 
 
 def is_readable_folder(path: str | Path) -> bool:
-    """Whether there is a folder whose files this user may list. Links in a circle are no folder, and no error."""
+    """Return whether the path is a folder that the current user may list. A symlink loop returns False."""
     return os.access(path, os.R_OK | os.X_OK) and Path(path).is_dir()
 
 
 def check_path(file: str, place: str) -> None:
-    """Raise a :class:`SupError` for paths that cannot exist or do not fit into a UTF-8 table or a one-line message.
+    """Raise a :class:`SupError` if a path is too long, is not valid UTF-8, or contains control characters.
 
     Args:
         file: the path.
-        place: the table that lists it, with the line or the column, for the message.
+        place: the table and the line or column that lists the path, for the error message.
     """
     if _UNUSABLE.search(file) or len(os.fsencode(file)) > LONGEST_PATH:
         raise SupError(
@@ -367,7 +364,7 @@ def check_path(file: str, place: str) -> None:
 
 
 def find_files(folder: Path, *patterns: str) -> list[Path]:
-    """Sorted :func:`visible_files`; raises an error if there are none."""
+    """Return the sorted non-hidden files below a folder that match any glob pattern; raise if there are none."""
     files = sorted(visible_files(folder, *patterns))
     if not files:
         raise _no_match(folder, patterns)

@@ -1,4 +1,4 @@
-"""Can these pairs and their ground truth be meant? A few of the pairs tell, before any number is made from them."""
+"""Run plausibility checks on a few stereo pairs and their ground truth before any result is computed from them."""
 
 import logging
 from collections import Counter
@@ -30,28 +30,28 @@ from supcore.errors import SupError
 logger = logging.getLogger(__name__)
 
 CHECKED_PAIRS = 3
-_PAIRS_FOR_RANGE = 100  # a thermal camera drifts, so the range of a few pairs would not suit the others
-LARGEST_VERTICAL_OFFSET = 1.25  # px, of images that are at most 640 px wide
-MANY_POINTS = 300  # in both views. Real pairs match more than a twentieth of them, and two scenes next to none
-SMALLEST_DISPARITY = 0.1  # px; a map with nothing larger shows no depth
+_PAIRS_FOR_RANGE = 100  # thermal cameras drift, so a value range must be estimated from many pairs
+LARGEST_VERTICAL_OFFSET = 1.25  # in pixels, measured at an image width of at most 640 px
+MANY_POINTS = 300  # keypoints per view above which a lack of matches indicates different scenes (real pairs: > 5 %)
+SMALLEST_DISPARITY = 0.1  # px; a map whose disparities are all smaller is implausible
 NARROWEST = 32  # px; a narrower image is a small crop, whose disparities may exceed its width
-# A map that fits with a smaller factor may be that of resized images. With this one or more, its unit is wrong.
+# A ground-truth scale error below the factor WRONG_UNIT may come from resized images; otherwise the unit is wrong.
 OTHER_UNIT = "the ground truth fits the images only if it is"
 WRONG_UNIT = 15
 
 Finding = TypeVar("Finding")
-# Reads the views of a pair, and its disparities in pixels, which are 0 where unknown.
+# A function that reads the views of a pair and its disparities in pixels, which are 0 where unknown.
 Read = Callable[[StereoSample], tuple[Image, Image, Map]]
 
 
 def warn_of_doubts(samples: Sequence[StereoSample], read: Read) -> None:
-    """Report what is probably wrong with some pairs, as a doubt. Only what most of them show counts."""
+    """Run plausibility checks on a sample of the pairs, and report the problems that most of the sample shows."""
     doubt_gray_levels(_spread(samples, _PAIRS_FOR_RANGE))
     chosen = _spread(samples, CHECKED_PAIRS)
     try:
         pairs = [read(sample) for sample in chosen]
     except SupError as error:
-        logger.debug("The pairs are not checked: %s", error)  # whoever reads the pair reports this
+        logger.debug("The pairs are not checked: %s", error)  # the error is raised later, when the pair is used
         return
 
     findings = []
@@ -72,7 +72,7 @@ def warn_of_doubts(samples: Sequence[StereoSample], read: Read) -> None:
 
 
 def doubt_gray_levels(samples: Sequence[StereoSample]) -> None:
-    """Report if reading leaves too few gray levels of any of these pairs, with a range of values for all of them."""
+    """Report if the 8-bit conversion leaves too few gray levels in any pair, and suggest a common value range."""
     levels: list[Levels] = []
     with ThreadPool(4) as pool:
         for levels_of_pair in pool.imap(_levels_of, samples):
@@ -81,18 +81,18 @@ def doubt_gray_levels(samples: Sequence[StereoSample]) -> None:
 
 
 def _levels_of(sample: StereoSample) -> list[Levels]:
-    """What reading keeps of the views of a pair. Images that need no scaling are not decoded."""
+    """Return gray-level statistics for the views of a pair. Images that need no rescaling are skipped."""
     try:
         with decoding(sample.left, "image") as left, decoding(sample.right, "image") as right:
             if not (sample.value_range or _is_deep(left) or _is_deep(right)):
                 return []
         return _views_of(sample)[1]
     except SupError:
-        return []  # whoever reads the pair reports this
+        return []  # the error is raised later, when the pair is used
 
 
 def _views_of(sample: StereoSample) -> tuple[list[Image], list[Levels]]:
-    """Both views of a pair, H×W×3 uint8, and what they have kept of their files."""
+    """Read both views of a pair as H×W×3 uint8, and return them with their gray-level statistics."""
     bits = int(sample.bits) if sample.bits else None
     value_range = parsed_range(sample.value_range)
     if sample.value_range and value_range is None:
@@ -101,13 +101,13 @@ def _views_of(sample: StereoSample) -> tuple[list[Image], list[Levels]]:
 
 
 def _spread(samples: Sequence[StereoSample], most: int) -> list[StereoSample]:
-    """At most so many pairs, from all over a data set."""
+    """Return at most ``most`` pairs, evenly spaced across the dataset."""
     count = min(len(samples), most)
     return [samples[(2 * number + 1) * len(samples) // (2 * count)] for number in range(count)]
 
 
 def _of_most(findings: Sequence[Finding | None]) -> Finding | None:
-    """The finding of more than half of the pairs; None if there is none."""
+    """Return the finding that more than half of the pairs share, or None if there is no majority."""
     if not findings:
         return None
     ((finding, count),) = Counter(findings).most_common(1)
@@ -115,7 +115,7 @@ def _of_most(findings: Sequence[Finding | None]) -> Finding | None:
 
 
 def _number_of_most(numbers: Sequence[float | None]) -> float | None:
-    """The number that more than half of the pairs have measured, to within a tenth; None if there is none."""
+    """Return the value on which more than half of the measurements agree to within 10 %, or None."""
     measured = np.array([number for number in numbers if number is not None])
     for number in measured:
         alike = measured[np.abs(measured / number - 1) < 0.1]
@@ -125,7 +125,7 @@ def _number_of_most(numbers: Sequence[float | None]) -> float | None:
 
 
 def _doubt_about_views(left: Image, right: Image, matches: Matches) -> str | None:
-    """What is wrong with how two views lie to each other; None if nothing is, or they do not tell."""
+    """Describe why two views are not a valid stereo pair, or return None if no problem is detected."""
     if matches.vertical_offset > LARGEST_VERTICAL_OFFSET:
         finding = "the views are not rectified, since the same point has different rows in them; rectify them first"
         return f"{finding}, and exchange them, since they seem to be swapped" if matches.are_swapped else finding
@@ -143,7 +143,7 @@ def _doubt_about_views(left: Image, right: Image, matches: Matches) -> str | Non
 
 
 def _aligned(left: Image, right: Image, matches: Matches) -> tuple[Image, Image]:
-    """The views in their true order and at one height, so that their ground truth can be judged all the same."""
+    """Undo a swap and a vertical offset of the views, so that their ground truth can still be checked."""
     if matches.vertical_offset > LARGEST_VERTICAL_OFFSET:
         rows = float(np.median(matches.down)) * max(1, left.shape[1] / WIDEST)
         right = np.roll(right, round(rows), axis=0)
@@ -151,7 +151,7 @@ def _aligned(left: Image, right: Image, matches: Matches) -> tuple[Image, Image]
 
 
 def _doubts_about_truth(sample: StereoSample, pairs: Sequence[tuple[Image, Image, Map]]) -> list[Doubt]:
-    """The doubts about the ground truth of some pairs. Messages name the file of one of them."""
+    """Check the ground truth of some pairs, and return the failed checks. Messages cite the file of ``sample``."""
     file = sample.disparity
     known = [(left, right, truth) for left, right, truth in pairs if truth.any()]
     if not known:
@@ -176,7 +176,7 @@ def _doubts_about_truth(sample: StereoSample, pairs: Sequence[tuple[Image, Image
 
 
 def _cause(fits: Sequence[Fit], remedy: str) -> str:
-    """The end of the line about maps that fit with no common factor: what they probably are, and what to do."""
+    """Return the end of the warning for ground truth that no scale factor fixes: the likely cause and the remedy."""
     if _of_most([fit.is_of_right_view for fit in fits]):
         return (
             ", but fits as the disparity of the right view; use the left view's disparity, which is often stored next "
@@ -192,7 +192,7 @@ def _cause(fits: Sequence[Fit], remedy: str) -> str:
 
 
 def _impossible_range(truth: Map) -> str | None:
-    """Why no pair can have these disparities; None if one can."""
+    """Describe why the range of the disparities is implausible, or return None if it is plausible."""
     values = truth[truth > 0]
     if np.median(values) >= truth.shape[1] >= NARROWEST:
         return "most disparities exceed the width of the image"
@@ -202,7 +202,7 @@ def _impossible_range(truth: Map) -> str | None:
 
 
 def _remedy(sample: StereoSample) -> str:
-    """The options that say how the ground truth of a pair is stored."""
+    """Return a hint that lists the options for specifying the scale of a pair's ground truth."""
     kind, _ = numbered(sample.encoding) or ("scale", 0)
     if kind == "scale":
         return "specify the stored value for 1 px with --disparity-scale (disparity_scale in a configuration)"

@@ -1,4 +1,4 @@
-"""The two views in what stereo cameras record: frames with both, MPO files, or one recording for each view."""
+"""Extract both views from stereo recordings: frames that contain both, MPO files, or one recording per view."""
 
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
@@ -21,24 +21,24 @@ from supcore.data.pairing import IMAGES, VIDEOS, by_number, matching_files
 from supcore.errors import SupError
 
 PICTURES = (*IMAGES, ".mpo")
-VIEWS = ("left-right", "right-left", "top-bottom", "bottom-top")  # the place of the left view comes first
-JUDGED_FRAMES = 8  # up to twice as many, from all over a recording, tell where the views are
-MANY_POINTS = 60  # in both halves of a frame. If next to none of them match, the halves are not two views
-_FEW_MATCHES = 3  # halves that show different things have at most two by chance
-_GRAY_16 = int.from_bytes(b"Y1\0\x10", "little")  # FFmpeg's tag of the only deep video that OpenCV returns as stored
+VIEWS = ("left-right", "right-left", "top-bottom", "bottom-top")  # the position of the left view comes first
+JUDGED_FRAMES = 8  # the arrangement of the views is detected from this many to twice this many evenly spaced frames
+MANY_POINTS = 60  # keypoints per half frame above which a lack of matches shows that the frame has only one view
+_FEW_MATCHES = 3  # unrelated halves of a frame have at most two chance matches
+_GRAY_16 = int.from_bytes(b"Y1\0\x10", "little")  # FFmpeg's tag for 16-bit gray; OpenCV reduces all else to 8 bits
 
-Frame = list[Image]  # its picture, or the two of an MPO file
+Frame = list[Image]  # one image, or the two images of an MPO file
 NamedPair = tuple[str, Image, Image]
 
 
 class _LazyFrame(NamedTuple):
-    """A frame of a recording.
+    """A frame of a recording that is decoded on demand.
 
     Attributes:
-        name: of its PNG files.
-        is_kept: whether it is among those to write.
-        step: one in so many frames is kept.
-        read: decodes it; only until the next frame is taken.
+        name: the file name for the frame's PNG files.
+        is_kept: whether the frame is selected for output.
+        step: the frame stride; every ``step``-th frame is selected.
+        read: decodes the frame; valid only until the iterator advances.
     """
 
     name: str
@@ -54,14 +54,14 @@ def recorded_pairs(
     views: str | None = None,
     value_range: Sequence[float] | None = None,
 ) -> Iterator[NamedPair]:
-    """The left and the right view of each frame, H×W×3 uint8 RGB, after a name for their PNG files.
+    """Yield a PNG file name and the left and right view, H×W×3 uint8 RGB, for each selected frame.
 
     The arguments are those of :func:`~supcore.data.conversion.cut_frames`.
     """
     if views not in (None, *VIEWS):
         raise SupError(f"views {views!r}: unknown; write one of {', '.join(VIEWS)}")
     if value_range is not None:
-        range_text(value_range)  # which checks it
+        range_text(value_range)  # raises an error if the range is invalid
     if right is not None:
         if views:
             raise SupError(f"{right}: frames are not split when each view has its own recording; leave out --views")
@@ -88,14 +88,14 @@ def recorded_pairs(
 
 
 def _zipped(left: Path, right: Path, every: int | None, value_range: Sequence[float] | None) -> Iterator[NamedPair]:
-    """The pairs of two recordings, one for each view."""
-    # Videos of which one frame a second is kept may have different rates. They must agree to within the slower frame.
+    """Yield the stereo pairs from two recordings, one for each view."""
+    # The videos may have different frame rates, so compare their durations, to within one frame of the slower video.
     left_steps, right_steps = ([frame.step for frame in _frames(source, every)] for source in (left, right))
     left_length = sum((Fraction(1, step) for step in left_steps), Fraction(0))
     right_length = sum((Fraction(1, step) for step in right_steps), Fraction(0))
     if abs(left_length - right_length) >= Fraction(1, min(*left_steps, *right_steps)):
         text = f"{right}: has a different number of frames than {left} ({len(right_steps)} and {len(left_steps)})"
-        # Two cameras rarely stop at the same frame. Only a kept frame without a partner is a reason to stop.
+        # Two cameras rarely stop at the same frame, so this is an error only if a selected frame has no counterpart.
         kept_counts = {sum(frame.is_kept for frame in _frames(source, every)) for source in (left, right)}
         text += ", so the views may not be synchronized; cut both to the same start and end"
         report(Doubt(text, is_strong=len(kept_counts) > 1))
@@ -111,9 +111,9 @@ def _zipped(left: Path, right: Path, every: int | None, value_range: Sequence[fl
         yield left_frame.name, left_view, right_view
 
 
-# ---- where the views are in a frame ----------------------------------------------------------------------------------
+# ---- the arrangement of the views in a frame -------------------------------------------------------------------------
 def _halves(frame: Image, is_stacked: bool) -> tuple[Image, Image]:
-    """The top and the bottom half of a frame, or the left and the right one."""
+    """Split a frame into its top and bottom halves if ``is_stacked``, and otherwise into its left and right halves."""
     height, width = frame.shape[:2]
     if is_stacked:
         return frame[: height // 2], frame[height - height // 2 :]
@@ -121,15 +121,15 @@ def _halves(frame: Image, is_stacked: bool) -> tuple[Image, Image]:
 
 
 def _found_views(source: Path, every: int | None, value_range: Sequence[float] | None) -> str:
-    """Whether the views are side by side or one above the other. Titles and black frames do not decide."""
+    """Detect whether the views are side by side or stacked vertically. Title frames and black frames are tolerated."""
     frames = _spread_frames(source, every, value_range)
     if not frames:
-        return "left-right"  # they are MPO files, which have two pictures
+        return "left-right"  # MPO files contain two separate images and need no splitting
     frames = [frame for frame in frames if min(frame.shape[:2]) >= 2 and shows_something(frame)]
 
-    points: Counter[str] = Counter()  # that match, in all frames
-    stereo_count = 0  # of frames whose halves clearly match
-    single_count = 0  # of frames whose halves clearly do not
+    points: Counter[str] = Counter()  # matched keypoints per arrangement, summed over the frames
+    stereo_count = 0  # the number of frames whose halves clearly match
+    single_count = 0  # the number of frames whose halves clearly do not match
     for frame in frames:
         beside = matched_points(*_halves(frame, is_stacked=False))
         above = matched_points(*_halves(frame, is_stacked=True))
@@ -139,7 +139,7 @@ def _found_views(source: Path, every: int | None, value_range: Sequence[float] |
         elif beside.candidates >= MANY_POINTS:
             single_count += 1
 
-    # Small frames have few points, but nearly all of them match in one direction.
+    # Small frames have few keypoints, so also accept an arrangement that has nearly all of the matches.
     best, other = sorted(("left-right", "top-bottom"), key=lambda views: -points[views])
     is_clear = points[best] >= max(_FEW_MATCHES, len(frames), 4 * points[other])
     remedy = "or specify the arrangement of the views with --views"
@@ -158,7 +158,7 @@ def _found_views(source: Path, every: int | None, value_range: Sequence[float] |
 
 
 def _spread_frames(source: Path, every: int | None, value_range: Sequence[float] | None) -> list[Image]:
-    """Kept frames from all over a recording, whose length is not known in advance; none of those with two pictures."""
+    """Sample evenly spaced frames from a recording of unknown length, omitting MPO frames with two images."""
     chosen: list[Frame] = []
     distance = 1
     kept = (frame for frame in _frames(source, every, value_range) if frame.is_kept)
@@ -174,7 +174,7 @@ def _spread_frames(source: Path, every: int | None, value_range: Sequence[float]
 
 # ---- frames ----------------------------------------------------------------------------------------------------------
 def _frames(source: Path, every: int | None, value_range: Sequence[float] | None = None) -> Iterator[_LazyFrame]:
-    """All frames of a video, of a picture, or of a folder or pattern of either."""
+    """Yield all frames of a video, of an image, or of a folder or pattern of videos or images."""
     if source.is_file() and source.suffix.lower() not in PICTURES:
         yield from _video(source, every, value_range)
         return
@@ -195,9 +195,9 @@ def _frames(source: Path, every: int | None, value_range: Sequence[float] | None
 
 
 def _pictures(file: Path, value_range: Sequence[float] | None) -> list[Image]:
-    """Both pictures of a stereo MPO file, or the one of any other.
+    """Read both images of a stereo MPO file, or the single image of any other file.
 
-    Phones write MPO, too, with a preview or a depth map of another size as their second picture.
+    Phones also write MPO files, whose second image is a preview or a depth map. It has another size and is ignored.
     """
     first = read_image(file, value_range=value_range)
     with decoding(file, "image") as image:
@@ -212,7 +212,7 @@ def _pictures(file: Path, value_range: Sequence[float] | None) -> list[Image]:
 def _video(
     source: Path, every: int | None, value_range: Sequence[float] | None, prefix: str = ""
 ) -> Iterator[_LazyFrame]:
-    """The frames of a video. Without ``every``, one is kept for each second."""
+    """Yield the frames of a video. If ``every`` is None, one frame per second is selected."""
     video = cv2.VideoCapture(str(source))
     is_deep = video.get(cv2.CAP_PROP_CODEC_PIXEL_FORMAT) == _GRAY_16 and video.set(cv2.CAP_PROP_CONVERT_RGB, 0)
     if value_range is not None and video.isOpened() and not is_deep:
@@ -224,7 +224,7 @@ def _video(
         _, frame = video.retrieve()
         if is_deep:
             return [_in_8_bits(source, frame, value_range)]
-        return [np.ascontiguousarray(frame[..., ::-1], np.uint8)]  # from BGR
+        return [np.ascontiguousarray(frame[..., ::-1], np.uint8)]  # BGR to RGB
 
     number = 0
     while video.grab():
@@ -237,7 +237,7 @@ def _video(
 
 
 def _in_8_bits(source: Path, frame: np.ndarray, value_range: Sequence[float] | None) -> Image:
-    """An H×W uint16 frame of a video as H×W×3 uint8, with a warning if too few gray levels remain."""
+    """Convert an H×W uint16 video frame to H×W×3 uint8, with a warning if too few gray levels remain."""
     stored = np.repeat(frame[..., None], 3, axis=2)
     image = stretched(stored, value_range or (0, LARGEST_VALUE))
     levels = measure_levels(str(source), stored, image, None, value_range)

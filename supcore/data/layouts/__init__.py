@@ -1,4 +1,4 @@
-"""Layouts of data sets: how the files of each are organized. ``datasets`` has the public ones, ``own`` a user's."""
+"""Dataset layouts, which describe where files are stored: ``datasets`` for public data, ``own`` for a user's data."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -9,12 +9,12 @@ from supcore.imports import find_entry
 
 __all__ = ["GENERATED_LAYOUTS", "LAYOUTS", "DatasetLayout", "check_layout_options", "find_layout"]
 
-# Pairs that the workflow generates or fetches itself.
+# Layouts whose pairs the workflow generates or downloads itself.
 GENERATED_LAYOUTS = ("synthetic", "motorcycle", "oak_d")
 
 
 def find_layout(name: str) -> DatasetLayout:
-    """Return the layout with a name.
+    """Look up a dataset layout by name.
 
     Args:
         name: a key of :data:`LAYOUTS`, or the import path of your own :class:`DatasetLayout`, ``package.module:NAME``.
@@ -23,7 +23,7 @@ def find_layout(name: str) -> DatasetLayout:
 
 
 def check_layout_options(layout: str, options: Mapping[str, Any]) -> None:
-    """Check the options of a layout by name and type, and whether they contradict each other.
+    """Check that a layout's options have valid names and types, and do not contradict each other.
 
     Raises:
         SupError: an option is unknown or its value invalid.

@@ -1,10 +1,10 @@
-"""Data sets: where the files of a pair are, as patterns for :func:`supcore.data.pairing.match_pairs`.
+"""The layouts of public datasets, defined as path patterns for :func:`supcore.data.pairing.match_pairs`.
 
-To add a data set, write a function, and an entry in :data:`LAYOUTS` at the end of this file.
+To add a dataset, write a function that lists its pairs, and add an entry to :data:`LAYOUTS` at the end of this file.
 
-Each docstring shows the paths below ``root``. Options with the same name mean the same. ``disparity`` is the folder of
-the ground truth. ``visible`` is the folder of masks of the pixels that both cameras see; errors are then also reported
-for visible and occluded pixels. ``segmentation`` names class maps, see :func:`class_map`.
+Each docstring shows the paths below ``root``. Options have the same meaning in all layouts. ``disparity`` is the folder
+of the ground truth. ``visible`` is the folder of masks of the pixels that both cameras see; metrics are then also
+reported for visible and occluded pixels. ``segmentation`` specifies the class maps, see :func:`class_map`.
 """
 
 import inspect
@@ -24,25 +24,25 @@ from supcore.errors import SupError
 
 @dataclass(frozen=True)
 class DatasetLayout:
-    """How the files of a data set are organized.
+    """Describes how the files of a dataset are organized.
 
     Attributes:
-        pairs: function of the root folder and of keyword options that lists the stereo pairs, sorted by the left image,
-            see :func:`supcore.data.pairing.match_pairs`. The annotations of the options say which values a
-            configuration may give.
+        pairs: function that accepts the root folder and keyword options, and lists the stereo pairs sorted by the left
+            image, see :func:`supcore.data.pairing.match_pairs`. The type annotations of the options define the values
+            that are allowed in a configuration.
         left: pattern of the folders with left images below the root, with options in braces, or a function of the
-            options that returns it. The workflow watches the file names in these folders to notice new or missing
-            pairs. If the pattern matches a file, such as a table of pairs, the workflow watches its content.
-        total: number of pairs in the complete data set, or a function of the options that returns it; None if unknown.
-        numbered: whether slices of the data set go by the frame number in the file name instead of the position in the
-            sorted list.
+            options that returns this pattern. The workflow monitors the file names in these folders to detect new or
+            missing pairs. If the pattern matches a file, such as a table of pairs, its content is monitored.
+        total: number of pairs in the complete dataset, or a function of the options that returns it; None if unknown.
+        numbered: whether slices of the dataset refer to the frame number in the file name instead of the position in
+            the sorted list.
         encoding: how ground-truth files store disparity, see :mod:`supcore.data.encodings`, or a function of the
             options that returns it.
         check: function of the options that raises :class:`SupError` if they contradict each other.
-        as_published: options that mode ``as_published`` switches on.
-        encoding_of_pair: in place of ``encoding`` where the files decide: a function of a pair and of the options.
-        truth_archive: the publisher's archive of the ground truth, if the images come in another one; for messages.
-        marks: glob patterns by which a search recognizes the root among the folders that archives have unpacked.
+        as_published: the option values that mode ``as_published`` applies.
+        encoding_of_pair: replaces ``encoding`` if it varies between files: a function of a pair and the options.
+        truth_archive: the name of the ground-truth archive, if it is published separately; used in error messages.
+        marks: glob patterns that identify the dataset's root when searching through unpacked archives.
     """
 
     pairs: Callable[..., list[Paths]]
@@ -58,12 +58,12 @@ class DatasetLayout:
 
     @property
     def options(self) -> dict[str, inspect.Parameter]:
-        """The options by name."""
+        """The keyword parameters of ``pairs``, keyed by name."""
         _root, *options = inspect.signature(self.pairs).parameters.values()
         return {option.name: option for option in options}
 
     def left_folders(self, options: Mapping[str, Any]) -> str:
-        """Pattern of the folders with left images, or of the table that lists them, below the root."""
+        """Return the pattern of the folders with left images, or of the table that lists them, relative to the root."""
         if callable(self.left):
             return self.left(**options)
         values = {name: option.default for name, option in self.options.items()}
@@ -71,11 +71,11 @@ class DatasetLayout:
         return self.left.format(**values)
 
     def expected(self, options: Mapping[str, Any]) -> int | None:
-        """Number of pairs in the complete data set with these options; None if unknown."""
+        """Return the number of pairs in the complete dataset for these options, or None if unknown."""
         return self.total(**options) if callable(self.total) else self.total
 
     def encoding_of(self, options: Mapping[str, Any]) -> str:
-        """How ground-truth files store disparity with these options."""
+        """Return the disparity encoding of the ground-truth files for these options."""
         return self.encoding(**options) if callable(self.encoding) else self.encoding
 
 
@@ -124,7 +124,7 @@ def kitti2012(
 def _kitti(
     root: Path, left: str, right: str, disparity: str, segmentation: str | None, visible: str | None
 ) -> list[Paths]:
-    """Pairs of KITTI 2012 or 2015 in these folders below ``training``."""
+    """List the KITTI 2012 or 2015 pairs in the given subfolders of ``training``."""
     folders = {"left": left, "right": right}
     if disparity:
         folders["disparity"] = disparity
@@ -143,11 +143,11 @@ def class_map(root: Path, segmentation: str) -> Callable[[Path], Path]:
     """Return the function that maps a left image of KITTI to the path of its class map.
 
     Args:
-        root: folder of the data set.
-        segmentation: a folder below ``training`` with PNG files named as the images, or a path pattern in which
+        root: folder of the dataset.
+        segmentation: a folder below ``training`` with PNG files named like the images, or a path pattern in which
             ``{frame}`` stands for the image's name without suffix. A pattern is relative to ``root``, or to the working
-            directory if it begins with ``./``. ``..`` is resolved in the text of the path, so ``../maps`` is next to
-            ``root`` even if ``root`` is a link.
+            directory if it begins with ``./``. ``..`` is resolved lexically, so ``../maps`` is next to ``root`` even if
+            ``root`` is a symbolic link.
     """
     if "{frame}" in segmentation:
         pattern = os.path.normpath(segmentation if segmentation.startswith("./") else root / segmentation)
@@ -156,7 +156,7 @@ def class_map(root: Path, segmentation: str) -> Callable[[Path], Path]:
 
 
 def frame_number(left: Path) -> int:
-    """Frame number of an image of KITTI 2012 or 2015: 160 for ``000160_10.png``.
+    """Return the frame number of a KITTI 2012 or 2015 image: 160 for ``000160_10.png``.
 
     Raises:
         SupError: the name does not begin with a number.
@@ -185,21 +185,21 @@ def flyingthings3d(
 ) -> list[Paths]:
     """FlyingThings3D: ``frames_{rendering}/{subset}/{A,B,C}/<sequence>/{left,right}``.
 
-    With ``saturated``, ground truth is read as the release's conversion to 16-bit PNG leaves it, see
+    With ``saturated``, the ground truth is rounded and clipped as by the paper's conversion to 16-bit PNG, see
     :func:`supcore.data.image_io.saturate`.
     """
-    del saturated  # changes the encoding, not the files
+    del saturated  # affects only the encoding, not the list of files
     scenes = [f"{subset}/{letter}/*" for letter in sorted(set(letters))]
     return _scene_flow(root, _frames(root, rendering, f"{subset}/*/*"), disparity, *scenes)
 
 
 def monkaa(root: Path, *, rendering: Rendering = "finalpass", disparity: str = "disparity") -> list[Paths]:
-    """Monkaa: ``frames_{rendering}/<scene>/{left,right}``, or the release's links, ``monkaa_frames_{rendering}``."""
+    """Monkaa: ``frames_{rendering}/<scene>/{left,right}``, or ``monkaa_frames_{rendering}`` as in the paper's code."""
     return _scene_flow(root, *_linked(root, "monkaa", rendering, disparity, "*"), "*")
 
 
 def driving(root: Path, *, rendering: Rendering = "finalpass", disparity: str = "disparity") -> list[Paths]:
-    """Driving: ``frames_{rendering}/<focal length>/<scene>/<fast|slow>/{left,right}``, or the release's links."""
+    """Driving: ``frames_{rendering}/<focal length>/<scene>/<fast|slow>/{left,right}``, or the paper's symlinks."""
     frames, truth = _linked(root, "driving", rendering, disparity, "*focallength/*/*")
     # FlyingThings3D unpacks into the same folders, and has its scenes at the same depth.
     pairs = _scene_flow(root, frames, truth, "*/*/*")
@@ -210,7 +210,7 @@ def driving(root: Path, *, rendering: Rendering = "finalpass", disparity: str = 
 
 
 def _linked(root: Path, name: str, rendering: str, disparity: str, scenes: str) -> tuple[str, str]:
-    """Folders of images and ground truth. The SUP authors' release links all three data sets into one folder."""
+    """Return the image and ground-truth folders, preferring the symlinks that the paper's code uses for Scene Flow."""
     link = f"{name}_frames_{rendering}"
     if (root / link).is_dir():
         return link, f"{name}_{disparity}"
@@ -218,7 +218,7 @@ def _linked(root: Path, name: str, rendering: str, disparity: str, scenes: str) 
 
 
 def _frames(root: Path, rendering: str, scenes: str) -> str:
-    """Folder with the images of a pattern of scenes. The archives of WebP images unpack into a folder of their own."""
+    """Return the name of the folder with the images of ``scenes``, which differs between PNG and WebP archives."""
     png = f"frames_{rendering}"
     webp = f"{png}_webp"
     for folder in (png, webp):
@@ -230,12 +230,12 @@ def _frames(root: Path, rendering: str, scenes: str) -> str:
 
 
 def _scene_flow(root: Path, frames: str, truth: str, *scenes: str) -> list[Paths]:
-    """Pairs of scenes.
+    """List the pairs of the given Scene Flow scenes.
 
     Args:
-        root: folder of the data set.
+        root: folder of the dataset.
         frames: folder of the images, below the root.
-        truth: folder of the ground truth; may be anywhere.
+        truth: folder of the ground truth; may be outside the root.
         *scenes: patterns of the scenes, below ``frames``.
     """
     patterns = []
@@ -252,11 +252,11 @@ def _scene_flow(root: Path, frames: str, truth: str, *scenes: str) -> list[Paths
     return pairs
 
 
-# ---- Middlebury, and ETH3D, which has the same files -----------------------------------------------------------------
+# ---- Middlebury and ETH3D, which use the same file names -------------------------------------------------------------
 
 Occlusions = Literal["all", "noc", "split"]
 
-# Scenes of other archives, which have the same files and may share a folder: test sets, and Middlebury 2014.
+# Scenes to skip if other archives with the same file names share the folder: test sets, and Middlebury 2014 for ETH3D.
 _BESIDE_ETH3D = re.compile(r"(lakeside|sand_box|storage_room|storage_room_2|tunnel)_\d[ls]|\w+-(im)?perfect")
 _BESIDE_MIDDLEBURY2014 = re.compile(
     r"(Australia|Bicycle2|Classroom2|Crusade|Djembe|Hoops|Livingroom|Newkuba|Plants|Staircase)-(im)?perfect"
@@ -264,12 +264,12 @@ _BESIDE_MIDDLEBURY2014 = re.compile(
 
 
 def eth3d(root: Path, *, occlusions: Occlusions = "all", disparity: str = "disp0GT.pfm") -> list[Paths]:
-    """ETH3D, two views, training: ``<scene>/{im0,im1}.png``, ``disp0GT.pfm`` and ``mask0nocc.png``; gray.
+    """ETH3D two-view training set, grayscale: ``<scene>/{im0,im1}.png``, ``disp0GT.pfm`` and ``mask0nocc.png``.
 
     The archives of images and ground truth may be unpacked into one folder, or into ``two_view_training`` and
-    ``two_view_training_gt``, as torchvision expects. ``occlusions`` says which pixels with ground truth count: ``all``
-    of them, or only those that both cameras see (``noc``). With ``split`` all count, and visible and occluded ones are
-    also reported separately. ``disparity`` is the file of each scene's ground truth; empty for none.
+    ``two_view_training_gt``, as torchvision expects. ``occlusions`` selects the evaluated pixels: ``all`` pixels with
+    ground truth, or only non-occluded pixels (``noc``). ``split`` evaluates all pixels, and also reports visible and
+    occluded pixels separately. ``disparity`` is the name of each scene's ground-truth file; empty for none.
     """
     images = "two_view_training/*" if (root / "two_view_training").is_dir() else "*"
     truths = "two_view_training_gt/*" if (root / "two_view_training_gt").is_dir() else images
@@ -279,14 +279,14 @@ def eth3d(root: Path, *, occlusions: Occlusions = "all", disparity: str = "disp0
 def middlebury2014(root: Path, *, rectification: Literal["perfect", "imperfect"] = "perfect") -> list[Paths]:
     """Middlebury 2014: ``<Scene>-{perfect,imperfect}/{im0,im1}.png`` and ``disp0.pfm``, also in subfolders.
 
-    5-6 megapixels, disparities up to 800 px; those of ``imperfect`` rectification are also vertical.
+    Images have 5-6 megapixels and disparities up to 800 px. ``imperfect`` rectification also leaves vertical offsets.
     """
     scene = f"{{part/}}{{scene}}-{rectification}"
     return _without_other_archives(_middlebury(root, scene, scene, "disp0.pfm", "all"), _BESIDE_MIDDLEBURY2014)
 
 
 def _without_other_archives(pairs: list[Paths], scenes: re.Pattern[str]) -> list[Paths]:
-    """The pairs without these scenes, unless there are no others, or no ground truth is asked for."""
+    """Drop the pairs whose scene matches ``scenes``, unless no pair would remain or ground truth is not requested."""
     kept = [pair for pair in pairs if "disparity" not in pair or not scenes.fullmatch(pair["left"].parent.name)]
     return kept or pairs
 
@@ -299,17 +299,17 @@ def middeval3(
     disparity: str = "disp0GT.pfm",
     subset: Literal["training", "test"] = "training",
 ) -> list[Paths]:
-    """Middlebury's evaluation 3: ``training{F,H,Q}/<scene>/{im0,im1}.png``, ``disp0GT.pfm`` and ``mask0nocc.png``.
+    """Middlebury Evaluation v3: ``training{F,H,Q}/<scene>/{im0,im1}.png``, ``disp0GT.pfm`` and ``mask0nocc.png``.
 
-    Disparities are in pixels of the resolution: full, half or quarter. ``occlusions`` and ``disparity`` are as in
-    :func:`eth3d`. The subset ``test``, in ``test{F,H,Q}``, has no ground truth.
+    Disparities are in pixels at the selected resolution: full, half or quarter. ``occlusions`` and ``disparity`` are as
+    in :func:`eth3d`. The subset ``test``, in ``test{F,H,Q}``, has no ground truth.
     """
     scenes = f"{subset}{resolution}/*"
     return _middlebury(root, scenes, scenes, disparity if subset == "training" else "", occlusions)
 
 
 def _middlebury(root: Path, images: str, truths: str, disparity: str, occlusions: Occlusions) -> list[Paths]:
-    """Pairs in the scenes of two patterns: one for the images, one for the ground truth."""
+    """List Middlebury-style pairs, given one scene folder pattern for the images and one for the ground truth."""
     files = {"left": f"{images}/im0.png", "right": f"{images}/im1.png"}
     if not disparity:
         return match_pairs(root, files)
@@ -342,7 +342,7 @@ def driving_stereo(root: Path, *, subset: Weather = "sunny", size: Size = "half"
 
 
 def driving_stereo_folders(*, subset: Weather = "sunny", size: Size = "half") -> str:
-    """Pattern of the folders with left images; each sequence of ``train`` and ``test`` has its own."""
+    """Return the pattern of the folders with left images. ``train`` and ``test`` have one folder per sequence."""
     if subset == "train":
         return "train-left-image/*/"
     if subset == "test":
@@ -351,7 +351,7 @@ def driving_stereo_folders(*, subset: Weather = "sunny", size: Size = "half") ->
 
 
 def check_driving_stereo(*, subset: Weather = "sunny", size: Size = "half") -> None:
-    """Raise for training sequences in full size, which do not exist."""
+    """Raise an error if full-size training sequences are requested, because they do not exist."""
     if (subset, size) == ("train", "full"):
         raise SupError("layout driving_stereo: the training sequences exist in half size only; leave out size")
 
@@ -362,8 +362,8 @@ Variation = Literal[Turned, "clone", "fog", "morning", "overcast", "rain", "suns
 SCENES: tuple[Scene, ...] = get_args(Scene)
 VARIATIONS: tuple[Variation, ...] = get_args(Variation)
 FRAMES = dict(zip(SCENES, (447, 233, 270, 339, 837), strict=True))
-FOCAL_LENGTH = 725.0087  # px, of Virtual KITTI 2
-BASELINE = 53.2725  # cm, the unit of its depth maps
+FOCAL_LENGTH = 725.0087  # of Virtual KITTI 2, in pixels
+BASELINE = 53.2725  # of Virtual KITTI 2, in cm like its depth maps
 
 
 def virtual_kitti2(
@@ -371,7 +371,7 @@ def virtual_kitti2(
 ) -> list[Paths]:
     """Virtual KITTI 2: ``<Scene>/<variation>/frames/rgb/Camera_0|1/rgb_NNNNN.jpg``.
 
-    Ground truth is depth in cm, in 16 bits. The largest value, 655.35 m, is the sky, which has no ground truth here.
+    The ground truth is 16-bit depth in cm. The largest value, 655.35 m, marks the sky and is treated as unknown.
     """
     patterns = []
     for scene in sorted(set(scenes)):
@@ -392,10 +392,10 @@ def spring(
 ) -> list[Paths]:
     """Spring: ``{train,test}/<scene>/frame_{left,right}/frame_{left,right}_NNNN.png``, 1920×1080 px.
 
-    The training ground truth, ``disp1_left/disp1_left_NNNN.dsp5``, is HDF5 of twice the height and width, in pixels of
-    the images. It has to be converted first, as the guide shows, which keeps every other row and column. The guide also
-    gives the sky a disparity above 0, so that its pixels count. ``disparity`` is the suffix of the converted files,
-    which are next to the original ones.
+    The training ground truth, ``disp1_left/disp1_left_NNNN.dsp5``, is HDF5 at twice the image height and width, with
+    values in image pixels. Convert it first, as the manual shows. That conversion keeps every other row and column, and
+    assigns the sky a positive disparity so that its pixels are evaluated. ``disparity`` is the suffix of the converted
+    files, which are next to the original files.
     """
     files = {"left": "frame_left/frame_left_*.png", "right": "frame_right/frame_right_*.png"}
     if disparity:
@@ -407,7 +407,7 @@ def spring(
 
 
 def _flyingthings3d_total(*, subset: str = "TEST", letters: Sequence[str] = LETTERS, **_: object) -> int | None:
-    """Number of pairs; unknown for some of the letters."""
+    """Return the number of pairs in a FlyingThings3D subset, or None if only some of A, B and C are selected."""
     if set(letters) != set(LETTERS):
         return None
     return {"TRAIN": 22390, "TEST": 4370}[subset]
@@ -418,7 +418,7 @@ def _flyingthings3d_encoding(*, saturated: bool = False, **_: object) -> str:
 
 
 def _driving_stereo_total(*, subset: str = "sunny", **_: object) -> int:
-    """Number of pairs; each weather has 500."""
+    """Return the number of pairs in a DrivingStereo subset; each weather condition has 500."""
     return {"train": 174437, "test": 7751}.get(subset, 500)
 
 

@@ -41,26 +41,26 @@ def listed_pairs(
 ) -> list[Paths]:
     """Your own pairs, given by path patterns or a table; ground truth is optional.
 
-    Patterns name folders, or files with ``*`` for anything and placeholders for what the files of a pair have in
-    common, such as ``{scene}/cam0/{frame}.png`` and ``{scene}/cam1/{frame}.png``. All patterns need the same
-    placeholders. Without placeholders, files are matched by :func:`supcore.data.pairing.counterparts`.
+    A pattern specifies a folder or files. It may contain the wildcard ``*``, and placeholders for the path parts that
+    the files of a pair share, such as ``{scene}/cam0/{frame}.png`` and ``{scene}/cam1/{frame}.png``. All patterns need
+    the same placeholders. Without placeholders, files are matched by :func:`supcore.data.pairing.counterparts`.
 
     Args:
         root: folder that the patterns are relative to.
         left: left images.
         right: right images.
         disparity: ground truth of the left views, see :func:`supcore.data.image_io.read_disparity`.
-        segmentation: their class maps: 8-bit PNG or npy of Cityscapes train ids.
-        visible: masks of the pixels that both cameras see, to report errors of visible and occluded pixels separately:
-            PNG, 255 in 8 bits or above 0 in 16 bits.
-        disparity_scale: value of a disparity of 1 px in the files; None is the usual one of their format.
-        focal_length: the focal length in pixels, if the files contain depth. Then ``disparity_scale`` is the value of a
-            meter.
-        baseline: distance of the cameras in meters, for depth.
+        segmentation: class maps of the left views: 8-bit PNG or npy of Cityscapes train IDs.
+        visible: masks of the pixels that both cameras see, to report metrics for visible and occluded pixels
+            separately. Visible pixels are 255 in an 8-bit PNG, or above 0 in a 16-bit PNG.
+        disparity_scale: the stored value for a disparity of 1 px; None selects the default of the file format.
+        focal_length: the focal length in pixels, if the files contain depth. ``disparity_scale`` is then the stored
+            value for 1 m.
+        baseline: the distance between the cameras in meters, if the files contain depth.
         bits: number of bits per channel that the cameras use, see :func:`supcore.data.image_io.read_images`.
-        csv: a table instead of patterns, see :func:`read_pair_table`.
+        csv: a table of pairs to use instead of patterns, see :func:`read_pair_table`.
     """
-    del disparity_scale, focal_length, baseline, bits  # change how the files are read, not which ones
+    del disparity_scale, focal_length, baseline, bits  # these affect how files are read, not which files are listed
     if csv is not None:
         return read_pair_table(root / csv)
     patterns = {"left": left, "right": right}
@@ -74,7 +74,7 @@ def listed_pairs(
 
 
 def listed_pairs_places(*, left: str = "left", csv: str | None = None, **_: object) -> str:
-    """The table, or the pattern of the folders with left images."""
+    """Return the path of the table of pairs if there is one, and otherwise the pattern of the left image folders."""
     return folders_of(left) if csv is None else csv
 
 
@@ -85,7 +85,7 @@ def listed_pairs_encoding(
     baseline: float | None = None,
     **_: object,
 ) -> str:
-    """How ground-truth files store disparity."""
+    """Return the encoding of the ground-truth files, derived from the scale or the camera parameters."""
     if focal_length is None or baseline is None:
         return encodings.scale(disparity_scale)
     if disparity_scale is None:
@@ -94,11 +94,11 @@ def listed_pairs_encoding(
 
 
 def check_listed_pairs(**options: Any) -> None:
-    """Check options against each other.
+    """Check that the options of the layout ``pairs`` are valid and consistent.
 
     Raises:
         SupError: a table is combined with patterns, a path is absolute, both views have the same pattern, placeholders
-            differ, the scale is not positive, or no camera has these bits.
+            differ, the scale is not positive, or the bit depth is not supported.
     """
     patterns = {role: pattern for role, pattern in options.items() if role in ROLES and pattern is not None}
     table = options.get("csv")
@@ -111,7 +111,7 @@ def check_listed_pairs(**options: Any) -> None:
         if not path or path.startswith("/"):
             raise SupError(f"layout pairs: {name} must be a path below the root, got {path!r}")
 
-    patterns = {"left": "left", "right": "right"} | patterns  # these two are the folders of images by default
+    patterns = {"left": "left", "right": "right"} | patterns  # the default image folders
     if patterns["left"] == patterns["right"]:
         raise SupError(f"layout pairs: left and right are both {patterns['left']}; give a folder or pattern for each")
     expected = placeholders(patterns["left"])
@@ -131,9 +131,9 @@ def check_listed_pairs(**options: Any) -> None:
 
 
 def _by_names(root: Path, patterns: dict[str, str]) -> list[Paths]:
-    """Pairs of files with the same names or digits, see :func:`supcore.data.pairing.counterparts`.
+    """Pair files whose names are equal or contain the same digits, see :func:`supcore.data.pairing.counterparts`.
 
-    If there are none, the stars of the patterns stand for the same text in all files of a pair.
+    If that fails, each ``*`` in the patterns is treated as a placeholder that is equal in all files of a pair.
     """
     files = {role: matching_files(root, pattern, SUFFIXES[role]) for role, pattern in patterns.items()}
     lefts = files["left"]
@@ -143,7 +143,7 @@ def _by_names(root: Path, patterns: dict[str, str]) -> list[Paths]:
             if role != "left":
                 matches[role] = counterparts(lefts, others, root / patterns[role])
     except SupError:
-        # All patterns need the same number of stars for this, and at least one.
+        # The fallback requires the same nonzero number of wildcards in all patterns.
         stars = {placeholders(name_stars(pattern)) for pattern in patterns.values()}
         if stars == {frozenset()} or len(stars) > 1:
             raise
@@ -152,7 +152,7 @@ def _by_names(root: Path, patterns: dict[str, str]) -> list[Paths]:
     pairs = []
     for position in range(len(lefts)):
         pairs.append({role: paths[position] for role, paths in matches.items()})
-    # A right image without a left one is listed as well, so that it can be named later.
+    # Also list right images without a left image, so that the missing file can be reported later.
     for right in sorted(set(files["right"]) - set(matches["right"])):
         absent = lefts[0].with_name(right.stem + lefts[0].suffix)
         pairs.append({"left": absent, "right": right})
@@ -163,20 +163,20 @@ class ListedPair(Paths):
     """The files of a pair in a user's table.
 
     Attributes:
-        place: the table and the line that list the pair, for messages.
+        place: the table's path and the pair's line number, for error messages.
     """
 
     place = ""
 
 
 def read_pair_table(path: Path) -> list[Paths]:
-    """Read a user's table with the columns left, right and, if there are such files, disparity, segmentation, visible.
+    """Read a user's table of pairs with the columns left, right and optionally disparity, segmentation and visible.
 
-    A list without these names has left image, right image and perhaps disparity in each line.
+    Without a header, each line lists the left image, the right image and optionally the disparity map.
 
     Args:
-        path: path of the table, see :func:`supcore.files.tables.read_rows`. Relative paths in the table begin at its
-            folder. Its other columns do not count.
+        path: path of the table, see :func:`supcore.files.tables.read_rows`. Relative paths in the table are resolved
+            against the table's folder. Other columns are ignored.
 
     Returns:
         The pairs, in the order of the rows.
@@ -204,11 +204,11 @@ def read_pair_rows(path: str | Path, columns: Sequence[str]) -> Iterator[tuple[s
         columns: names of the columns that are read.
 
     Yields:
-        The table and the line, for messages, and the cells of the row by column.
+        The table's path and the line number, for error messages, and the row's cells keyed by column.
 
     Raises:
-        SupError: there is no such table, it lists no pair, a row has no left or right image or an impossible path, or a
-            column is misspelt.
+        SupError: the table is missing or empty, a row lacks an image or contains an invalid path, or a column name is
+            misspelled.
     """
     rows = read_rows(path, ("left", "right"), files=("left", "right", "disparity"))
     if not rows:

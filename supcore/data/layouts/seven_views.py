@@ -1,7 +1,7 @@
-"""Middlebury 2005 and 2006, whose scenes have seven views: which files are a pair, and what is their scale?
+"""Find the stereo pairs and the disparity scale of Middlebury 2005 and 2006, whose scenes have seven views.
 
-All three sizes have the same file names, and ground truth in pixels of the full size. Only the height of the images
-tells by which number it has to be divided.
+All three image sizes use the same file names, and store the ground truth in pixels of the full size. The divisor for
+the ground truth is therefore inferred from the image height.
 """
 
 import re
@@ -17,9 +17,9 @@ Illumination = Literal[1, 2, 3]
 Exposure = Literal[0, 1, 2]
 
 SIZE_OF_HEIGHT: dict[int, Size] = {370: "third", 555: "half", 1110: "full"}
-SCALES = {"third": 3, "half": 2, "full": 1}  # the value of a disparity of 1 px
+SCALES = {"third": 3, "half": 2, "full": 1}  # the stored value for a disparity of 1 px
 
-_WITHOUT_TRUTH = re.compile("Computer|Drumsticks|Dwarves")  # of 2005, whose authors withhold it
+_WITHOUT_TRUTH = re.compile("Computer|Drumsticks|Dwarves")  # 2005 scenes whose ground truth is not public
 _SCENES_OF_2005 = re.compile(f"Art|Books|Dolls|Laundry|Moebius|Reindeer|{_WITHOUT_TRUTH.pattern}")
 _SCENES_OF_2006 = re.compile(r"Aloe|Flowerpots|Monopoly|Plastic|(Baby|Bowling|Cloth|Lampshade|Midd|Rocks|Wood)\d")
 
@@ -40,17 +40,17 @@ def middlebury2006(
 ) -> list[Paths]:
     """Middlebury 2006: ``<Scene>/{view1,view5,disp1}.png``, also in subfolders.
 
-    ``size`` chooses among several sizes below the root, and says which one cropped images have. The complete archives
-    have the views in ``<Scene>/Illum<illumination>/Exp<exposure>``, by default in ``Illum1/Exp1``.
+    ``size`` selects one of several image sizes below the root, and specifies the original size of cropped images. The
+    complete archives store the views in ``<Scene>/Illum<illumination>/Exp<exposure>``; the default is ``Illum1/Exp1``.
     """
     return _pairs(root, _scenes(root, other_year=_SCENES_OF_2005), size, illumination, exposure)
 
 
 def encoding(pair: Paths, *, size: Size | None = None, **_: object) -> str:
-    """How the ground truth of a pair stores disparity.
+    """Return the disparity encoding of a pair's ground truth.
 
     Raises:
-        SupError: neither the option nor the height of the images tells.
+        SupError: ``size`` is not given and cannot be inferred from the image height.
     """
     size = size or _size_of(pair)
     if size is None:
@@ -62,7 +62,7 @@ def encoding(pair: Paths, *, size: Size | None = None, **_: object) -> str:
 
 
 def _scenes(root: Path, other_year: re.Pattern[str]) -> list[Path]:
-    """The folders of the scenes, sorted. The archives of both years have one name, and may share a folder."""
+    """Return the sorted scene folders, excluding scenes of the other year, whose archive may share the folder."""
     scenes = set()
     for view in find_files(root, "**/view1.png", "**/view5.png"):
         scene = view.parent
@@ -76,7 +76,7 @@ def _scenes(root: Path, other_year: re.Pattern[str]) -> list[Path]:
 def _pairs(
     root: Path, scenes: list[Path], size: Size | None, illumination: Illumination | None, exposure: Exposure | None
 ) -> list[Paths]:
-    """One pair of each scene that has the size."""
+    """Return one pair for each scene that has the requested image size."""
     if not scenes:
         raise SupError(f"{root}: has no scene of this year with ground truth; check the data root and the layout")
     pairs = [_pair(scene, illumination, exposure) for scene in scenes]
@@ -96,7 +96,7 @@ def _pairs(
 
 
 def _pair(scene: Path, illumination: Illumination | None, exposure: Exposure | None) -> Paths:
-    """The files of a scene. ``disp5.png``, which lies beside them, belongs to the right view."""
+    """Return the files of a scene's pair. ``disp5.png`` is not used, because it belongs to the right view."""
     views = scene
     has_own_views = (scene / "view1.png").exists() or (scene / "view5.png").exists()
     if illumination is not None or exposure is not None or not has_own_views:
@@ -105,8 +105,8 @@ def _pair(scene: Path, illumination: Illumination | None, exposure: Exposure | N
 
 
 def _size_of(pair: Paths) -> Size | None:
-    """The size that the height of the left image stands for; None for any other height, or a missing image."""
-    from supcore.data.image_io import read_image_size  # planning a run reads the layouts, and must not wait for OpenCV
+    """Infer the size name from the left image's height. Return None for another height or a missing image."""
+    from supcore.data.image_io import read_image_size  # imported lazily, so that planning does not load OpenCV
 
     if not pair["left"].is_file():
         return None

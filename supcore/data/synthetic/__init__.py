@@ -32,16 +32,16 @@ from supcore.running.seeding import numpy_generator
 
 __all__ = ["SCENES", "StereoScene", "render_scene", "write_scenes"]
 
-FAMILIES = ("noise", "patches", "checks", "bricks", "photo")  # of the textures
+FAMILIES = ("noise", "patches", "checks", "bricks", "photo")  # texture families
 STEEPEST = 0.3  # largest slope of a plane: px of disparity per px
 # Ranges of disparities, as fractions of the maximum.
-BACKGROUND = (0.08, 0.35)  # in the middle of the background
-SHAPES = (0.15, 0.92)  # in the middle of a shape
-ALLOWED = (0.02, 0.98)  # anywhere
+BACKGROUND = (0.08, 0.35)  # at the center of the background
+SHAPES = (0.15, 0.92)  # at the center of a shape
+ALLOWED = (0.02, 0.98)  # at any pixel
 
 
 def things_surfaces(rng: np.random.Generator, image_size: tuple[int, int], max_disparity: float) -> list[Surface]:
-    """Surfaces of one scene; disparities are between 0 and ``max_disparity`` (px) in the left image."""
+    """Generate a background and random shapes, with left-view disparities between 0 and ``max_disparity`` (px)."""
     height, width = image_size
     middle = ((width - 1) / 2, (height - 1) / 2)
     background = _slanted_plane(rng, middle, middle, BACKGROUND, max_disparity)
@@ -65,13 +65,13 @@ def _slanted_plane(
     fractions: tuple[float, float],
     max_disparity: float,
 ) -> Plane:
-    """A random plane that stays within ALLOWED over a region of ``half_sizes`` (px) around ``center``.
+    """Draw a random plane whose disparity stays within ALLOWED up to ``half_sizes`` (px) from ``center``.
 
     Its disparity at the center is a fraction of the maximum, drawn from the range ``fractions``.
     """
     fraction = float(rng.uniform(*fractions))
 
-    # How far the disparity may rise or fall from the center to a corner. Both slopes share it.
+    # The largest allowed disparity change from the center to a corner, which is split between the two slopes.
     largest_change = min(fraction - ALLOWED[0], ALLOWED[1] - fraction) * max_disparity
     share = float(rng.uniform(0, 1))
     largest_column_slope = min(share * largest_change / half_sizes[0], STEEPEST)
@@ -110,7 +110,7 @@ def _bar(rng: np.random.Generator, center: tuple[float, float], height: int) -> 
 
 
 def _polygon(rng: np.random.Generator, center: tuple[float, float], height: int) -> Shape:
-    """Always convex, because the corners are on an ellipse, in order of angle."""
+    """Draw a random convex polygon by placing its corners on an ellipse, in order of angle."""
     angles = np.sort(rng.uniform(0, 2 * np.pi, rng.integers(3, 8)))
     radii = rng.uniform(0.12, 0.32, 2) * height
     corners = np.stack([center[0] + radii[0] * np.cos(angles), center[1] + radii[1] * np.sin(angles)], axis=1)
@@ -129,7 +129,7 @@ SCENES: dict[str, Callable[[np.random.Generator, tuple[int, int], float], list[S
     "driving": driving_surfaces,
     "things": things_surfaces,
 }
-DEFAULT_MAX_DISPARITY = 0.18  # of the image width
+DEFAULT_MAX_DISPARITY = 0.18  # as a fraction of the image width
 
 
 @dataclass(frozen=True)
@@ -140,7 +140,7 @@ class StereoScene:
         left: H×W×3 uint8 RGB.
         right: H×W×3 uint8 RGB.
         disparity: H×W float32, px, of the left view; positive everywhere.
-        visible: H×W bool, whether the right camera sees the left pixel, too.
+        visible: H×W bool, whether each left pixel is also visible in the right view.
         classes: H×W uint8, Cityscapes train ids of the left view, 255 = none.
     """
 
@@ -194,8 +194,8 @@ def write_scenes(
 ) -> list[dict[str, str]]:
     """Write ``count`` scenes, starting with ``first_index``, in the layout of KITTI 2015.
 
-    ``disp_occ_0`` contains the disparity of every left pixel, ``disp_noc_0`` that of the visible ones, and ``semantic``
-    the class map.
+    ``disp_occ_0`` contains the disparity of every left pixel, ``disp_noc_0`` the disparity of the non-occluded pixels,
+    and ``semantic`` the class map.
 
     Returns:
         One row per scene, by index: the paths ``left``, ``right``, ``disparity`` (dense) and ``segmentation``.

@@ -1,8 +1,8 @@
 """Street scenes: a road between buildings and greenery, with vehicles, persons, poles and signs.
 
-A stereo rig on a flat road sees them. Lateral positions are meters to the right of the camera, heights meters above the
-road. The depth of an object is given by its disparity, which also determines its scale and the row where it touches the
-road.
+The scenes are viewed by a stereo rig on a flat road. Lateral positions are meters to the right of the camera, and
+heights are meters above the road. The depth of an object is given by its disparity, which also determines its scale and
+the row where it touches the road.
 """
 
 from collections.abc import Sequence
@@ -23,15 +23,15 @@ from supcore.data.synthetic.surfaces import (
 )
 
 Point = tuple[float, float]  # (x, y) in px, or (lateral, height) in meters
-Range = tuple[float, float]  # from and to, in meters
+Range = tuple[float, float]  # (start, end) in meters
 CAMERA_HEIGHT = 1.6
 
 ROAD, SIDEWALK, BUILDING, WALL, FENCE, POLE, LIGHT, SIGN, VEGETATION, TERRAIN = range(10)
 SKY, PERSON, RIDER, CAR, TRUCK, BUS = range(10, 16)
 
-SKY_DISPARITY = 0.013  # of the maximum disparity
-NEAREST = 0.92  # of the maximum disparity, for upright surfaces
-STEEPEST_SIDE = 0.4  # column slope; flanks seen more obliquely are left out
+SKY_DISPARITY = 0.013  # as a fraction of the maximum disparity
+NEAREST = 0.92  # the largest disparity of upright surfaces, as a fraction of the maximum
+STEEPEST_SIDE = 0.4  # largest disparity change per column; side faces that are seen more obliquely are omitted
 LANE = 3.4  # width in meters
 
 TILT = 0.2  # radians, largest rotation of textures
@@ -48,7 +48,7 @@ class SurfaceStyle:
     contrast: float = 1.0
 
 
-# Colors make the scene a street, but nothing can be recognized by its texture alone.
+# Colors resemble a street, but texture families are shared, so that texture alone does not identify a class.
 _VEHICLE = SurfaceStyle(
     ("noise", "patches", "photo"),
     (
@@ -81,7 +81,7 @@ STYLES: dict[int | str, SurfaceStyle] = {
     CAR: _VEHICLE,
     TRUCK: _VEHICLE,
     BUS: _VEHICLE,
-    # Parts that differ from their class.
+    # Object parts whose style differs from the style of their class.
     "marking": SurfaceStyle(("noise", "gravel"), ((0.75, 0.75, 0.73),)),
     "trunk": SurfaceStyle(("noise", "gravel"), ((0.36, 0.28, 0.22),)),
     "window": SurfaceStyle(("photo", "noise", "patches"), ((0.26, 0.29, 0.33),)),
@@ -92,7 +92,7 @@ STYLES: dict[int | str, SurfaceStyle] = {
 
 
 def street_paint(rng: np.random.Generator, plane: Plane, class_id: int, part: str | None) -> Paint:
-    """Paint for a surface on ``plane``; ``part`` is a text among the keys of :data:`STYLES`, or None."""
+    """Draw a random texture for a surface on ``plane``. ``part`` is a string key of :data:`STYLES`, or None."""
     style = STYLES[part or class_id]
     color = np.array(style.colors[rng.integers(len(style.colors))]) + rng.normal(0, COLOR_JITTER, 3)
     contrast = style.contrast * float(rng.uniform(*CONTRAST))
@@ -100,7 +100,7 @@ def street_paint(rng: np.random.Generator, plane: Plane, class_id: int, part: st
 
 
 class _Scene:
-    """A stereo rig on a street, and the surfaces that it sees.
+    """The geometry of a stereo rig on a street, and the surfaces of the scene.
 
     Attributes:
         horizon: row of the horizon, px.
@@ -127,36 +127,36 @@ class _Scene:
         return self.road_slope * CAMERA_HEIGHT
 
     def project(self, lateral: float, height: float, disparity: float) -> Point:
-        """Left pixel (x, y) of a point."""
+        """Project a point to its pixel coordinates (x, y) in the left view."""
         scale = disparity / self.baseline
         return self.center + lateral * scale, self.horizon + (CAMERA_HEIGHT - height) * scale
 
     def behind(self, disparity: float, distance: float) -> float:
-        """Disparity of a point ``distance`` meters behind one with ``disparity``."""
+        """Return the disparity of a point that is ``distance`` meters farther away than a point at ``disparity``."""
         return 1 / (1 / disparity + distance / (self.focal_length * self.baseline))
 
     def ground(self, height: float = 0.0) -> Plane:
-        """Level ground at ``height``."""
+        """Return the horizontal plane at ``height`` meters above the road."""
         slope = self.baseline / (CAMERA_HEIGHT - height)
         return Plane(0.0, slope, -slope * self.horizon)
 
     def side(self, lateral: float) -> Plane:
-        """The upright plane along the street at ``lateral``."""
+        """Return the vertical plane parallel to the street, ``lateral`` meters to the right of the camera."""
         slope = self.baseline / lateral
         return Plane(slope, 0.0, -slope * self.center)
 
     def outline(self, disparity: float, corners: Sequence[Point]) -> Polygon:
-        """Convex polygon that faces the camera; corners are (lateral, height)."""
+        """Project a convex polygon that faces the camera; ``corners`` are (lateral, height) in meters."""
         return Polygon([self.project(lateral, height, disparity) for lateral, height in corners])
 
     def flank(self, lateral: float, heights: Range, near: float, far: float) -> Polygon:
-        """Rectangle along the street at ``lateral`` between the disparities ``near`` and ``far``."""
+        """Project a vertical rectangle parallel to the street, between the disparities ``near`` and ``far``."""
         bottom, top = heights
         corners = ((bottom, near), (top, near), (top, far), (bottom, far))
         return Polygon([self.project(lateral, height, disparity) for height, disparity in corners])
 
     def strip(self, lateral: Range, near: float, far: float, height: float = 0.0) -> Polygon:
-        """Part of the ground at ``height`` between two lateral positions and two disparities."""
+        """Project a horizontal rectangle at ``height``, between two lateral positions and two disparities."""
         left, right = lateral
         corners = ((left, near), (right, near), (right, far), (left, far))
         return Polygon([self.project(side, height, disparity) for side, disparity in corners])
@@ -165,7 +165,7 @@ class _Scene:
         return float(self.rng.uniform(low, high))
 
     def depth(self, low: float, high: float) -> float:
-        """A disparity between two fractions of the maximum; far objects are more frequent, as in a street."""
+        """Draw a disparity log-uniformly between two fractions of the maximum, so that far objects are more common."""
         return self.max_disparity * float(np.exp(self.rng.uniform(np.log(low), np.log(high))))
 
     def add(self, class_id: int, plane: Plane, shape: Shape, part: str | None = None) -> None:
@@ -174,7 +174,7 @@ class _Scene:
     def panel(
         self, class_id: int, disparity: float, lateral: Range, heights: Range, part: str | None = None, front: float = 1
     ) -> None:
-        """A rectangle that faces the camera; ``front`` is a factor on the disparity, to cover another surface."""
+        """Add a rectangle that faces the camera. ``front`` scales its disparity so that it covers another surface."""
         left, right = lateral
         bottom, top = heights
         corners = ((left, bottom), (right, bottom), (right, top), (left, top))
@@ -190,24 +190,24 @@ class _Scene:
         front: float = 1,
         waves: Sequence[tuple[int, float, float]] = (),
     ) -> None:
-        """An ellipse or wavy blob that faces the camera, around (lateral, height), with radii in meters."""
+        """Add an ellipse or wavy blob that faces the camera, centered at (lateral, height), with radii in meters."""
         scale = disparity / self.baseline
         shape = Blob(self.project(*middle, disparity), (radii[0] * scale, radii[1] * scale), 0.0, waves)
         self.add(class_id, frontal(front * disparity), shape, part)
 
     def box(self, class_id: int, lateral: Range, heights: Range, near: float, far: float) -> None:
-        """The front of a block, and the flank that faces the camera."""
+        """Add the front face of a box, and its side face if that is visible."""
         near = min(near, NEAREST * self.max_disparity)
         inner = min(lateral, key=abs)
         plane = self.side(inner)
-        is_beside_camera = lateral[0] * lateral[1] > 0  # a block in front of the camera hides its flanks
+        is_beside_camera = lateral[0] * lateral[1] > 0  # the sides of a box directly ahead are not visible
         if abs(plane.column_slope) < STEEPEST_SIDE and is_beside_camera:
             self.add(class_id, plane, self.flank(inner, heights, near, far))
         self.panel(class_id, near, lateral, heights)
 
 
 def driving_surfaces(rng: np.random.Generator, image_size: tuple[int, int], max_disparity: float) -> list[Surface]:
-    """Surfaces of one scene; disparities are between 0 and ``max_disparity`` (px) in the left image."""
+    """Generate a street scene's surfaces, with left-view disparities between 0 and ``max_disparity`` (px)."""
     scene = _Scene(rng, image_size, max_disparity)
     half_road = scene.uniform(1.0, 2.0) * LANE
     _backdrop(scene)
@@ -226,7 +226,7 @@ def _around(middle: float, half_width: float) -> Range:
 
 
 def _backdrop(scene: _Scene) -> None:
-    """The sky, open ground to the horizon, and blocks far down the street."""
+    """Add the sky, open ground up to the horizon, and distant buildings or vegetation."""
     width = scene.width
     bottom = scene.height + 1.0
     scene.add(SKY, frontal(SKY_DISPARITY * scene.max_disparity), rectangle(-width, -1.0, 3.0 * width, bottom))
@@ -239,14 +239,14 @@ def _backdrop(scene: _Scene) -> None:
 
 
 def _road(scene: _Scene, half_road: float) -> None:
-    """The road with an edge line on each side and a dashed line in the middle, all in one plane."""
+    """Add the road, with an edge line on each side and a dashed center line, all in one plane."""
     near = scene.max_disparity
     far = 0.01 * scene.max_disparity
     scene.add(ROAD, scene.ground(), scene.strip((-half_road, half_road), near, far))
     for edge in (-half_road + 0.3, half_road - 0.3):
         scene.add(ROAD, scene.ground(), scene.strip(_around(edge, 0.07), near, far), "marking")
 
-    # Dashes of 2 m with gaps of 2 to 4 m, from the camera on.
+    # Dashes of 2 m with gaps of 2 to 4 m, starting near the camera.
     dash_start = near
     while dash_start > 0.12 * near:
         dash_end = scene.behind(dash_start, 2.0)
@@ -255,7 +255,7 @@ def _road(scene: _Scene, half_road: float) -> None:
 
 
 def _roadside(scene: _Scene, side: int, half_road: float) -> None:
-    """Sidewalk, a row of blocks behind it, and trees, poles and persons."""
+    """Add one side of the street: a sidewalk, a row of buildings, hedges or walls, and trees, poles and persons."""
     rng = scene.rng
     curb = side * half_road
     building_line = side * (half_road + scene.uniform(1.5, 5.0))
@@ -277,7 +277,6 @@ def _roadside(scene: _Scene, side: int, half_road: float) -> None:
 
 
 def _block(scene: _Scene, lateral: float, near: float, far: float) -> None:
-    """A building, hedge, wall or fence along the street."""
     kind = int(scene.rng.choice((BUILDING, VEGETATION, WALL, FENCE), p=(0.6, 0.2, 0.1, 0.1)))
     lowest, highest = {BUILDING: (4, 14), VEGETATION: (1.5, 5), WALL: (1.2, 3), FENCE: (1, 2)}[kind]
     width = 10.0 if kind == BUILDING else 1.5
@@ -287,11 +286,10 @@ def _block(scene: _Scene, lateral: float, near: float, far: float) -> None:
 
 
 def _tree(scene: _Scene, lateral: float) -> None:
-    """A trunk under a lobed crown."""
     disparity = scene.depth(0.12, 0.7)
     radius = scene.uniform(1, 2.2)
     trunk_height = scene.uniform(1.5, 3)
-    crown_height = trunk_height + radius  # of its middle
+    crown_height = trunk_height + radius  # height of the crown's center
     waves = [(lobes, scene.uniform(0.03, 0.12), scene.uniform(0, 2 * np.pi)) for lobes in (3, 5, 8)]
     scene.panel(VEGETATION, disparity, _around(lateral, 0.15), (0, crown_height), "trunk")
     radii = (radius, scene.uniform(0.9, 1.4) * radius)
@@ -299,7 +297,7 @@ def _tree(scene: _Scene, lateral: float) -> None:
 
 
 def _pole(scene: _Scene, lateral: float, side: int) -> None:
-    """A pole with a sign, a traffic light or an arm."""
+    """Add a pole with a sign, a traffic light or a horizontal arm."""
     disparity = scene.depth(0.12, 0.85)
     top = scene.uniform(3, 6)
     half_width = scene.uniform(0.06, 0.14)
@@ -321,7 +319,7 @@ def _pole(scene: _Scene, lateral: float, side: int) -> None:
 
 
 def _person(scene: _Scene, lateral: float) -> None:
-    """Legs, trunk and head as upright parts in one plane."""
+    """Add a person: legs, torso and head in one plane that faces the camera."""
     disparity = scene.depth(0.15, 0.8)
     size = scene.uniform(0.8, 1.1)
     legs = ((lateral - 0.2, 0), (lateral + 0.2, 0), (lateral + 0.17, 0.9 * size), (lateral - 0.17, 0.9 * size))
@@ -331,7 +329,7 @@ def _person(scene: _Scene, lateral: float) -> None:
 
 
 def _car(scene: _Scene, half_road: float) -> None:
-    """A car seen along the street: body, narrower cabin with a window, wheels."""
+    """Add a car aligned with the street: a body, a narrower cabin with a window, and wheels."""
     disparity = scene.depth(0.12, 0.9)
     lateral = scene.uniform(-half_road, half_road)
     half_width = scene.uniform(0.8, 0.95)
@@ -342,7 +340,7 @@ def _car(scene: _Scene, half_road: float) -> None:
     cabin_disparity = scene.behind(disparity, 0.3)
     cabin_end = scene.behind(cabin_disparity, 2.5)
     scene.box(CAR, _around(lateral, 0.8 * half_width), (waist, top), cabin_disparity, cabin_end)
-    corners = ((-0.75, waist), (0.75, waist), (0.62, top - 0.12), (-0.62, top - 0.12))  # shares of the half width
+    corners = ((-0.75, waist), (0.75, waist), (0.62, top - 0.12), (-0.62, top - 0.12))  # x: fraction of `half_width`
     window = [(lateral + share * half_width, height) for share, height in corners]
     scene.add(CAR, frontal(cabin_disparity), scene.outline(cabin_disparity, window), "window")
 
@@ -351,7 +349,6 @@ def _car(scene: _Scene, half_road: float) -> None:
 
 
 def _truck_or_bus(scene: _Scene, half_road: float) -> None:
-    """One tall vehicle on a lane, with a band of windows."""
     disparity = scene.depth(0.12, 0.6)
     kind = TRUCK if scene.rng.random() < 0.5 else BUS
     lateral = float(scene.rng.choice((-0.5, 0.5))) * half_road

@@ -1,8 +1,8 @@
-"""Painted shapes on planes, which scenes are made of, and both views of them with exact disparity and visibility.
+"""Define textured planar surfaces, and render both stereo views of them with exact disparity and visibility.
 
-Shapes are outlines in left pixel coordinates (column x, row y; pixel centers are whole numbers). Whether a point is
-inside has a closed form, so no mask is ever resampled. Stereo matching needs rich texture without repetition, so every
-texture has fine detail everywhere, and all patterns are irregular.
+Shapes are outlines in left-view pixel coordinates (column x, row y; pixel centers are integers). The point-in-shape
+test is analytic, so no mask is ever resampled. Stereo matching needs rich texture without repetition, so every texture
+has fine detail everywhere, and all patterns are irregular.
 """
 
 from collections.abc import Sequence
@@ -23,13 +23,13 @@ NO_CLASS = 255
 
 TEXTURE_SIZE = 256
 PER_FAMILY = 6
-# Photographs in the scikit-image wheel without large black areas or repetition. PNG, because JPEG decoders differ.
+# scikit-image sample images without large black areas or repetition. All are PNG, because JPEG decoders differ.
 PHOTOS = ("astronaut", "camera", "chelsea", "coffee", "coins", "grass", "gravel")
 FINE_DETAIL = 0.085  # smallest local standard deviation of a texture in [0, 1]
 # Texture pixels per image pixel. Below 1 the texture is magnified, which avoids aliasing in both views.
 SAMPLING_STEP = (0.6, 0.95)
 
-# A surface hides another one only if its disparity is larger by this many px, far above float32 rounding.
+# A surface occludes another only if its disparity is larger by this many px, which far exceeds float32 rounding error.
 NEARER_BY = 0.01
 SENSOR_NOISE = 0.005
 RIGHT_GAIN = (0.97, 1.03)
@@ -43,19 +43,19 @@ class Polygon:
 
     @property
     def bounds(self) -> Bounds:
-        """Bounds in px."""
+        """The bounding box (left, top, right, bottom) in px."""
         columns, rows = zip(*self.corners, strict=True)
         return min(columns), min(rows), max(columns), max(rows)
 
     def contains(self, x: np.ndarray, y: np.ndarray) -> np.ndarray:
-        """Whether each point is inside, for coordinates that broadcast."""
+        """Return whether each point (x, y) is inside the polygon. ``x`` and ``y`` are broadcast together."""
         next_corners = [*self.corners[1:], self.corners[0]]
         edges = list(zip(self.corners, next_corners, strict=True))
         doubled_area = sum(x1 * y2 - x2 * y1 for (x1, y1), (x2, y2) in edges)
-        direction = 1.0 if doubled_area > 0 else -1.0  # the sign of the area tells the order of the corners
+        direction = 1.0 if doubled_area > 0 else -1.0  # the signed area indicates the winding order
 
-        # A point is inside if it is on the inner side of every edge: if its cross product with the edge is not
-        # negative. The terms of x and those of y stay apart, since each is a single row or column of pixels.
+        # A point is inside if its cross product with every edge is non-negative. The x and y terms are computed
+        # separately, which is faster because each is only a single row or column of pixels.
         inside = np.ones(np.broadcast_shapes(x.shape, y.shape), bool)
         for (x1, y1), (x2, y2) in edges:
             along_x = direction * (x2 - x1)
@@ -70,7 +70,7 @@ class Blob:
 
     Attributes:
         center: (x, y) in px.
-        radii: half axes in px, without the waves.
+        radii: semi-axes in px, without the waves.
         angle: rotation of the first axis, in radians.
         waves: (number of lobes, relative amplitude, phase in radians) of each wave.
     """
@@ -82,7 +82,7 @@ class Blob:
 
     @property
     def bounds(self) -> Bounds:
-        """Bounds in px."""
+        """The bounding box (left, top, right, bottom) in px."""
         growth = 1 + sum(abs(amplitude) for _, amplitude, _ in self.waves)
         cosine, sine = np.cos(self.angle), np.sin(self.angle)
         half_width = growth * float(np.hypot(self.radii[0] * cosine, self.radii[1] * sine))
@@ -91,7 +91,7 @@ class Blob:
         return x - half_width, y - half_height, x + half_width, y + half_height
 
     def contains(self, x: np.ndarray, y: np.ndarray) -> np.ndarray:
-        """Whether each point is inside, for coordinates that broadcast."""
+        """Return whether each point (x, y) is inside the blob. ``x`` and ``y`` are broadcast together."""
         cosine, sine = float(np.cos(self.angle)), float(np.sin(self.angle))
         x, y = x - self.center[0], y - self.center[1]
         first = (x * cosine + y * sine) / self.radii[0]
@@ -108,12 +108,12 @@ Shape = Polygon | Blob
 
 
 def rectangle(left: float, top: float, right: float, bottom: float) -> Polygon:
-    """Upright rectangle between two columns and two rows, in px."""
+    """Return the axis-aligned rectangle between two columns and two rows, in px."""
     return Polygon(((left, top), (right, top), (right, bottom), (left, bottom)))
 
 
 def rotated_rectangle(center: tuple[float, float], half_sizes: tuple[float, float], angle: float) -> Polygon:
-    """Rectangle with half sides ``half_sizes`` (px), rotated by ``angle`` (radians)."""
+    """Return a rectangle with half side lengths ``half_sizes`` (px), rotated by ``angle`` (radians)."""
     first = half_sizes[0] * np.array([np.cos(angle), np.sin(angle)])
     second = half_sizes[1] * np.array([-np.sin(angle), np.cos(angle)])
     signs = ((-1, -1), (1, -1), (1, 1), (-1, 1))
@@ -125,8 +125,8 @@ def rotated_rectangle(center: tuple[float, float], half_sizes: tuple[float, floa
 class Plane:
     """Disparity as a linear function of the left pixel: ``column_slope * x + row_slope * y + offset`` (px).
 
-    A point at left column x is at right column x - disparity, so the inverse has a closed form, too. It exists because
-    ``column_slope`` < 1, which means that both cameras see the same side.
+    A point at left column x appears at right column x - disparity. This mapping has a closed-form inverse because
+    ``column_slope`` < 1, which means that both cameras see the same side of the plane.
     """
 
     column_slope: float
@@ -134,22 +134,22 @@ class Plane:
     offset: float
 
     def disparity(self, x: np.ndarray, y: np.ndarray) -> np.ndarray:
-        """Disparity (px) at left columns ``x`` and rows ``y``."""
+        """Return the disparity (px) at columns ``x`` and rows ``y`` of the left view."""
         return self.column_slope * x + (self.row_slope * y + self.offset)
 
     def left_column(self, right_column: np.ndarray, y: np.ndarray) -> np.ndarray:
-        """Left column of the point of this plane that is seen at ``right_column`` in row ``y``."""
-        if not self.row_slope:  # keeps a single row of columns for upright surfaces, which is much faster
+        """Return the left-view column of the plane's point that appears at ``right_column`` in row ``y``."""
+        if not self.row_slope:  # for vertical planes, the result is the same in every row, which is much faster
             return (right_column + self.offset) * (1 / (1 - self.column_slope))
         return (right_column + (self.row_slope * y + self.offset)) * (1 / (1 - self.column_slope))
 
     def right_to_left(self) -> np.ndarray:
-        """:meth:`left_column` as a 3×3 matrix on (right column, row, 1)."""
+        """Return :meth:`left_column` as a 3×3 matrix that acts on (right column, row, 1)."""
         scale = 1 / (1 - self.column_slope)
         return np.array([[scale, scale * self.row_slope, scale * self.offset], [0, 1, 0], [0, 0, 1]])
 
     def right_bounds(self, bounds: Bounds) -> Bounds:
-        """Bounds in the right view of a region with ``bounds`` in the left view."""
+        """Map a bounding box on this plane from the left view to the right view."""
         left, top, right, bottom = bounds
         columns = []
         for x in (left, right):
@@ -160,12 +160,12 @@ class Plane:
 
 
 def frontal(disparity: float) -> Plane:
-    """The plane parallel to both images at ``disparity`` (px)."""
+    """Return the fronto-parallel plane at ``disparity`` (px)."""
     return Plane(0.0, 0.0, disparity)
 
 
 def plane_through(center: tuple[float, float], disparity: float, slopes: tuple[float, float]) -> Plane:
-    """The plane with ``disparity`` (px) at ``center`` (x, y) and the given column and row slopes."""
+    """Return the plane with ``disparity`` (px) at ``center`` (x, y) and the given column and row slopes."""
     return Plane(*slopes, disparity - slopes[0] * center[0] - slopes[1] * center[1])
 
 
@@ -174,9 +174,9 @@ class Paint:
     """Texture and colors of a surface.
 
     Attributes:
-        texture: h×w×3 uint8, continued by reflection.
+        texture: h×w×3 uint8, extended beyond its borders by reflection.
         to_texture: 3×3 affine matrix from left (x, y, 1) to texture (column, row, 1).
-        tones: 1×256×3 uint8, the color of each texture value, per channel.
+        tones: 1×256×3 uint8, a lookup table from texture values to colors, per channel.
     """
 
     texture: np.ndarray
@@ -186,7 +186,7 @@ class Paint:
 
 @dataclass(frozen=True)
 class Surface:
-    """A painted shape on a plane; ``class_id`` is a Cityscapes train id or 255."""
+    """A textured shape on a plane; ``class_id`` is a Cityscapes train ID or 255."""
 
     plane: Plane
     shape: Shape
@@ -206,11 +206,11 @@ def random_paint(
     contrast: float,
     rotation: float,
 ) -> Paint:
-    """Draw a random texture and lay it on a plane.
+    """Draw a random texture and map it onto a plane.
 
     Args:
-        rng: random stream of the scene.
-        plane: if its slant squeezes the right view, the texture is magnified accordingly.
+        rng: the scene's random number generator.
+        plane: the surface's plane. If its slant compresses the right view, the texture is magnified accordingly.
         families: keys of :func:`texture_bank` to choose from.
         color: mean RGB color in [0, 1], shape (3,).
         contrast: factor on the texture's deviation from its mean.
@@ -219,7 +219,7 @@ def random_paint(
     textures = texture_bank()[families[rng.integers(len(families))]]
     texture = textures[rng.integers(len(textures))]
     angle = rng.uniform(-rotation, rotation)
-    squeeze = max(1.0, 1 / (1 - plane.column_slope))  # a row slope only shifts
+    squeeze = max(1.0, 1 / (1 - plane.column_slope))  # a row slope shears but does not compress
     step = rng.uniform(*SAMPLING_STEP) / squeeze
     cosine, sine = step * np.cos(angle), step * np.sin(angle)
     start = rng.uniform(0, texture.shape[0], 2)
@@ -231,9 +231,9 @@ def random_paint(
 
 @cache
 def texture_bank() -> dict[str, list[np.ndarray]]:
-    """All textures by family, h×w×3 uint8 with mean about 128.
+    """Return all textures, keyed by family, as h×w×3 uint8 arrays with a mean of about 128.
 
-    Each photograph is a family of its own, with a large and a small version, and ``photo`` contains all of them.
+    Each sample image forms its own family, with a large and a small version. The family ``photo`` contains all of them.
     """
     bank: dict[str, list[np.ndarray]] = {}
     all_photos: list[np.ndarray] = []
@@ -255,7 +255,7 @@ def texture_bank() -> dict[str, list[np.ndarray]]:
 
 
 def _photo(name: str, side: int) -> np.ndarray:
-    """The top left square of a photograph, shrunk to ``side`` × ``side`` px."""
+    """Create a texture from the top left square of a scikit-image sample image, resized to ``side`` × ``side`` px."""
     image = read_image(photograph_file(f"{name}.png"))
     crop = min(image.shape[:2])
     square = cv2.resize(image[:crop, :crop], (side, side), interpolation=cv2.INTER_AREA)
@@ -263,7 +263,7 @@ def _photo(name: str, side: int) -> np.ndarray:
 
 
 def photograph_file(name: str) -> Path:
-    """Path of one of scikit-image's photographs."""
+    """Return the path of one of scikit-image's sample data files."""
     package = find_spec("skimage")
     file = Path(package.origin if package and package.origin else "").parent / "data" / name
     if not file.is_file():
@@ -272,18 +272,18 @@ def photograph_file(name: str) -> Path:
 
 
 def _finish(image: np.ndarray, rng: np.random.Generator) -> np.ndarray:
-    """Bring mean and contrast to a common level and add fine detail wherever an H×W×3 texture is smooth."""
-    # A common mean and contrast.
+    """Normalize the mean and contrast of an H×W×3 texture, and add fine detail wherever it is smooth."""
+    # Normalize the mean and the contrast.
     image = cv2.GaussianBlur(image.astype(np.float32), (0, 0), 0.6)
     image = (image - image.mean(axis=(0, 1))) / image.std()
     image = np.clip(0.5 + 0.17 * image, 0.15, 0.85)
 
-    # The detail that the image has around each pixel, as a standard deviation.
+    # Measure the local detail around each pixel as a standard deviation.
     coarse = cv2.GaussianBlur(image, (0, 0), 2.0)
     variance = cv2.GaussianBlur((image - coarse) ** 2, (0, 0), 4.0).mean(axis=2, keepdims=True)
     present = np.sqrt(variance)
 
-    # Noise adds what is missing.
+    # Add noise where the local detail is below FINE_DETAIL.
     noise = cv2.GaussianBlur(rng.standard_normal(image.shape, np.float32), (0, 0), 0.9)
     noise += noise.mean(axis=2, keepdims=True)  # mostly gray
     image = image + np.maximum(FINE_DETAIL - present, 0) * noise / noise.std()
@@ -291,12 +291,12 @@ def _finish(image: np.ndarray, rng: np.random.Generator) -> np.ndarray:
 
 
 def _random_colors(rng: np.random.Generator, *count: int) -> np.ndarray:
-    """Mostly gray colors, as in photographs: float array of shape (*count, 3) in [0, 255]."""
+    """Draw mostly desaturated colors, as in real images: a float array of shape (*count, 3) in [0, 255]."""
     return np.clip(rng.uniform(0, 255, (*count, 1)) + rng.normal(0, 35, (*count, 3)), 0, 255)
 
 
 def _octave_noise(rng: np.random.Generator) -> np.ndarray:
-    """Random values on grids from coarse to fine, which get weaker at a random rate."""
+    """Generate a multi-octave noise texture whose amplitude decays from coarse to fine at a random rate."""
     roughness = rng.uniform(0.2, 0.7)
     image = np.zeros((TEXTURE_SIZE, TEXTURE_SIZE, 3), np.float32)
     cells = 4
@@ -309,7 +309,7 @@ def _octave_noise(rng: np.random.Generator) -> np.ndarray:
 
 
 def _overlapping_patches(rng: np.random.Generator) -> np.ndarray:
-    """Rotated boxes and ellipses of all sizes, each partly covering earlier ones."""
+    """Generate a texture of overlapping rotated boxes and ellipses of many sizes."""
     image = np.full((TEXTURE_SIZE, TEXTURE_SIZE, 3), 128, np.uint8)
     for _ in range(1500):
         center = tuple(rng.uniform(0, TEXTURE_SIZE, 2).tolist())
@@ -324,14 +324,14 @@ def _overlapping_patches(rng: np.random.Generator) -> np.ndarray:
 
 
 def _irregular_checks(rng: np.random.Generator) -> np.ndarray:
-    """A grid with uneven spacing whose cells have independent colors."""
+    """Generate an unevenly spaced grid texture whose cells have independent colors."""
     widths, heights = rng.integers(2, 10, (2, TEXTURE_SIZE // 2))
     colors = _random_colors(rng, heights.size, widths.size)
     return colors.repeat(heights, 0).repeat(widths, 1)[:TEXTURE_SIZE, :TEXTURE_SIZE]
 
 
 def _irregular_bricks(rng: np.random.Generator) -> np.ndarray:
-    """Rows of bricks of uneven size and color in light mortar."""
+    """Generate a texture of bricks with uneven sizes and colors, separated by light mortar."""
     image = np.full((TEXTURE_SIZE, TEXTURE_SIZE, 3), 200, np.float32)
     top = 0
     while top < TEXTURE_SIZE:
@@ -359,7 +359,7 @@ class View:
 
 
 def render_view(surfaces: Sequence[Surface], image_size: tuple[int, int], *, right: bool) -> View:
-    """Render the left or the right view; among surfaces of equal disparity the later one is in front."""
+    """Render the left or the right view. If two surfaces have equal disparity, the later surface is drawn in front."""
     image = np.zeros((*image_size, 3), np.uint8)
     disparities = np.full(image_size, -np.inf, np.float32)
     classes = np.full(image_size, NO_CLASS, np.uint8)
@@ -372,7 +372,7 @@ def render_view(surfaces: Sequence[Surface], image_size: tuple[int, int], *, rig
         if rows.start >= rows.stop or columns.start >= columns.stop:
             continue
 
-        # Shape, disparity and texture are functions of left pixels.
+        # Shape, disparity and texture are all defined in left-view coordinates.
         x = np.arange(columns.start, columns.stop, dtype=np.float32)[None]
         y = np.arange(rows.start, rows.stop, dtype=np.float32)[:, None]
         if right:
@@ -384,7 +384,7 @@ def render_view(surfaces: Sequence[Surface], image_size: tuple[int, int], *, rig
             disparity = plane.disparity(x, y)
             to_texture = surface.paint.to_texture
 
-        nearest = disparities[rows, columns]  # a view: writing to it changes `disparities`
+        nearest = disparities[rows, columns]  # an array view: writing to it changes `disparities`
         shown = surface.shape.contains(x_left, y) & (disparity >= nearest)
         if not shown.any():
             continue
@@ -396,9 +396,9 @@ def render_view(surfaces: Sequence[Surface], image_size: tuple[int, int], *, rig
 
 
 def _sample(paint: Paint, to_texture: np.ndarray, rows: slice, columns: slice) -> np.ndarray:
-    """Texture colors at the pixel centers of a box.
+    """Sample the texture colors at the pixel centers of a rectangular region.
 
-    Linear interpolation, because OpenCV's cubic interpolation causes streaks where a texture is reflected repeatedly.
+    The interpolation is linear, because OpenCV's cubic mode causes streaks where a texture is reflected repeatedly.
     """
     shift = np.array([[1, 0, columns.start], [0, 1, rows.start], [0, 0, 1]])
     patch = cv2.warpAffine(
@@ -412,10 +412,10 @@ def _sample(paint: Paint, to_texture: np.ndarray, rows: slice, columns: slice) -
 
 
 def visible_in_right(surfaces: Sequence[Surface], disparity: np.ndarray) -> np.ndarray:
-    """Which left pixels the right camera sees (H×W bool).
+    """Compute the H×W bool mask of the left-view pixels that are visible in the right view.
 
-    Each pixel is followed to its sub-pixel position in the right view. It is hidden if this is outside the image or
-    covered by a surface with a larger disparity.
+    Each pixel is mapped to its sub-pixel position in the right view. The pixel is occluded if that position is outside
+    the image or covered by a surface with a larger disparity.
     """
     height, width = disparity.shape
     x_right = np.arange(width, dtype=np.float32) - disparity
@@ -424,7 +424,7 @@ def visible_in_right(surfaces: Sequence[Surface], disparity: np.ndarray) -> np.n
     largest_disparity = float(disparity.max())
     for surface in surfaces:
         left, top, right, bottom = surface.plane.right_bounds(surface.shape.bounds)
-        # A left pixel is up to the largest disparity to the right of its position in the right view.
+        # Widen the bounds: a left-view pixel lies up to the largest disparity right of its right-view position.
         left_bounds = (left, top, right + largest_disparity, bottom)
         rows, columns = _pixels_within(left_bounds, disparity.shape)
         x_left = surface.plane.left_column(x_right[rows, columns], y[rows])
@@ -435,13 +435,13 @@ def visible_in_right(surfaces: Sequence[Surface], disparity: np.ndarray) -> np.n
 
 
 def photograph(image: np.ndarray, rng: np.random.Generator, *, gain: float) -> np.ndarray:
-    """Expose ``image`` (uint8) with ``gain``, add sensor noise and quantize to 8 bits."""
+    """Simulate a camera: multiply ``image`` (uint8) by ``gain``, add sensor noise and quantize to 8 bits."""
     noise = rng.standard_normal(image.shape, np.float32)
     return np.clip(image * np.float32(gain) + noise * (255 * SENSOR_NOISE) + 0.5, 0, 255).astype(np.uint8)
 
 
 def _pixels_within(bounds: Bounds, image_size: tuple[int, ...]) -> tuple[slice, slice]:
-    """Rows and columns of the pixels whose centers are within ``bounds`` and the image."""
+    """Return the row and column slices of the image pixels whose centers are within ``bounds``."""
     left, top, right, bottom = bounds
     rows = slice(max(0, int(np.ceil(top))), min(image_size[0], int(np.floor(bottom)) + 1))
     columns = slice(max(0, int(np.ceil(left))), min(image_size[1], int(np.floor(right)) + 1))
