@@ -1,7 +1,7 @@
-"""Download, check and unpack released checkpoints, perturbations and masks.
+"""Download, verify and unpack published checkpoints, perturbations and masks.
 
-``registry`` says what may be fetched, ``obtain`` fetches it, and ``archives`` unpacks it. ``datasets`` does the same
-for open data sets, and ``copies`` finds what a user has already.
+``registry`` lists the downloadable files, ``obtain`` downloads them, and ``archives`` unpacks them. ``datasets``
+downloads public datasets, and ``copies`` finds copies that the user already has.
 """
 
 from supcore.download.archives import extract_member, unpack

@@ -1,4 +1,4 @@
-"""Take files out of archives that nobody has checked: only plain files, and only below the archive's own folder."""
+"""Safely extract files from untrusted archives: only regular files, and only to paths inside the target folder."""
 
 import lzma
 import struct
@@ -17,13 +17,13 @@ from typing import IO, Any
 from supcore.errors import SupError, sanitized
 from supcore.files import atomic_folder, require_regular
 
-# Functions that open the files of an archive, by their names.
+# Maps the name of each file in an archive to a function that opens the file.
 Openers = dict[str, Callable[[], Any]]
 
-_USUAL = (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED)  # LZMA, as xz, may ask for gigabytes of memory
+_USUAL = (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED)  # LZMA is excluded: like xz, it may allocate gigabytes of memory
 _DAMAGE = (zipfile.BadZipFile, tarfile.TarError, zlib.error, EOFError, OSError, RuntimeError, ValueError)
-_SEVEN_ZIP = b"7z\xbc\xaf\x27\x1c"  # how such a file begins
-_HEADER = 512  # bytes that the header of a file counts for
+_SEVEN_ZIP = b"7z\xbc\xaf\x27\x1c"  # the magic number of 7z files
+_HEADER = 512  # bytes added per archive member when the unpacked size is checked
 _LONGEST_HEADER = 1 << 14
 
 
@@ -32,9 +32,9 @@ def extract_member(archive: Path, member: str, target: Path, *, limit: int = 4 <
 
     Args:
         archive: a zip, tar or 7z file.
-        member: the name of the file in the archive. The folders around it may be left out if the rest names one file.
+        member: the name of the file in the archive. Leading folders may be omitted if the name remains unique.
         target: where to write the file.
-        limit: the most bytes to which the whole archive may unpack.
+        limit: the maximum unpacked size of the whole archive, in bytes.
     """
     with _opened(archive, limit) as files:
         found = _named(files, member)
@@ -46,7 +46,7 @@ def extract_member(archive: Path, member: str, target: Path, *, limit: int = 4 <
 
 
 def _named(files: Openers, member: str) -> list[str]:
-    """The file with exactly this name, or else all that have it below some folders."""
+    """Return the archive member with exactly this name, or else all members whose paths end with the name."""
     if member in files:
         return [member]
     return [name for name in files if name.endswith(f"/{member}")]
@@ -66,14 +66,14 @@ def unpack(archive: Path, folder: Path, pattern: str = "*", *, limit: int = 8 <<
 
 
 def unpack_together(archives: Sequence[Path], folder: Path, pattern: str, *, limit: int = 8 << 30) -> None:
-    """Unpack several archives into one new folder, without the folders around their content.
+    """Unpack several archives into one new folder, stripping the leading folders of their paths.
 
     Args:
         archives: zip, tar or 7z files.
-        folder: where to unpack them; it appears when all of them are unpacked.
-        pattern: the end of the paths to unpack, which is their path below ``folder``: ``*/*.png`` takes
-            ``any/scene/left.png`` to ``scene/left.png``.
-        limit: the most bytes to which each archive may unpack.
+        folder: the target folder, which is created only after all archives have been unpacked.
+        pattern: a glob pattern for the end of the paths to unpack. The matching part becomes the path below ``folder``:
+            ``*/*.png`` unpacks ``any/scene/left.png`` to ``scene/left.png``.
+        limit: the maximum unpacked size of each archive, in bytes.
     """
     levels = len(PurePosixPath(pattern).parts)
     with atomic_folder(folder) as unfinished:
@@ -84,7 +84,7 @@ def unpack_together(archives: Sequence[Path], folder: Path, pattern: str, *, lim
 
 
 def _places(archive: Path, files: Openers, pattern: str, levels: int) -> dict[Path, str]:
-    """The visible files whose paths end with a pattern, by their last ``levels`` parts."""
+    """Return the non-hidden archive members that match a pattern, keyed by their last ``levels`` path components."""
     places: dict[Path, str] = {}
     for name in files:
         path = PurePosixPath(name)
@@ -109,10 +109,10 @@ def _copy(opener: Callable[[], IO[bytes]], target: Path) -> None:
 
 @contextmanager
 def _opened(archive: Path, limit: int) -> Iterator[Openers]:
-    """Open an archive, and yield its plain files.
+    """Open an archive, and yield a mapping from the names of its regular files to functions that open them.
 
     Raises:
-        SupError: it is damaged, unpacks to more than ``limit`` bytes, or has a file outside of its folder.
+        SupError: the archive is damaged, unpacks to more than ``limit`` bytes, or has a path that escapes its folder.
     """
     try:
         require_regular(archive)
@@ -135,7 +135,6 @@ def _opened(archive: Path, limit: int) -> Iterator[Openers]:
 
 
 def _files_of_zip(archive: zipfile.ZipFile, limit: int) -> Openers:
-    """The plain files of a zip."""
     files: Openers = {}
     size = 0
     for member in archive.infolist():
@@ -147,7 +146,7 @@ def _files_of_zip(archive: zipfile.ZipFile, limit: int) -> Openers:
 
 
 def _files_of_tar(archive: tarfile.TarFile, limit: int) -> Openers:
-    """The plain files of a tar: no links and no devices."""
+    """Return functions that open the regular files of a tar archive, keyed by name. Links and devices are skipped."""
     files: Openers = {}
     size = 0
     for member in archive:
@@ -159,8 +158,11 @@ def _files_of_tar(archive: tarfile.TarFile, limit: int) -> Openers:
 
 
 def _files_of_7z(archive: Path, folder: Path, limit: int) -> Openers:
-    """The plain files of a 7z. They are compressed as one stream, so all of them are unpacked into ``folder`` first."""
-    import py7zr  # it takes a tenth of a second, which every plan of a workflow would pay
+    """Unpack the regular files of a 7z archive into ``folder``, and return functions that open them.
+
+    All files are unpacked up front because they are compressed as one stream.
+    """
+    import py7zr  # imported lazily, to avoid adding 0.1 s to the planning of every workflow run
     from py7zr.exceptions import AbsolutePathError, ArchiveError, PasswordRequired
 
     names = {}
@@ -179,13 +181,12 @@ def _files_of_7z(archive: Path, folder: Path, limit: int) -> Openers:
 
 
 def _check_size(size: int, limit: int) -> None:
-    """Raise if an archive unpacks to more than ``limit`` bytes."""
     if size > limit:
         raise ValueError("it unpacks to more than is allowed")
 
 
 def _checked_name(name: str) -> str:
-    """The name of a file in an archive. Raises if it leads out of the folder, on any system."""
+    """Normalize an archive member's name. Raise an error if it would escape the target folder on any platform."""
     path = PurePosixPath(name)
     is_outside = not path.parts or ".." in path.parts or "\\" in name or bool(PureWindowsPath(name).anchor)
     if is_outside or not name.isprintable():
@@ -194,7 +195,7 @@ def _checked_name(name: str) -> str:
 
 
 class _TarInfo(tarfile.TarInfo):
-    """Refuses headers with which Python reads for ever (CVE-2025-8194) or fills the memory."""
+    """Rejects tar headers that make Python loop forever (CVE-2025-8194) or exhaust the memory."""
 
     def _block(self, count: int) -> int:
         has_content = self.isreg() or self.isdir()

@@ -1,4 +1,4 @@
-"""Search a user's folder for files and data sets, however their archives have unpacked."""
+"""Search a user's folder for files and datasets, regardless of the subfolders that unpacking has created."""
 
 import os
 from collections import deque
@@ -7,14 +7,14 @@ from pathlib import Path
 
 from supcore.errors import SupError
 
-# Deeper than any archive of weights unpacks. A link to a whole disk must not be searched to its end.
+# The search depth limit. It exceeds the depth of any weights archive, but avoids searching a whole symlinked disk.
 DEEPEST = 8
 
 
 def folders_below(top: Path, depth: int = DEEPEST) -> Iterator[Path]:
-    """A folder and those up to ``depth`` levels below it, upper ones first.
+    """Yield a folder and its subfolders up to ``depth`` levels deep, in breadth-first order.
 
-    Links are followed, and each folder comes once. Hidden and unreadable folders are left out.
+    Symlinks are followed, and each folder is yielded once. Hidden and unreadable folders are not searched.
     """
     seen = set()
     waiting = deque([(top, 0)])
@@ -30,7 +30,7 @@ def folders_below(top: Path, depth: int = DEEPEST) -> Iterator[Path]:
 
 
 def files_below(top: Path, depth: int = DEEPEST) -> Iterator[Path]:
-    """The visible files in :func:`folders_below`."""
+    """Yield the non-hidden files in a folder and its subfolders, see :func:`folders_below`."""
     for folder in folders_below(top, depth):
         for entry in _entries(folder):
             if not _is_folder(entry):
@@ -38,10 +38,10 @@ def files_below(top: Path, depth: int = DEEPEST) -> Iterator[Path]:
 
 
 def folder_with(top: Path, patterns: Sequence[str], depth: int = 3) -> Path | None:
-    """The uppermost of :func:`folders_below` in which one of the glob patterns matches; None if there is none.
+    """Return the shallowest folder at or below ``top`` in which any glob pattern matches, or None if there is none.
 
     Raises:
-        SupError: there are two on the same level, such as two sizes of a data set.
+        SupError: two folders at the same depth match, for example with two resolutions of a dataset.
     """
     uppermost = None
     for folder in folders_below(top, depth):
@@ -56,15 +56,15 @@ def folder_with(top: Path, patterns: Sequence[str], depth: int = 3) -> Path | No
 
 
 def _matches(folder: Path, patterns: Sequence[str]) -> bool:
-    """Whether one of the glob patterns matches in a folder that can be read."""
+    """Return whether any glob pattern matches in a folder. An unreadable folder does not match."""
     try:
         return any(any(folder.glob(pattern)) for pattern in patterns)
-    except OSError:  # such as lost+found
+    except OSError:  # an unreadable folder, such as lost+found
         return False
 
 
 def _entries(folder: Path) -> list[os.DirEntry[str]]:
-    """The visible entries of a folder, sorted by name; none if it cannot be read."""
+    """Return the non-hidden entries of a folder, sorted by name, or an empty list if the folder is unreadable."""
     try:
         with os.scandir(folder) as entries:
             visible = [entry for entry in entries if not entry.name.startswith(".")]
@@ -74,8 +74,7 @@ def _entries(folder: Path) -> list[os.DirEntry[str]]:
 
 
 def _is_folder(entry: os.DirEntry[str]) -> bool:
-    """Whether an entry is a folder or a link to one."""
     try:
         return entry.is_dir()
-    except OSError:  # a link to itself
+    except OSError:  # a symlink loop
         return False

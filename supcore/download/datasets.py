@@ -1,4 +1,4 @@
-"""Data sets that need no account: download and unpack them, or find a user's own copy."""
+"""Download and unpack public datasets that require no account, or find a user's own copy."""
 
 import hashlib
 import logging
@@ -22,14 +22,14 @@ logger = logging.getLogger(__name__)
 
 @dataclass(frozen=True)
 class OpenDataset:
-    """A data set that its publishers offer to everybody.
+    """A dataset that can be downloaded without an account.
 
     Attributes:
-        title: its name in messages.
-        archives: the names of its archives in ``config/weights.yaml``, which has their addresses, hashes and terms.
-        content: pattern of the files to unpack. Folders around them are left out, so an archive may have any.
-        marks: glob patterns by which the folder of an unpacked copy is recognized.
-        citation: the publication that its users are asked to cite.
+        title: the dataset's name in messages.
+        archives: the names of its archives in ``config/weights.yaml``, which lists their URLs, hashes and licenses.
+        content: glob pattern of the files to unpack. Any leading folders in the archive are stripped.
+        marks: glob patterns that identify the folder of an unpacked copy.
+        citation: the publication that users of the dataset should cite.
     """
 
     title: str
@@ -44,7 +44,7 @@ _MIDDLEBURY_PAPERS = (
     '"Evaluation of cost functions for stereo matching", both CVPR 2007'
 )
 
-# By the names of their layouts.
+# The downloadable datasets, keyed by layout name.
 OPEN_DATASETS = {
     "eth3d": OpenDataset(
         title="ETH3D",
@@ -78,12 +78,12 @@ OPEN_DATASETS = {
         citation=_MIDDLEBURY_PAPERS,
     ),
 }
-# Glob patterns by which the folder of a data set is recognized, by layout.
+# Glob patterns that identify the root folder of a dataset, keyed by layout name.
 DATASET_MARKS = {name: layout.marks for name, layout in LAYOUTS.items() if layout.marks}
 
 
 def find_dataset(layout: str, top: Path) -> Path | None:
-    """The root of an unpacked data set, given that folder, one up to three levels above it, or one right inside it."""
+    """Find the root of an unpacked dataset at ``top``, up to three levels below it, or in its parent; else None."""
     marks = DATASET_MARKS.get(layout)
     if marks is None:
         return None
@@ -94,19 +94,19 @@ def find_dataset(layout: str, top: Path) -> Path | None:
 
 
 def obtain_dataset(layout: str, *, downloads: Path, registry: Registry | None = None, root: Path | None = None) -> Path:
-    """The folder of an open data set, which is downloaded and unpacked unless it is there.
+    """Return the folder of a public dataset, downloading and unpacking the dataset if necessary.
 
-    Downloaded archives are checked by their hashes. Those that ``root`` names are the user's own, and may differ.
+    Downloaded archives are verified by their hashes. The user's own archives in ``root`` are not verified.
 
     Args:
         layout: a key of :data:`OPEN_DATASETS`. With a ``root``, it may be any layout.
-        downloads: folder of downloaded files. A data set is unpacked there, into a folder with the name of its layout.
-        registry: list of released files to use instead of the library's.
-        root: the user's own copy, which is used instead of a download: a folder with the data set or with its archives,
-            or one of its archives.
+        downloads: folder of downloaded files. The dataset is unpacked into a subfolder named after its layout.
+        registry: a registry of downloadable files to use instead of the built-in registry.
+        root: the user's own copy, which is used instead of a download: a folder that contains the dataset or its
+            archives, or one of the archives.
 
     Raises:
-        SupError: it cannot be downloaded or unpacked.
+        SupError: the dataset cannot be downloaded or unpacked.
     """
     folder = dataset_folder(layout, downloads=downloads, root=root)
     if not is_unpacked_here(layout, root) or _is_filled(folder):
@@ -118,7 +118,7 @@ def obtain_dataset(layout: str, *, downloads: Path, registry: Registry | None = 
         downloads.mkdir(parents=True, exist_ok=True)
         lock = FileLock(downloads / f".{folder.name}.lock").acquire()
     with lock, ExitStack() as in_use:
-        if _is_filled(folder):  # by another process, while this one waited
+        if _is_filled(folder):  # another process unpacked the dataset while this process waited for the lock
             return folder
         archives = own_archives(layout, root) if root else _published_archives(files, downloads, in_use)
         unpack_together(archives, folder, dataset.content)
@@ -129,16 +129,16 @@ def obtain_dataset(layout: str, *, downloads: Path, registry: Registry | None = 
 
 
 def dataset_terms(layout: str, registry: Registry | None = None) -> str:
-    """The terms of use of an open data set."""
+    """Return the terms of use of a public dataset."""
     return _remote_file(OPEN_DATASETS[layout].archives[0], registry).license
 
 
 def dataset_folder(layout: str, *, downloads: Path, root: Path | None = None) -> Path:
-    """The folder that :func:`obtain_dataset` returns for the same arguments. This function writes nothing."""
+    """Return the folder that :func:`obtain_dataset` would return, without downloading or writing anything."""
     if root is None and layout not in OPEN_DATASETS:
         raise SupError(f"dataset {layout}: specify its folder; only {', '.join(OPEN_DATASETS)} can be downloaded")
     if root is None:
-        # The user may have unpacked it there, with the folders of its archives around it.
+        # The user may have unpacked the dataset there manually, including the archives' leading folders.
         return find_dataset(layout, downloads / layout) or downloads / layout
     if layout not in OPEN_DATASETS:
         return find_dataset(layout, root) or root
@@ -146,21 +146,21 @@ def dataset_folder(layout: str, *, downloads: Path, root: Path | None = None) ->
     archives = own_archives(layout, root)
     if not archives:
         return find_dataset(layout, resolve_path(root)) or root
-    # Other archives get another folder, so that the latest ones count.
+    # The folder name depends on the archives, so that replaced archives are unpacked again.
     states = [(archive.name, archive.stat().st_size, archive.stat().st_mtime_ns) for archive in archives]
     return downloads / f"{layout}_{hashlib.sha256(repr(states).encode()).hexdigest()[:8]}"
 
 
 def is_unpacked_here(layout: str, root: Path | None) -> bool:
-    """Whether a data set comes from archives: from its publishers' or from those that ``root`` names."""
+    """Return whether the dataset is unpacked from archives, either downloaded or given by the user as ``root``."""
     return layout in OPEN_DATASETS and (root is None or bool(own_archives(layout, root)))
 
 
 def own_archives(layout: str, root: Path) -> list[Path]:
-    """The archives of an open data set that a path names; none if it leads to an unpacked copy.
+    """Return the user's archives of a public dataset at ``root``, or an empty list if ``root`` is an unpacked copy.
 
-    The path is a folder with archives that have the publishers' names, or an archive of any name. If that is one of
-    the publishers', the others beside it count, too.
+    ``root`` is either a folder of archives with their official names, or an archive with any name. If that archive has
+    an official name, the other official archives in its folder are included.
     """
     dataset = OPEN_DATASETS[layout]
     root = resolve_path(root)
@@ -175,19 +175,19 @@ def own_archives(layout: str, root: Path) -> list[Path]:
 
 
 def _is_filled(folder: Path) -> bool:
-    """Whether a folder has files. Unpacking fills it at once, so it then has all of them."""
+    """Return whether a folder contains files. Unpacking is atomic, so a non-empty folder is complete."""
     return folder.is_dir() and has_files(folder)
 
 
 def _remote_file(name: str, registry: Registry | None) -> RemoteFile:
-    """The entry of an archive. A user's list of released files need not have it."""
+    """Return the registry entry of an archive, falling back to the built-in registry if the user's lacks it."""
     if registry is None or name not in registry.files:
         registry = load_registry(shipped_file("config/weights.yaml"))
     return registry.file(name)
 
 
 def _published_archives(files: list[RemoteFile], downloads: Path, in_use: ExitStack) -> list[Path]:
-    """The paths of checked archives: of each, a copy with its hash anywhere in ``downloads``, or else the download."""
+    """Return the paths of the verified archives, downloading those that have no copy anywhere in ``downloads``."""
     archives = []
     problems = []
     for file in files:

@@ -1,4 +1,4 @@
-"""Download released files, check them, and provide the checkpoints in them."""
+"""Download and verify published files, and extract the checkpoints that they contain."""
 
 import errno
 import logging
@@ -33,8 +33,8 @@ from supcore.files.package_files import resolve_path
 
 logger = logging.getLogger(__name__)
 
-PINS = "pinned.json"  # hashes of files that have no published one, from their first use
-# What servers send instead of a file: a web page, or an error in JSON.
+PINS = "pinned.json"  # stores the hash of each file that has no published hash, recorded on first use
+# Matches a web page or a JSON error, which servers may send instead of the requested file.
 _WEB_PAGE = re.compile(
     rb'(\xef\xbb\xbf)?\s*(<!--.*?-->\s*)*(<(!doctype html|html|head|body|\?xml)\b|\{\s*"error)', re.I | re.S
 )
@@ -42,7 +42,7 @@ _WEB_PAGE = re.compile(
 
 @dataclass(frozen=True)
 class Expected:
-    """Properties of a file that are known in advance; None if unknown. The beginning of the hash is enough."""
+    """The expected SHA-256 hash (a prefix is sufficient) and size in bytes of a file; each is None if unknown."""
 
     sha256: str | None = None
     size: int | None = None
@@ -51,7 +51,11 @@ class Expected:
 @earlier_members("members.EarlierRetry", "tries")
 @dataclass(frozen=True)
 class Retry:
-    """Number of attempts; seconds to wait after the first, which double each time; seconds of silence that end one."""
+    """The retry policy for downloads.
+
+    ``attempts`` is the maximum number of attempts. ``backoff`` is the wait in seconds after the first attempt, which
+    doubles each time. ``timeout`` is the number of seconds without a response after which an attempt fails.
+    """
 
     attempts: int = 5
     backoff: float = 1.0
@@ -59,7 +63,7 @@ class Retry:
 
 
 class DownloadError(SupError):
-    """A file cannot be downloaded; ``reason`` says why, and ``summary`` also which file, and from where."""
+    """A failed download. ``reason`` is the cause, and ``summary`` adds the file name and the URL."""
 
     def __init__(self, target: Path, reason: str, address: str = "") -> None:
         origin = f", from {address}" if address else ""
@@ -73,12 +77,12 @@ class DownloadError(SupError):
 UNKNOWN = Expected()
 DEFAULT_RETRY = Retry()
 _ONE_SHORT_ATTEMPT = Retry(attempts=1, timeout=5.0)
-_CONNECT_SECONDS = 10.0  # a firewall often drops a connection without an answer
+_CONNECT_SECONDS = 10.0  # a short timeout, since firewalls often drop connections without responding
 _NO_CONNECTION = (errno.ECONNREFUSED, errno.ENETUNREACH, errno.EHOSTUNREACH)
 
 
 def find_problem(path: Path, expected: Expected) -> str | None:
-    """The problem with a file in a few words; None if it has none."""
+    """Check a file against the expected size and hash, and return a short description of the problem, or None."""
     try:
         require_regular(path)
         with path.open("rb") as stream:
@@ -105,12 +109,12 @@ def fetch(source: Source | str, target: Path, *, expected: Expected = UNKNOWN, r
     """Download a file and check it.
 
     Args:
-        source: a source of the registry, or an http(s) address.
-        target: where to write the file, once it has been checked.
-        expected: what is known about the file.
-        retry: how often to try.
+        source: a source from the registry, or an http(s) URL.
+        target: the path that the file is moved to after it has been verified.
+        expected: the expected hash and size of the file.
+        retry: the retry policy.
     """
-    # The libraries for downloads leave unfinished files beside the one they write, so it gets a folder of its own.
+    # Download libraries leave partial files next to their target, so the download uses its own temporary folder.
     with atomic_path(target) as temporary, tempfile.TemporaryDirectory(prefix=".", dir=target.parent) as folder:
         unchecked = Path(folder, "part")
         problem = _download(source, unchecked, retry) or find_problem(unchecked, expected)
@@ -121,7 +125,7 @@ def fetch(source: Source | str, target: Path, *, expected: Expected = UNKNOWN, r
 
 
 def _address(source: Source | str) -> str:
-    """Where a browser finds a file."""
+    """Return the URL from which a user can download the file in a browser."""
     if isinstance(source, HubSource):
         return f"https://huggingface.co/{source.hub}/resolve/{source.revision or 'main'}/{source.file}"
     if isinstance(source, PypiSource):
@@ -132,7 +136,7 @@ def _address(source: Source | str) -> str:
 
 
 def _download(source: Source | str, target: Path, retry: Retry) -> str | None:
-    """Download a file, and return why that failed; None if it did not."""
+    """Download a file. Return None on success, or the reason for the failure."""
     try:
         if isinstance(source, HubSource):
             _from_hub(source, target)
@@ -140,21 +144,21 @@ def _download(source: Source | str, target: Path, retry: Retry) -> str | None:
             _from_index(source, target)
         else:
             _from_web(_address(source), target, retry)
-    except Exception as error:  # the libraries' errors have no class in common
+    except Exception as error:  # the download libraries have no common exception class
         return _reason(error)
     return None
 
 
 def _reason(error: BaseException) -> str:
     """Return the cause of a failed download in a few words, without the client library's addresses and advice."""
-    # The libraries wrap the cause in several layers of their own text.
+    # The libraries wrap the original exception in several layers of their own exceptions.
     cause: BaseException | None = error
     while cause is not None:
         reason = _known_reason(cause)
         if reason:
             return reason
         cause = cause.__cause__ or cause.__context__
-    # The hub's error for a missing file has general advice. Its cause says what happened.
+    # The Hugging Face Hub's error for a missing file is generic advice; the chained exception has the real reason.
     cause = error.__cause__ if isinstance(error, FileNotFoundError) else None
     return " ".join(str(cause or error).split()) or type(error).__name__
 
@@ -164,7 +168,7 @@ def _known_reason(error: BaseException) -> str | None:
     response = getattr(error, "response", None)
     if response is not None and getattr(response, "status_code", 0) >= HTTPStatus.BAD_REQUEST:
         status = f"{response.status_code} {responses.get(response.status_code, 'from the server')}"
-        explanation = response.headers.get("X-Error-Message")  # of the Hugging Face Hub
+        explanation = response.headers.get("X-Error-Message")  # sent by the Hugging Face Hub
         return f"{status}: {explanation.rstrip('.')}" if explanation else status
     if isinstance(error, ssl.SSLCertVerificationError):
         return "the server's certificate is not trusted; behind a proxy, set REQUESTS_CA_BUNDLE and SSL_CERT_FILE"
@@ -181,25 +185,24 @@ def _known_reason(error: BaseException) -> str | None:
 
 
 def _drive_reason(error: Exception) -> str:
-    """Return the first sentence of Google Drive's error page, which gdown quotes between its own advice."""
+    """Return the first sentence of Google Drive's error page, which gdown embeds in its own error message."""
     quoted = re.match(r"Failed to retrieve file url: (.*?)\.(?: |$)", " ".join(str(error).split()))
     if quoted is None or quoted[1].startswith("Cannot retrieve"):  # gdown's text for a page without an explanation
         return "Google Drive refused the download; the file may be private, deleted or over its quota"
     return f"Google Drive refused the download: {quoted[1]}"
 
 
-# These functions import the libraries that they need. Planning a workflow imports this file, and would otherwise take
-# half a second longer.
+# The following functions import their libraries lazily. Planning a workflow imports this module, and would otherwise
+# take half a second longer.
 def _from_web(url: str, target: Path, retry: Retry) -> None:
-    """Download from an http(s) address, also of Google Drive."""
     import gdown
     import requests
     from gdown.exceptions import FileURLRetrievalError
 
-    # By default, gdown identifies itself as a recent Chrome, which its authors keep acceptable to Google Drive. Other
-    # servers get our own name, because some of them refuse a browser version once it is outdated.
+    # Google Drive gets gdown's default user agent, a recent Chrome. Other servers get the user agent "supcore", because
+    # some of them reject outdated browser versions.
     is_drive = (urlsplit(url).hostname or "").endswith(".google.com")
-    # gdown tries again after a lost connection, but not after an error of the server, such as 503.
+    # gdown retries after a lost connection, but not after a server error such as 503.
     for attempt in range(retry.attempts):
         is_last = attempt + 1 == retry.attempts
         try:
@@ -249,10 +252,10 @@ def _from_hub(source: HubSource, target: Path) -> None:
     except HfHubHTTPError as error:
         if error.response.status_code != 401:
             raise
-        # The file may be public, and the user's token expired.
+        # The user's token may have expired while the file is public, so retry without a token.
         found = hf_hub_download(name, source.file, repo_type=kind, revision=source.revision, token=False)
     copy = Path(found).resolve()
-    # The library names large files by their hash, and does not compare the two.
+    # huggingface_hub names large cached files by their hash, but does not verify their content against that hash.
     if is_sha256(copy.name) and sha256(copy) != copy.name:
         raise SupError(f"{copy} is damaged; delete it")
     shutil.copyfile(copy, target)
@@ -260,13 +263,13 @@ def _from_hub(source: HubSource, target: Path) -> None:
 
 # ---- the folder of downloads -----------------------------------------------------------------------------------------
 def downloaded_file(file: RemoteFile, downloads: Path, retry: Retry = DEFAULT_RETRY) -> Path:
-    """The path of a file in the folder ``downloads``. It is downloaded unless it is there."""
+    """Return the path of a file in the folder ``downloads``, downloading the file if it is missing."""
     path = downloads / file.name
     with file_errors(f"{downloads}: cannot take {file.name}", "choose another downloads folder"):
-        if path.exists():  # it appears whole, so this needs no lock, which a read-only folder would refuse
+        if path.exists():  # files appear atomically, so no lock is needed; locking fails in a read-only folder
             return path
         downloads.mkdir(parents=True, exist_ok=True)
-        with FileLock(downloads / f".{file.name}.lock"):  # two processes may want the same archive
+        with FileLock(downloads / f".{file.name}.lock"):  # two processes may request the same archive
             if not path.exists():
                 logger.info("%s: downloading; license: %s", file.name, file.license)
                 fetch(file.source, path, expected=Expected(file.sha256, file.size), retry=retry)
@@ -275,10 +278,10 @@ def downloaded_file(file: RemoteFile, downloads: Path, retry: Retry = DEFAULT_RE
 
 @contextmanager
 def obtained_file(file: RemoteFile, downloads: Path, retry: Retry = DEFAULT_RETRY) -> Iterator[Path]:
-    """Yield the path of a file in the folder ``downloads``, after a check. The file is downloaded unless it is there.
+    """Yield the path of a verified file in the folder ``downloads``, downloading the file if it is missing.
 
-    If no SHA-256 is known, that of this copy is recorded once the caller's block has ended without an error. Later
-    copies must have the same.
+    If the file has no published SHA-256 hash, its hash is recorded when the ``with`` block ends without an error. Later
+    copies must match the recorded hash.
     """
     path = checked_file(file, downloads, retry)
     yield path
@@ -291,7 +294,7 @@ def obtained_file(file: RemoteFile, downloads: Path, retry: Retry = DEFAULT_RETR
         logger.warning("%s: no published hash; this copy is trusted, and %s is read-only", file.name, pins)
         return
     with FileLock(lock):
-        # If another process has recorded a hash meanwhile, that one stays.
+        # A hash that another process has recorded in the meantime takes precedence.
         write_json(pins, {file.name: sha256(path), **_read_pins(pins)})
     logger.warning(
         "%s: no published hash; this copy is trusted from now on, and its hash is recorded in %s", file.name, pins
@@ -299,7 +302,7 @@ def obtained_file(file: RemoteFile, downloads: Path, retry: Retry = DEFAULT_RETR
 
 
 def checked_file(file: RemoteFile, downloads: Path, retry: Retry) -> Path:
-    """:func:`downloaded_file`, compared with its published hash or else with the recorded one. It records none."""
+    """Call :func:`downloaded_file` and verify the file against its published or recorded hash, recording no hash."""
     path = downloaded_file(file, downloads, retry)
     pins = downloads / PINS
     pinned = None if file.sha256 else _read_pins(pins).get(file.name)
@@ -311,7 +314,7 @@ def checked_file(file: RemoteFile, downloads: Path, retry: Retry) -> Path:
 
 
 def _read_pins(path: Path) -> dict[str, str]:
-    """The hashes of trusted files, by name."""
+    """Read the hashes that were recorded on first use, keyed by file name."""
     try:
         return dict(read_json(path)) if path.exists() else {}
     except (OSError, ValueError, TypeError) as error:
@@ -321,7 +324,7 @@ def _read_pins(path: Path) -> dict[str, str]:
 
 
 def _is_writable(file: Path) -> bool:
-    """Whether this user may write a file, and make the folders that it lacks."""
+    """Return whether the current user may write a file, including creating any missing parent folders."""
     if os.access(file, os.F_OK) and not os.access(file, os.W_OK):
         return False
     folder = next(folder for folder in file.absolute().parents if os.access(folder, os.F_OK))
@@ -330,9 +333,9 @@ def _is_writable(file: Path) -> bool:
 
 @contextmanager
 def checkpoint_place(downloads: Path, name: str) -> Iterator[Path]:
-    """Yield where to write the checkpoint called ``name``, in order to read it within the block.
+    """Yield a writable path for the checkpoint ``name``, which is valid within the ``with`` block.
 
-    That is ``checkpoints/`` in the folder ``downloads`` or, if this is read-only, a temporary folder.
+    The path is in ``checkpoints/`` in the folder ``downloads``, or in a temporary folder if that is read-only.
     """
     place = downloads / "checkpoints" / name
     if _is_writable(place):
@@ -353,18 +356,18 @@ def obtain_checkpoint(
     read: Callable[[Path], object] | None = None,
     retry: Retry = DEFAULT_RETRY,
 ) -> Path:
-    """Write a checkpoint that the paper's authors released, such as weights or a perturbation, to a file.
+    """Obtain a published checkpoint, such as pretrained weights or a perturbation, and write it to a file.
 
-    It comes from ``entry.path`` if that is set, else from a copy in ``downloads``, else from the first source that
-    works. A copy may be in any folder or link below ``downloads``. If the checkpoint's hash and size are known, it may
-    have any name; else it has the name that its authors gave it.
+    The checkpoint is taken from ``entry.path`` if that is set, otherwise from a copy in ``downloads``, and otherwise
+    from the first source that works. A copy may be in any subfolder of ``downloads``, including symlinked ones. It may
+    have any name if the checkpoint's hash and size are known; otherwise it must have its original name.
 
     Args:
         entry: the checkpoint and its sources.
-        destination: where to write it.
+        destination: the path to write the checkpoint to.
         downloads: folder of downloaded files.
         read: function that reads the checkpoint. If it raises a SupError, the hash of the file is not recorded.
-        retry: how often to try a source. One that has an alternative, or is reported dead, is usually tried once.
+        retry: the retry policy. A source that has an alternative, or is marked as dead, is usually tried only once.
 
     Returns:
         The destination.
@@ -383,16 +386,16 @@ def obtain_checkpoint(
             return destination
         problems = try_sources(entry, downloads, take, download)
         if len(entry.origins) == len(problems) == 1 and not isinstance(problems[0], DownloadError):
-            raise problems[0]  # it names the file
+            raise problems[0]  # this error already includes the file name
         if problems:
             raise SupError(f"{entry.label}: {entry._failure_text(problems, downloads)}")
     return destination
 
 
 def retry_of(origin: Origin, entry: Checkpoint, last: Retry = DEFAULT_RETRY) -> Retry:
-    """How often to try a source of a checkpoint: as ``last`` says if it is worth waiting for, else once.
+    """Return the retry policy for one source of a checkpoint: either ``last`` or a single short attempt.
 
-    Worth waiting for are the source that replaces a dead first one, and the last one that is not reported dead.
+    ``last`` applies to the last live source, and to the first live source if the primary source is marked as dead.
     """
     live_files = [other.file for other in entry.origins if not other.file._reported_dead]
     if origin.file not in live_files:
@@ -405,19 +408,19 @@ def retry_of(origin: Origin, entry: Checkpoint, last: Retry = DEFAULT_RETRY) -> 
 def try_sources(
     entry: Checkpoint, downloads: Path, take: Callable[[Path, str | None], None], download: Callable[[Origin], None]
 ) -> list[SupError]:
-    """Try the user's copies of a checkpoint and then its sources, until one works, whatever is wrong with the others.
+    """Try the user's copies of a checkpoint and then its download sources, until one succeeds.
 
     Args:
         entry: the checkpoint and its sources.
         downloads: folder of downloaded files.
-        take: uses a copy, given its path and, if it is an archive, the checkpoint's name in it.
-        download: uses a source. Both functions raise a SupError if they fail.
+        take: processes a local copy, given its path and, for an archive, the name of the checkpoint's member.
+        download: processes a download source. Both functions raise a SupError if they fail.
 
     Returns:
-        The errors of all attempts; none if one of them has worked.
+        The errors of all attempts, or an empty list if an attempt succeeded.
     """
     attempts = [partial(take, file, member) for file, member in own_copies(entry, downloads)]
-    # What has been downloaded, or saved by the user, comes before all downloads.
+    # Sources whose files are already in `downloads` are tried before any that need a download.
     present = [origin for origin in entry.origins if (downloads / origin.file.name).exists()]
     absent = [origin for origin in entry._download_order() if origin not in present]
     attempts += [partial(download, origin) for origin in present + absent]
@@ -439,7 +442,7 @@ def take_checkpoint(
     entry: Checkpoint, file: Path, member: str | None, target: Path, read: Callable[[Path], object] | None
 ) -> None:
     """Check a file, or a member of an archive, and copy it to ``target``; see :func:`obtain_checkpoint`."""
-    # A file that is no archive is checked before it is copied, since it may be missing, a folder or a pipe.
+    # A non-archive file is checked before it is copied, since its path may be missing, a folder or a pipe.
     checkpoint = file
     if member:
         extract_member(file, member, target)
@@ -460,9 +463,9 @@ def take_checkpoint(
 
 
 def own_copies(entry: Checkpoint, downloads: Path) -> list[tuple[Path, str | None]]:
-    """Files below ``downloads`` that should have a checkpoint, each with its name in the file if that is an archive.
+    """Find candidate copies of a checkpoint below ``downloads``, as (path, archive member or None) tuples.
 
-    A file with the right hash is the only one. Without it, these are the files that match one of its sources.
+    If a file has the expected hash, only that file is returned. Otherwise, all files that match a source are returned.
     """
     copy = find_copy(entry, downloads)
     if copy is not None:
@@ -471,7 +474,7 @@ def own_copies(entry: Checkpoint, downloads: Path) -> list[tuple[Path, str | Non
     copies: list[tuple[Path, str | None]] = []
     tensors = getattr(entry, "tensors", None)
     for file in files_below(downloads):
-        if tensors and find_problem(file, Expected(None, tensors.size)) is None:  # its reader checks the tensors
+        if tensors and find_problem(file, Expected(None, tensors.size)) is None:  # the tensors are verified on loading
             copies.insert(0, (file, None))
             continue
         if tensors and file.name == tensors.file:
@@ -486,7 +489,7 @@ def own_copies(entry: Checkpoint, downloads: Path) -> list[tuple[Path, str | Non
 
 
 def _is_copy(path: Path, file: RemoteFile) -> bool:
-    """Whether a user's file has one of the names of a released file, or its size and hash."""
+    """Return whether a user's file matches a published file, either by name or by size and hash."""
     if path.name in (file.name, file.published_as):
         return True
     if file.sha256 is None or file.size is None:
@@ -495,12 +498,12 @@ def _is_copy(path: Path, file: RemoteFile) -> bool:
 
 
 def find_copy(entry: Checkpoint, downloads: Path) -> Path | None:
-    """A file with the checkpoint's size and hash, in ``downloads`` or below it; None if there is none."""
+    """Return a file below ``downloads`` with the checkpoint's size and hash, or None if there is none."""
     return find_by_hash(downloads, entry.sha256, entry.size)
 
 
 def find_by_hash(folder: Path, digest: str | None, size: int | None) -> Path | None:
-    """A file with this SHA-256 and size in bytes, in a folder or below it; None if there is none, or one is unknown."""
+    """Return a file below ``folder`` with this SHA-256 and size in bytes; None if not found or either is unknown."""
     if digest is None or size is None:
         return None
     for file in files_below(folder):

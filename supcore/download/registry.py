@@ -1,4 +1,4 @@
-"""The registry of released files, config/weights.yaml: what may be fetched, and from where."""
+"""Read the registry ``config/weights.yaml``, which lists the downloadable files and their sources."""
 
 import json
 import re
@@ -23,8 +23,8 @@ _REPOSITORY = r"(?:datasets/)?[\w.-]+/[\w.-]+"
 _ADDRESS = re.compile(rf"{HUB}(?:models/)?({_REPOSITORY})(?:@(refs/pr/\d+|refs/convert/[^/]+|[^/]+))?/(.+)")
 _STRICT = ConfigDict(extra="forbid")
 
-Text = Annotated[str, Field(pattern=r"^[^\x00-\x1f\x7f]+$")]  # control characters would spoil messages
-Sha256 = Annotated[str, StringConstraints(pattern="^[0-9a-fA-F]{8,64}$", to_lower=True)]  # the beginning is enough
+Text = Annotated[str, Field(pattern=r"^[^\x00-\x1f\x7f]+$")]  # control characters would garble messages
+Sha256 = Annotated[str, StringConstraints(pattern="^[0-9a-fA-F]{8,64}$", to_lower=True)]  # a hash prefix is enough
 Count = Annotated[int, Field(gt=0)]
 Options = dict[str, bool | int | float | str]
 Layout = Annotated[str, Field(pattern="^(kitti(2012|2015)|eth3d|middlebury(2005|2006|2014)|middeval3|motorcycle)$")]
@@ -48,7 +48,7 @@ class PypiSource:
 
 @dataclass(frozen=True)
 class UrlSource:
-    """An http(s) address. Results show it, so a password belongs into ``~/.netrc``."""
+    """An http(s) URL. The URL appears in results, so store any password in ``~/.netrc`` instead."""
 
     url: Annotated[str, Field(pattern=r"^https?://[^/?#@\s]+([/?#]\S*)?$")]
 
@@ -59,11 +59,11 @@ class HubSource:
 
     hub: Annotated[str, Field(pattern=f"^{_REPOSITORY}$")]
     file: Text
-    revision: Text = "main"  # a branch, a tag, or the hash of a commit; only files of a hash never change
+    revision: Text = "main"  # a branch, a tag or a commit hash; only a commit hash guarantees unchanged files
 
     @classmethod
     def of(cls, entry: Mapping[str, Any]) -> "HubSource":
-        """The file that an entry of a YAML file names by the keys ``hub``, ``file`` and ``revision``."""
+        """Create a source from the keys ``hub``, ``file`` and ``revision`` of a YAML entry."""
         try:
             return cls(**{key: entry[key] for key in ("hub", "file", "revision") if key in entry})
         except ValidationError as error:
@@ -74,7 +74,7 @@ class HubSource:
 
     @classmethod
     def parse(cls, address: str) -> "HubSource":
-        """Read an address as Hugging Face's own programs write it, such as ``hf://me/stereo@v1/model.safetensors``."""
+        """Parse a Hugging Face Hub address such as ``hf://me/stereo@v1/model.safetensors``."""
         parts = _ADDRESS.fullmatch(address)
         if parts is None or not unquote(address).isprintable():
             raise SupError(f"{sanitized(address)}: is not a file on the Hugging Face Hub; write hf://owner/name/file")
@@ -94,9 +94,9 @@ class RemoteFile:
     """A file to download.
 
     Attributes:
-        name: its name in the downloads folder.
-        without: a configuration that goes on top of one that needs this file, and then does without it.
-        published_as: the name that its authors gave it, if that is another one.
+        name: the file name in the downloads folder.
+        without: a configuration overlay that removes the need for this file.
+        published_as: the file's original name, if it differs from ``name``.
     """
 
     name: Annotated[str, Field(pattern="^[A-Za-z0-9][A-Za-z0-9._+-]*$")]
@@ -107,15 +107,15 @@ class RemoteFile:
     without: Text | None = None
     published_as: Text | None = None
     _page: Text | None = field(default=None, repr=False)  # the authors' web page, for messages
-    _reported_dead: bool = field(default=False, repr=False)  # such a source is tried last, and only once
+    _reported_dead: bool = field(default=False, repr=False)  # if True, the source is tried last, and only once
 
 
 @dataclass(frozen=True, config=_STRICT)
 class Origin:
-    """Where a checkpoint comes from: a file, or a member of an archive.
+    """The location of a checkpoint: a file, or a member of an archive.
 
     Attributes:
-        same_bytes: whether it is just another address of the same checkpoint. Then adding it makes no result again.
+        same_bytes: whether this is an identical mirror of the checkpoint. Adding such a mirror invalidates no result.
     """
 
     file: RemoteFile
@@ -125,13 +125,13 @@ class Origin:
 
 @dataclass(frozen=True, kw_only=True, config=_STRICT)
 class Checkpoint:
-    """A released file of tensors.
+    """A published file of tensors, such as network weights or a perturbation.
 
     Attributes:
-        label: its name in messages.
-        origins: where to download it: the file that the paper used, then mirrors. Dead sources are tried last.
-        path: the user's own copy, which is used instead.
-        sha256: hash of the file; the beginning is enough.
+        label: the checkpoint's name in messages.
+        origins: the download locations: the file that the paper used, then mirrors. Dead sources are tried last.
+        path: the user's own copy, which is used instead of a download.
+        sha256: hash of the file; a prefix is sufficient.
         size: size of the file in bytes.
     """
 
@@ -142,7 +142,7 @@ class Checkpoint:
     size: Count | None = None
 
     def plain(self) -> dict[str, Any]:
-        """The origins as plain values; if they change, the checkpoint must be obtained again."""
+        """Return the checkpoint's sources as plain values. If they change, the checkpoint is obtained again."""
         origins = []
         for origin in self.origins:
             if not origin.same_bytes:
@@ -150,7 +150,7 @@ class Checkpoint:
         return {"origins": origins, "path": None if self.path is None else str(self.path)}
 
     def _download_order(self) -> list[Origin]:
-        """The origins, with those reported dead last. ``origins`` keeps its order, which is part of fingerprints."""
+        """Return the origins with dead sources last. ``origins`` is not reordered, as it is part of fingerprints."""
         return sorted(self.origins, key=lambda origin: origin.file._reported_dead)
 
     def _failure_text(self, problems: Sequence[SupError], downloads: Path) -> str:
@@ -159,10 +159,10 @@ class Checkpoint:
         dead = {origin.file.name for origin in self.origins if origin.file._reported_dead}
         causes = []
         for problem in problems:
-            name = getattr(problem, "_file_name", None)  # only a failed download has one
+            name = getattr(problem, "_file_name", None)  # only download errors have this attribute
             if file is not None and name == file.name:
-                causes.append(getattr(problem, "summary", ""))  # with the address for the remedy
-            elif name not in dead:  # whose failure is expected
+                causes.append(getattr(problem, "summary", ""))  # includes the URL for a manual download
+            elif name not in dead:  # failures of sources that are marked as dead are expected, so they are omitted
                 causes.append(getattr(problem, "_cause", str(problem)))
         text = ", and ".join(causes)
         if file is None or not any(hasattr(problem, "summary") for problem in problems):
@@ -175,26 +175,26 @@ class Checkpoint:
 
 @dataclass(frozen=True, config=_STRICT)
 class _Difference:
-    """A file with what a fine-tuning has added to a checkpoint, or with a packed student."""
+    """A file with the weight differences from fine-tuning a checkpoint, or with a packed distilled network."""
 
     path: Text
     sha256: Sha256
-    original_share: Annotated[float, Field(ge=0, lt=1)] = 0.0  # of the checkpoint in a mix with the fine-tuned weights
+    original_share: Annotated[float, Field(ge=0, lt=1)] = 0.0  # weight of the original in the blended parameters
 
 
 @dataclass(frozen=True, config=_STRICT)
 class _Tensors:
-    """The hash of the tensors in a checkpoint, and an entry whose file of ``size`` bytes is known to have them."""
+    """The hash of a checkpoint's tensors, and another registry entry whose file of ``size`` bytes contains them."""
 
     sha256: Sha256
     network: Text
     weights: Text
     size: Count
-    file: Text | None = None  # the archive that this entry comes from
+    file: Text | None = None  # the archive that contains the other entry's checkpoint
     member: Text | None = None
 
     def remedy(self, downloads: Path) -> str:
-        """Advice that ends with a command, after which the folder has these tensors."""
+        """Return the part of an error message that gives a command for downloading these tensors to ``downloads``."""
         arguments = f'"{self.network}", "{self.weights}", cache={json.dumps(str(downloads))}'
         command = shlex.join([sys.executable, "-c", f"import supcore; supcore.load_pretrained({arguments})"])
         return f"or fetch the third party's copy from which our networks were distilled, and try again: {command}"
@@ -202,24 +202,24 @@ class _Tensors:
 
 @dataclass(frozen=True, kw_only=True, config=_STRICT)
 class WeightsEntry(Checkpoint):
-    """Released weights, with the options of ``build_network`` for them."""
+    """Pretrained weights, with the ``build_network`` options that they require."""
 
-    parameters: Count | None = None  # of the network
-    options: Options = field(default_factory=dict)  # for the published numbers
-    corrected: Options = field(default_factory=dict)  # where the release is believed to be wrong
+    parameters: Count | None = None  # the network's number of parameters
+    options: Options = field(default_factory=dict)  # the options that reproduce the published results
+    corrected: Options = field(default_factory=dict)  # overrides for options that the paper's code likely gets wrong
     trained_on: Frames = field(default_factory=dict)
-    unlike_paper: Text | None = None  # how these weights differ from those behind the paper's numbers
+    unlike_paper: Text | None = None  # how these weights differ from the weights used in the paper
     difference: _Difference | None = None
     tensors: _Tensors | None = None
-    student: _Difference | None = None  # whose hash is that of its unpacked tensors
+    student: _Difference | None = None  # a packed distilled network; `sha256` is the hash of its unpacked tensors
 
     def plain(self) -> dict[str, Any]:
-        """The hash of the tensors if it is known, since the origins then do not matter."""
+        """Return the hash of the tensors as a plain value if it is known, and otherwise the checkpoint's sources."""
         known = self.student or self.tensors
         return {"tensors": known.sha256} if known else super().plain()
 
     def network_options(self, *, as_published: bool = True) -> Options:
-        """The options of ``build_network``, as published or corrected."""
+        """Return the ``build_network`` options, either as published or with the corrections applied."""
         if as_published:
             return dict(self.options)
         return self.options | self.corrected
@@ -227,15 +227,18 @@ class WeightsEntry(Checkpoint):
 
 @dataclass(frozen=True, config=_STRICT)
 class PerturbationsEntry:
-    """Released perturbations, one file each; the paths have ``{network}``, ``{size}`` and ``{norm}``."""
+    """A collection of published perturbations, one per file. Paths contain ``{network}``, ``{size}`` and ``{norm}``."""
 
     name: str
     origin: Origin | None
     path: str | None = None
-    chosen_on: Frames = field(default_factory=dict)  # frames by whose errors the authors chose the released step
+    chosen_on: Frames = field(default_factory=dict)  # the frames on which the authors selected the published snapshot
 
     def checkpoint(self, network: str, size: str, epsilon: float) -> Checkpoint:
-        """One perturbation; the archive may not have it. The authors write 0.02 as ``norm002``."""
+        """Return the checkpoint of one perturbation, which may be missing from the archive.
+
+        The authors' file names encode an epsilon of 0.02 as ``norm002``.
+        """
         norm = f"norm{epsilon:g}".replace(".", "")
         names = {"{network}": network.removesuffix(".onnx"), "{size}": size, "{norm}": norm}
         origins: tuple[Origin, ...] = ()
@@ -248,7 +251,7 @@ class PerturbationsEntry:
 
 
 def _filled(template: str | None, names: Mapping[str, str]) -> str | None:
-    """The template with its placeholders replaced by names; None if there is no template."""
+    """Replace the placeholders in a template with their values. Return None if there is no template."""
     if not template:
         return None
     for placeholder, name in names.items():
@@ -266,19 +269,19 @@ class Registry:
     perturbations: dict[str, PerturbationsEntry] = field(default_factory=dict)
 
     def file(self, name: str) -> RemoteFile:
-        """The file to download called ``name``."""
+        """Return the downloadable file called ``name``."""
         return self._find("files", self.files, name)
 
     @adapted_by("networks.find_earlier_entry")
     def entry(self, network: str, weights: str) -> WeightsEntry:
-        """The entry of ``weights`` for ``network``; an address ``hf://…`` on the Hugging Face Hub needs none."""
+        """Return the entry of ``weights`` for ``network``. A Hugging Face address ``hf://…`` need not be listed."""
         if weights.startswith(HUB):
             return hub_weights(weights)
         entries = self._find("weights", self.weights, network)
         return self._find(f"weights.{network}", entries, weights)
 
     def collection(self, name: str) -> PerturbationsEntry:
-        """The collection of released perturbations called ``name``."""
+        """Return the collection of published perturbations called ``name``."""
         return self._find("perturbations", self.perturbations, name)
 
     def _find(self, key: str, entries: Mapping[str, Any], name: str) -> Any:
@@ -288,7 +291,7 @@ class Registry:
 
 
 def hub_weights(address: str) -> WeightsEntry:
-    """The entry of weights that no registry lists, by their address on the Hugging Face Hub."""
+    """Create an entry for weights that are specified by a Hugging Face Hub address instead of a registry name."""
     source = HubSource.parse(address)
     name = re.sub(r"[^\w.+-]+", "--", str(source).removeprefix(HUB))
     file = RemoteFile(name, source, license="see the model card")
@@ -297,14 +300,13 @@ def hub_weights(address: str) -> WeightsEntry:
 
 @adapted_by("configurations.read_earlier_registry")
 def _read_content(path: Path) -> Any:
-    """The YAML content of a registry file."""
     return read_yaml(path)
 
 
 def load_registry(path: str | Path) -> Registry:
     """Read and check a registry file."""
     registry = Registry(Path(path))
-    place = "cannot be read"  # for the message of an error: this, and then the key that is being read
+    place = "cannot be read"  # for error messages; replaced below by the key that is being read
     try:
         content = _read_content(resolve_path(Path(path)))
         for name, entry in content.pop("files", {}).items():
@@ -333,14 +335,14 @@ def load_registry(path: str | Path) -> Registry:
             raise ValueError("unknown key; known: files, weights, perturbations")
     except ValidationError as error:
         raise SupError(f"{path}: {place}.{_first_error(error)}") from None
-    except (OSError, ValueError, TypeError, AttributeError) as error:  # the last two if an entry is not a mapping
+    except (OSError, ValueError, TypeError, AttributeError) as error:  # the last two: an entry is not a mapping
         reason = getattr(error, "strerror", None) or error
         raise SupError(f"{path}: {place}: {reason}; correct the path (weights_registry) or the file") from error
     return registry
 
 
 def _source(**entry: Any) -> tuple[Source, dict[str, Any]]:
-    """The source that an entry names, and its other keys."""
+    """Parse the download source of a registry entry, and return it with the entry's remaining keys."""
     kinds = [key for key in ("drive", "pypi", "url", "hub") if key in entry]
     if len(kinds) != 1:
         raise ValueError("give exactly one of drive, pypi, url, hub")
@@ -360,7 +362,7 @@ def _source(**entry: Any) -> tuple[Source, dict[str, Any]]:
 def _origins(
     registry: Registry, file: Any = None, member: Any = None, mirrors: Any = (), **entry: Any
 ) -> tuple[tuple[Origin, ...], dict[str, Any]]:
-    """The places that an entry names, and its other keys."""
+    """Parse the file and the mirrors of a registry entry, and return them with the entry's remaining keys."""
     if not file and "path" not in entry and "student" not in entry:
         raise ValueError("give file (and member, if it is an archive) or path")
     places = list(mirrors)
@@ -377,7 +379,7 @@ def _origins(
 
 
 def _first_error(error: ValidationError) -> str:
-    """The key of the first error, and what is wrong."""
+    """Format the first validation error as its key and a description of the problem."""
     first = error.errors()[0]
-    key = ".".join(map(str, first["loc"])).removeprefix("_")  # the YAML key of a private field
+    key = ".".join(map(str, first["loc"])).removeprefix("_")  # private fields have no underscore in YAML
     return f"{key}: {sanitized(first['msg'], 200)}; correct this key"
