@@ -1,7 +1,7 @@
 """Write files atomically, read JSON, and hash files.
 
-Each format from outside has a reader that trusts nothing: ``tensors``, ``tables``, ``yaml_files`` and
-``tensorrt_weights``. ``package_files`` finds what comes with the library.
+The modules ``tensors``, ``tables``, ``yaml_files`` and ``tensorrt_weights`` safely read untrusted files of these
+formats. ``package_files`` locates the files that are distributed with the library.
 """
 
 import errno
@@ -26,11 +26,11 @@ from supcore.files.destinations import destination, is_stream, keep_access, writ
 def atomic_path(path: str | Path) -> Iterator[Path]:
     """Yield a temporary path in the same folder; rename it to ``path`` on success, remove it on failure.
 
-    The temporary name keeps the suffix, by which writers choose the format. If the power fails within the block, there
-    is the old file or the complete new one. If it fails after the block, there is the new one.
+    The temporary name keeps the suffix, from which writers infer the format. After a power failure within the block,
+    ``path`` is either the old file or the complete new file. Once the block has ended, the new file is on disk.
 
-    If the path is a link, the file behind it is replaced. The new file has the permissions and the group of the old
-    one. A device or a pipe is written to, and stays.
+    If ``path`` is a symlink, its target is replaced. The new file keeps the permissions and the group of the old file.
+    A device or a pipe is written to instead of being replaced.
     """
     path = Path(path)
     with file_errors(f"{path}: cannot write here", "free space or choose another folder"):
@@ -56,14 +56,13 @@ def atomic_path(path: str | Path) -> Iterator[Path]:
 
 @contextmanager
 def atomic_folder(path: str | Path) -> Iterator[Path]:
-    """Like :func:`atomic_path` for a folder. It must be new, or have no files but hidden ones."""
+    """Create a folder atomically, like :func:`atomic_path`. An existing folder may contain only hidden files."""
     path = Path(path)
     with file_errors(f"{path}: cannot be created", "choose another folder"):
         target = destination(path)
         target.parent.mkdir(parents=True, exist_ok=True)
 
-    # An existing folder stays, with its permissions, since it may be the mount point of a disk. Its new content moves
-    # into it.
+    # An existing folder is kept, since it may be a mount point. The new files are moved into it.
     if target.is_dir():
         if has_files(target):
             raise OSError(errno.ENOTEMPTY, os.strerror(errno.ENOTEMPTY), str(path))
@@ -83,7 +82,7 @@ def atomic_folder(path: str | Path) -> Iterator[Path]:
 
 @contextmanager
 def atomic_files(folder: str | Path) -> Iterator[Path]:
-    """Yield a temporary folder. On success, its files move to ``folder``, and replace files of the same names."""
+    """Yield a temporary folder. On success, move its files to ``folder``, replacing files with the same names."""
     folder = Path(folder)
     with file_errors(f"{folder}: cannot write here", "free space or choose another folder"):
         folder.mkdir(parents=True, exist_ok=True)
@@ -101,7 +100,7 @@ def atomic_files(folder: str | Path) -> Iterator[Path]:
 
 
 def has_files(folder: Path) -> bool:
-    """Whether a folder has files other than hidden ones, which systems and interrupted programs leave."""
+    """Return whether a folder has any non-hidden entry. Hidden files are often left by the system or by crashes."""
     return any(not entry.name.startswith(".") for entry in folder.iterdir())
 
 
@@ -114,7 +113,7 @@ def _put(finished: Path, target: Path) -> None:
     publish(finished, target)
 
 
-_checks: list[Callable[[], None]] = []  # each raises an error if files may no longer be written
+_checks: list[Callable[[], None]] = []  # callbacks that raise an error to prevent a file from being written
 
 
 def _run_checks() -> None:
@@ -124,7 +123,7 @@ def _run_checks() -> None:
 
 @contextmanager
 def checked_writes(check: Callable[[], None]) -> Iterator[None]:
-    """Within the block, call ``check`` before any file gets its name; an error keeps the old file."""
+    """Within the block, call ``check`` before each atomic write is committed. If it raises, the old file is kept."""
     _checks.append(check)
     try:
         yield
@@ -133,12 +132,12 @@ def checked_writes(check: Callable[[], None]) -> Iterator[None]:
 
 
 def checks_of_writes() -> tuple[Callable[[], None], ...]:
-    """The current checks, for other processes that write files of the same job."""
+    """Return the active :func:`checked_writes` callbacks, for passing to the worker processes of a job."""
     return tuple(_checks)
 
 
 def check_output(path: Path) -> None:
-    """Check that a file can be written, before the work that fills it.
+    """Check that an output file can be written, before starting the computation that produces it.
 
     Raises:
         SupError: the path is a folder, or nothing can be written there.
@@ -148,7 +147,7 @@ def check_output(path: Path) -> None:
     with file_errors(f"{path}: cannot be written", "choose another file"):
         target = destination(path)
 
-    # Missing folders will be made, in the deepest one that exists.
+    # Missing folders will be created, so check the deepest existing ancestor.
     existing = next(folder for folder in target.absolute().parents if os.access(folder, os.F_OK))
     if not existing.is_dir():
         raise SupError(f"{path}: cannot be written, since {existing} is not a folder; choose another folder")
@@ -157,10 +156,10 @@ def check_output(path: Path) -> None:
 
 
 def remove_leftovers(path: str | Path) -> None:
-    """Delete temporary files and folders of killed processes; no process may be writing ``path``."""
+    """Delete temporary files and folders that killed writers of ``path`` left. No writer may still be running."""
     with suppress(OSError):
         path = destination(Path(path))
-        random_part = "[a-z0-9_]" * 8  # of the names that `atomic_path` and `tempfile` choose
+        random_part = "[a-z0-9_]" * 8  # matches the random part of `atomic_path` and `tempfile` names
         for leftover in path.parent.glob(f".{escape(path.stem)}.{random_part}{escape(path.suffix)}"):
             if leftover.is_dir() and not leftover.is_symlink():
                 rmtree(leftover)
@@ -169,7 +168,7 @@ def remove_leftovers(path: str | Path) -> None:
 
 
 def publish(finished: Path, path: Path) -> None:
-    """Rename a finished file or folder to ``path``, so that a power failure leaves all of it or nothing."""
+    """Sync a finished file or folder to disk and rename it to ``path``, so that a power failure cannot truncate it."""
     for part in [*finished.rglob("*"), finished]:
         _force_to_disk(part)
     finished.replace(path)
@@ -177,7 +176,7 @@ def publish(finished: Path, path: Path) -> None:
 
 
 def _force_to_disk(path: Path) -> None:
-    """Wait until the disk has the content of a file, or the list of files of a folder."""
+    """Flush the content of a file, or the entries of a folder, to disk."""
     handle = os.open(path, os.O_RDONLY)
     try:
         os.fsync(handle)
@@ -200,32 +199,32 @@ def write_json(path: str | Path, content: Any) -> None:
 
 
 def require_regular(path: str | Path) -> None:
-    """Raise an OSError for a pipe or a device, from which reading may never end."""
+    """Raise an OSError if the path is a pipe or a device, since reading from it could block forever."""
     path = Path(path)
     if path.exists() and not (path.is_file() or path.is_dir()):
         raise OSError(errno.EINVAL, "not a regular file", str(path))
 
 
 def read_json(path: str | Path) -> Any:
-    """The content of a JSON file.
+    """Read and parse a JSON file.
 
     Raises:
-        OSError: it cannot be read.
-        ValueError: it is not valid Unicode or JSON, or nests too deep.
+        OSError: the file cannot be read.
+        ValueError: the file is not valid Unicode or JSON, or is nested too deeply.
     """
     require_regular(path)
     try:
-        return json.loads(Path(path).read_bytes())  # also with a byte-order mark, or in UTF-16
+        return json.loads(Path(path).read_bytes())  # parsing bytes also accepts a byte-order mark and UTF-16
     except RecursionError as error:
         raise ValueError("nests too deep") from error
 
 
 def sha256(path: str | Path) -> str:
-    """Hexadecimal SHA-256 of a file's content."""
+    """Return the hexadecimal SHA-256 hash of a file's content."""
     with Path(path).open("rb") as stream:
         return hashlib.file_digest(stream, "sha256").hexdigest()
 
 
 def is_sha256(value: Any) -> bool:
-    """Whether a value looks like a result of :func:`sha256`."""
+    """Return whether a value is a string of 64 lowercase hexadecimal digits, as :func:`sha256` returns."""
     return isinstance(value, str) and re.fullmatch("[0-9a-f]{64}", value) is not None

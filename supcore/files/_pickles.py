@@ -1,8 +1,8 @@
-"""Read a pickle that anybody may have written, in time and memory that are in proportion to its length.
+"""Read an untrusted pickle, using time and memory proportional to its length.
 
-Python's unpickler can be kept from importing what a file names. But a few bytes still make it allocate gigabytes,
-change the classes that it was given, or hash nested tuples forever. So ``pickletools`` parses the instructions, and
-this module follows them.
+Python's unpickler can be prevented from importing the names in a file. However, a few bytes can still make it allocate
+gigabytes, modify the allowed classes, or hash nested tuples forever. This module therefore parses the instructions with
+``pickletools`` and executes them itself.
 """
 
 import pickletools
@@ -12,29 +12,29 @@ from typing import Any
 
 from supcore.files._placeholders import Placeholder
 
-MOST_INSTRUCTIONS = 10_000_000  # a state dict takes about 30 for each tensor
+MOST_INSTRUCTIONS = 10_000_000  # a state dict needs about 30 instructions per tensor
 _MOST_PARTS_OF_A_KEY = 64
-_LONGEST_NAME = 200  # characters that are kept of a module's or a class's name
-_COPIES_PER_BYTE = 8  # elements that calls may receive, for each byte of the pickle
+_LONGEST_NAME = 200  # module and class names are truncated to this many characters
+_COPIES_PER_BYTE = 8  # limit on the total number of elements passed to calls, per byte of the pickle
 
-# Instructions whose argument is their value.
+# Instructions that push their argument onto the stack as a literal value.
 _LITERALS = {"INT", "BININT", "BININT1", "BININT2", "LONG1", "BINFLOAT", "SHORT_BINBYTES", "BINBYTES"}
 _LITERALS |= {"SHORT_BINUNICODE", "BINUNICODE", "BINUNICODE8", "UNICODE", "BINBYTES8", "BYTEARRAY8"}
 _LITERALS |= {"LONG", "LONG4", "FLOAT"}
 _CONSTANTS = {"NONE": None, "NEWTRUE": True, "NEWFALSE": False, "EMPTY_TUPLE": ()}
 _EMPTY = {"EMPTY_LIST": list, "EMPTY_DICT": dict, "EMPTY_SET": set}
-# How many values these instructions take from the stack; their relatives take all since the last mark.
+# The number of values that these instructions pop. TUPLE, APPENDS and the like pop all values since the last mark.
 _TAKEN = {"TUPLE1": 1, "TUPLE2": 2, "TUPLE3": 3, "APPEND": 1, "SETITEM": 2}
 _FILLED = {"APPEND": list, "APPENDS": list, "SETITEM": dict, "SETITEMS": dict, "ADDITEMS": set}
-# The names of PyTorch's classes and functions that construct tensors begin like this.
+# Name prefixes of the PyTorch classes and functions that construct tensors.
 _OF_TENSORS = ("torch._utils._rebuild_", "torch._tensor._rebuild_", "torch.nn.parameter.")
-# Protocol 2 has the names of Python 2.
+# Pickle protocol 2 uses Python 2 names, which are mapped to their Python 3 equivalents.
 _PYTHON_2_NAMES = {"builtins.long": "builtins.int", "builtins.unicode": "builtins.str"}
 _PYTHON_2_MODULES = {"__builtin__": "builtins", "copy_reg": "copyreg"}
 
 
 class ForbiddenError(Exception):
-    """A pickle asks for something that could run code. The message is its name, or empty."""
+    """A pickle refers to an object that could run code. The message is the object's name, or empty."""
 
 
 def unpickle(
@@ -45,20 +45,20 @@ def unpickle(
     *,
     placeholders: bool = False,
 ) -> Any:
-    """The value of the next pickle in a stream, which is left behind its end.
+    """Read the next pickle from a stream and return its value, leaving the stream positioned after the pickle.
 
     Args:
-        stream: in memory, since a file would allocate any length that it is asked to read.
-        allowed: what stands for each name that the pickle may use, such as ``collections.OrderedDict``. Only these
-            values are ever called.
-        persistent: returns the object for an identifier that refers to something outside of the pickle.
-        set_state: gives an object the state that the pickle has for it.
+        stream: an in-memory stream, because reading from a file would allocate any length that the pickle specifies.
+        allowed: maps each name that the pickle may use, such as ``collections.OrderedDict``, to its implementation.
+            Only these values are ever called.
+        persistent: resolves a persistent ID, which refers to an object stored outside the pickle.
+        set_state: applies the pickled state to an object.
         placeholders: whether a :class:`Placeholder` replaces every other name, and every object that the allowed
             values cannot construct.
 
     Raises:
-        ForbiddenError: the pickle has another name, and ``placeholders`` is false.
-        Exception: of almost any kind, if it is damaged.
+        ForbiddenError: the pickle uses a name that is not allowed, and ``placeholders`` is false.
+        Exception: of almost any type, if the pickle is damaged.
     """
     machine = _Machine(allowed, persistent, set_state, placeholders)
     begin = stream.tell()
@@ -71,7 +71,7 @@ def unpickle(
 
 
 def checked_key(key: Any) -> Any:
-    """A key of a dictionary or a member of a set, if it is quick to hash and shares its hash with few others."""
+    """Return a dict key or set member unchanged, or raise if it could be slow to hash or cause many collisions."""
     waiting = [key]
     for _ in range(_MOST_PARTS_OF_A_KEY):
         part = waiting.pop()
@@ -85,7 +85,7 @@ def checked_key(key: Any) -> Any:
 
 
 class _Machine:
-    """The stack and the memo of one pickle. The arguments are those of :func:`unpickle`."""
+    """A restricted pickle interpreter, with the stack and memo of one pickle. See :func:`unpickle` for arguments."""
 
     def __init__(
         self,
@@ -103,10 +103,10 @@ class _Machine:
         self._copies = 0
         self._marks: list[int] = []
         self._memo: dict[int, Any] = {}
-        self._names: dict[int, str] = {}  # of the allowed values that the pickle has named, by their identities
+        self._names: dict[int, str] = {}  # maps the id() of each allowed value that the pickle used to its name
 
     def follow(self, name: str, argument: Any) -> None:
-        """Follow one instruction, by its name in ``pickletools``."""
+        """Execute one pickle instruction, given its opcode name in ``pickletools``."""
         stack = self.stack
         if name in ("BINPUT", "LONG_BINPUT", "PUT"):
             self._memo[checked_key(argument)] = stack[-1]
@@ -126,7 +126,7 @@ class _Machine:
             self._marks.append(len(stack))
         elif name in ("TUPLE", "TUPLE1", "TUPLE2", "TUPLE3"):
             stack.append(tuple(self._take(_TAKEN.get(name))))
-        elif name in ("POP", "POP_MARK"):  # for a tuple that is part of a cycle
+        elif name in ("POP", "POP_MARK"):  # written for a tuple that is part of a reference cycle
             self._take(1 if name == "POP" else None)
         elif name in _FILLED:
             self._fill(_FILLED[name], self._take(_TAKEN.get(name)))
@@ -138,7 +138,7 @@ class _Machine:
             stack.append(self._object(name, argument))
 
     def _object(self, name: str, argument: Any) -> Any:
-        """The value of an instruction that refers to a class or a function, or calls one."""
+        """Execute an instruction that references or calls a class or a function, and return its value."""
         if name == "GLOBAL":
             return self._find(*argument.split(" ", 1))
         if name == "STACK_GLOBAL":
@@ -149,7 +149,7 @@ class _Machine:
         if not self.placeholders:
             raise ForbiddenError
 
-        # None of the allowed values is saved in the remaining forms.
+        # No allowed value is pickled with the remaining instructions, so these always produce placeholders.
         if name == "NEWOBJ_EX":
             kind, arguments, keywords = self._take(3)
             return Placeholder(self._name_of(kind), arguments, keywords)
@@ -163,7 +163,7 @@ class _Machine:
         raise ValueError(f"torch.save does not write the instruction {name}")
 
     def _take(self, count: int | None) -> list[Any]:
-        """Remove some values from the top of the stack; without a count, all since the last mark."""
+        """Pop ``count`` values from the stack, or all values since the last mark if ``count`` is None."""
         first = self._marks.pop() if count is None else len(self.stack) - count
         if not 0 <= first <= len(self.stack):
             raise ValueError("an instruction lacks its values")
@@ -172,7 +172,6 @@ class _Machine:
         return values
 
     def _fill(self, kind: type, values: list[Any]) -> None:
-        """Put values into the list, dictionary or set at the top of the stack."""
         container: Any = self.stack[-1]
         if isinstance(container, Placeholder):
             container = container.container(kind)
@@ -187,7 +186,7 @@ class _Machine:
             set.update(container, map(self._key, values))
 
     def _key(self, key: Any) -> Any:
-        """A key that is safe to hash."""
+        """Return the key if it is safe to hash; otherwise return a placeholder if allowed, or raise an error."""
         try:
             return checked_key(key)
         except ValueError:
@@ -196,7 +195,6 @@ class _Machine:
             return Placeholder("a large key")
 
     def _build(self, state: Any) -> None:
-        """Give a state to the object at the top of the stack."""
         target = self.stack[-1]
         if isinstance(target, Placeholder):
             target.contents.append(state)
@@ -205,7 +203,7 @@ class _Machine:
         self.set_state(target, state)
 
     def _find(self, module: str, name: str) -> Any:
-        """What stands for a name. Nothing is imported."""
+        """Look up a global name in the allowlist, without importing anything."""
         if not (isinstance(module, str) and isinstance(name, str)):
             raise ValueError("a name is not a string")
         module = module[:_LONGEST_NAME]
@@ -219,13 +217,13 @@ class _Machine:
         return Placeholder(path)
 
     def _name_of(self, function: Any) -> str:
-        """The name under which the pickle has referred to a class or a function."""
+        """Return the name by which the pickle referred to a class or a function."""
         if isinstance(function, Placeholder):
             return function.description
         return self._names.get(id(function), "an unknown object")
 
     def _call(self, function: Any, arguments: Any, is_new: bool) -> Any:
-        """Call an allowed value. With ``is_new``, a class makes an instance without initializing it."""
+        """Call an allowed function or class. With ``is_new``, create an instance without calling ``__init__``."""
         name = self._name_of(function)
         is_tensor = name.startswith(_OF_TENSORS)
         if id(function) not in self._names:
@@ -240,14 +238,17 @@ class _Machine:
             if is_new and isinstance(function, type):
                 return function.__new__(function, *arguments)
             return function(*arguments)
-        except Exception as error:  # such as for a sparse tensor, or a device that this PyTorch does not know
+        except Exception as error:  # for example, a sparse tensor, or a device that this PyTorch version lacks
             if not self.placeholders or isinstance(error, MemoryError):
                 raise
             reason = str(error)[:_LONGEST_NAME] if is_tensor else ""
             return Placeholder(reason or name, is_tensor=is_tensor)
 
     def _count(self, arguments: tuple[Any, ...]) -> None:
-        """Count what a call may copy. Otherwise, a pickle could have one long list copied a million times."""
+        """Count the elements that a call may copy, and raise an error if the total exceeds the limit.
+
+        Without the limit, a small pickle could cause one long list to be copied a million times.
+        """
         values = list(arguments)
         for argument in arguments:
             if isinstance(argument, tuple):

@@ -1,6 +1,6 @@
-"""The names that a file of ``torch.save`` may use, and what stands for each: tensors, plain values and settings.
+"""The allowlist for ``torch.save`` files: safe constructors for tensors, plain values and training settings.
 
-Every function here checks its arguments, which a file chooses. None of them allocates more than it receives.
+The arguments come from untrusted files, so every function validates them, and none allocates more than it receives.
 """
 
 import argparse
@@ -20,7 +20,7 @@ from supcore.files._placeholders import Placeholder
 
 _MOST_DIMENSIONS = 64
 
-# The types of numbers, by the first word of their classes of storages and tensors.
+# Maps the prefix of a storage or tensor class name, such as `Float` in `FloatStorage`, to its dtype.
 _KINDS = {
     "Double": torch.float64,
     "Float": torch.float32,
@@ -35,7 +35,7 @@ _KINDS = {
     "ComplexDouble": torch.complex128,
     "ComplexFloat": torch.complex64,
 }
-# The storages of quantized tensors are read only to reach those that follow them in the file.
+# Quantized storages are read only so that the storages after them in the file can be reached.
 _QUANTIZED_KINDS = {
     "QInt8": torch.qint8,
     "QUInt8": torch.quint8,
@@ -46,17 +46,17 @@ _QUANTIZED_KINDS = {
 
 
 class UnusualTensorError(Exception):
-    """A file has a tensor that is no plain array of numbers. The message is its kind."""
+    """A file contains a tensor that is not a plain dense array. The message is its kind, such as ``sparse``."""
 
 
 # ---- tensors ---------------------------------------------------------------------------------------------------------
 @dataclass(frozen=True, eq=False)
 class Storage:
-    """The memory that tensors share.
+    """A memory buffer that one or more tensors share.
 
     Attributes:
-        dtype: the type of its numbers.
-        content: its bytes, uint8 with one dimension. They may be filled after the tensors are made.
+        dtype: the type of the elements.
+        content: the bytes, as a 1-D uint8 tensor. They may be filled in after the tensors are created.
     """
 
     dtype: torch.dtype
@@ -64,7 +64,7 @@ class Storage:
 
 
 def whole_numbers(values: Any) -> tuple[int, ...]:
-    """Sizes, strides or offsets from a file, if there are few and none is negative or has more than 63 bits."""
+    """Validate sizes, strides or offsets from a file: at most 64 non-negative integers, each below 2**63."""
     if not isinstance(values, tuple | list) or len(values) > _MOST_DIMENSIONS:
         raise ValueError("a size is not a short list")
     if not all(isinstance(value, int) and 0 <= value < 2**63 for value in values):
@@ -73,7 +73,7 @@ def whole_numbers(values: Any) -> tuple[int, ...]:
 
 
 def _view(storage: Storage, offset: Any, shape: Any, strides: Any, dtype: torch.dtype | None = None) -> Tensor:
-    """A tensor in a storage, which must have all of its elements."""
+    """Create a tensor as a view of a storage, after checking that the view stays within the storage's bounds."""
     if not isinstance(storage, Storage):
         raise ValueError("a tensor has no storage")
     dtype = storage.dtype if dtype is None else dtype
@@ -131,7 +131,7 @@ def _parameter(tensor: Any = None, requires_grad: bool = True, _hooks: Any = Non
 
 
 def _tensor_with_attributes(allowed: dict[str, Any], make: Any, kind: Any, arguments: Any, state: Any) -> Tensor:
-    """A tensor that has attributes, or a class of the user's."""
+    """Rebuild a tensor that has Python attributes or belongs to a user-defined subclass."""
     tensor = _plain_tensor(allowed, make, kind, arguments)
     if kind is not _empty_tensor:
         tensor = tensor.as_subclass(kind)
@@ -140,14 +140,14 @@ def _tensor_with_attributes(allowed: dict[str, Any], make: Any, kind: Any, argum
 
 
 def _plain_tensor(allowed: dict[str, Any], make: Any, _kind: Any, arguments: Any, _state: Any = None) -> Tensor:
-    """The numbers of a tensor that has attributes or a class of the user's."""
+    """Rebuild only the data of a tensor, dropping its Python attributes and its subclass."""
     if not any(make is allowed[name] for name in allowed if name.startswith("torch._utils.")):
         raise ForbiddenError
     return _checked(make(*_listed(arguments)[:9]))
 
 
 def _empty_tensor(dtype: torch.dtype = torch.float32) -> Tensor:
-    """Before PyTorch 0.2, a tensor was made empty, and then got its storage as a state."""
+    """Create an empty tensor. Files from before PyTorch 0.2 then assign its storage through the pickled state."""
     if dtype not in _KINDS.values():
         raise ValueError("a tensor has no type")
     return torch.empty(0, dtype=dtype, device="cpu")
@@ -166,7 +166,7 @@ def _dictionary(kind: type[dict[Any, Any]], entries: Any = ()) -> dict[Any, Any]
 
 
 def _listed(values: Any) -> Any:
-    """A list from a file. A tensor in its place could have any length without being stored."""
+    """Check that a value is a list or tuple. A tensor is rejected, since it can be far longer than its stored data."""
     if not isinstance(values, list | tuple):
         raise ValueError("a list is missing")
     return values
@@ -177,14 +177,14 @@ def _set(members: Any = ()) -> set[Any]:
 
 
 def _simple(kind: Any, types: tuple[type, ...], *arguments: Any) -> Any:
-    """An instance of a class that only gets arguments of some types."""
+    """Instantiate ``kind`` after checking that every argument is an instance of ``types``."""
     if not all(isinstance(argument, types) for argument in arguments):
         raise ValueError(f"wrong values for {kind.__name__}")
     return kind(*arguments)
 
 
 def _encoded(text: str, encoding: str) -> bytes:
-    """How protocol 2 writes bytes. Looking up another encoding would import its module."""
+    """Rebuild bytes that protocol 2 stored as Latin-1 text. Other encodings are rejected to avoid codec imports."""
     if not isinstance(text, str) or encoding not in ("latin1", "latin-1"):
         raise ForbiddenError("_codecs.encode")
     return text.encode("latin-1")
@@ -200,11 +200,11 @@ def _layout(name: str) -> torch.layout:
     return torch.strided
 
 
-# ---- what training scripts save beside the weights -------------------------------------------------------------------
+# ---- objects that training scripts save with the weights -------------------------------------------------------------
 class _NumberType:
-    """Replaces ``numpy.dtype``.
+    """A safe replacement for ``numpy.dtype`` during unpickling.
 
-    With a damaged pickle, NumPy's own class may crash Python, or allocate as much memory as the pickle claims to need.
+    With a damaged pickle, NumPy's own class may crash Python or allocate an arbitrary amount of memory.
     """
 
     def __init__(self, name: str, *_: Any) -> None:
@@ -219,7 +219,7 @@ class _NumberType:
 
 
 def _scalar(number_type: _NumberType | np.dtype[Any], content: bytes | str) -> Any:
-    """A NumPy scalar from its bytes, or from the text of Python 2."""
+    """Rebuild a NumPy scalar from its bytes, or from a Python 2 string."""
     if isinstance(content, str):
         content = content.encode("utf-8", "surrogateescape")
     if not isinstance(number_type, _NumberType | np.dtype):
@@ -228,16 +228,16 @@ def _scalar(number_type: _NumberType | np.dtype[Any], content: bytes | str) -> A
 
 
 class _Settings(dict[str, Any]):
-    """Replaces the dictionaries in which PyTorch Lightning saves the settings of a training."""
+    """Replaces the dictionary class in which PyTorch Lightning saves the hyperparameters of a training run."""
 
     def __init__(self, *_: Any) -> None:
         pass
 
 
 class _Setting:
-    """Replaces every class of a configuration of OmegaConf, and the types that it states for its values.
+    """An inert replacement for OmegaConf's configuration classes, and for the value types that they reference.
 
-    Ordinary dictionaries and lists of the file stay as they are, because pickle names no class for them.
+    Ordinary dictionaries and lists are unaffected, because pickle stores them without a class name.
     """
 
     def __init__(self, *_: Any) -> None:
@@ -256,7 +256,7 @@ _OMEGACONF = {
 
 
 def _numpy_scalars() -> dict[str, Any]:
-    """Losses are often NumPy scalars, whose module has an old and a new name."""
+    """Return the allowlist entries for NumPy scalars, such as saved losses, under the old and new module names."""
     return {
         "numpy.dtype": _NumberType,
         "numpy.core.multiarray.scalar": _scalar,
@@ -265,7 +265,7 @@ def _numpy_scalars() -> dict[str, Any]:
 
 
 def _settings() -> dict[str, Any]:
-    """Settings and paths. The module of paths has an old and a new name."""
+    """Return the allowlist entries for training settings and paths, under the old and new module names."""
     names: dict[str, Any] = {
         "argparse.Namespace": argparse.Namespace,
         "lightning_fabric.utilities.data.AttributeDict": _Settings,
@@ -280,10 +280,10 @@ def _settings() -> dict[str, Any]:
     return names
 
 
-# ---- all names, and the states of their objects ----------------------------------------------------------------------
+# ---- the complete allowlists, and object states ----------------------------------------------------------------------
 @cache
 def _of_pytorch() -> dict[str, Any]:
-    """The names that PyTorch's safe reader knows. A class of storages stands for the type of its numbers."""
+    """Return the allowlist entries for the names that PyTorch's safe loader accepts. Storage classes map to dtypes."""
     names: dict[str, Any] = {
         "collections.OrderedDict": partial(_dictionary, OrderedDict),
         "collections.Counter": partial(_dictionary, Counter),
@@ -329,7 +329,7 @@ def _simple_sizes(sizes: Any) -> list[int]:
 
 
 def allowed_names() -> dict[str, Any]:
-    """What stands for each name, with the classes that the user has allowed by ``add_safe_globals`` of PyTorch."""
+    """Return the full allowlist, including the classes that the user registered with PyTorch's ``add_safe_globals``."""
     names = _settings() | _numpy_scalars()
     for entry in getattr(torch.serialization, "get_safe_globals", list)():
         value, name = entry if isinstance(entry, tuple) else (entry, f"{entry.__module__}.{entry.__qualname__}")
@@ -338,7 +338,7 @@ def allowed_names() -> dict[str, Any]:
 
 
 def names_for_weights() -> dict[str, Any]:
-    """What stands for the names of tensors and plain values. Tensors lose their subclasses and attributes."""
+    """Return the allowlist for loading weights: tensors, without subclasses or attributes, and plain values."""
     names = _numpy_scalars() | _of_pytorch()
     plain_tensor = partial(_plain_tensor, dict(names))
     names["torch._tensor._rebuild_from_type"] = plain_tensor  # before PyTorch 1.11
@@ -348,12 +348,12 @@ def names_for_weights() -> dict[str, Any]:
 
 
 def set_state(classes: set[type], target: Any, state: Any) -> None:
-    """Give an object the state that a file has for it.
+    """Apply a pickled state to an object.
 
     Args:
         classes: the allowed classes, whose instances may have a state.
-        target: an object that the file has made.
-        state: its attributes, or for the earliest tensors and parameters their contents.
+        target: an object that was constructed from the file.
+        state: the object's attributes, or the data of a tensor or parameter from an early PyTorch version.
     """
     kind = type(target)
     if kind is Tensor:
@@ -363,7 +363,7 @@ def set_state(classes: set[type], target: Any, state: Any) -> None:
         target.data = _checked(state[0])
         target.requires_grad_(state[3] is True)
     elif kind not in classes and isinstance(target, np.dtype) and state[1] in (target.str[0], "|"):
-        pass  # another library has allowed NumPy's own class, and this number needs no state
+        pass  # another library has allowlisted `numpy.dtype`, and the byte order is already correct
     elif kind not in classes and kind is not OrderedDict:
         raise ForbiddenError
     elif hasattr(kind, "__setstate__"):
@@ -373,7 +373,7 @@ def set_state(classes: set[type], target: Any, state: Any) -> None:
 
 
 def _set_attributes(target: Any, state: Any) -> None:
-    """Set the attributes in a dictionary, or in a pair of them if there are slots. None of them hides a method."""
+    """Set attributes from a state dictionary or an (attributes, slots) pair, without ever shadowing a method."""
     attributes, slots = state if isinstance(state, tuple) else (state, None)
     for name, value in (attributes or {}).items():
         if not (isinstance(name, str) and callable(getattr(type(target), name, None))):

@@ -1,7 +1,7 @@
-"""The two formats of ``torch.save``: a zip archive since PyTorch 1.6, and a row of pickles before.
+"""Read the two formats of ``torch.save``: a zip archive since PyTorch 1.6, and a sequence of pickles before.
 
-We read both ourselves. The safe reader of PyTorch 2.16 refuses the old format, in which many stereo networks were
-released, and that of versions before 2.10 can be made to run code (CVE-2026-24747).
+PyTorch's own safe loader is not used. In version 2.16 it rejects the old format, in which many stereo networks were
+published, and in versions before 2.10 it can be exploited to run code (CVE-2026-24747).
 """
 
 import sys
@@ -23,15 +23,15 @@ _PIECE = 1 << 20  # bytes
 
 
 def read_archive(path: Path, placeholders: bool) -> Any:
-    """The content of a file of today's format: ``data.pkl``, and a member in ``data/`` for each storage.
+    """Read a file in PyTorch's zip format, which contains ``data.pkl`` and one member in ``data/`` for each storage.
 
-    With ``placeholders``, unknown objects are replaced instead of refused.
+    With ``placeholders``, unknown objects are replaced instead of rejected.
     """
     with zipfile.ZipFile(path) as archive:
         folder = archive.namelist()[0].split("/")[0]
         storages = _Storages(path.stat().st_size)
         with _opened(archive, f"{folder}/data.pkl") as member:
-            # Without a length, as much would be allocated as the archive claims to have packed.
+            # Without a length, read() would allocate the compressed size that the untrusted header states.
             pickled = member.read(archive.getinfo(member.name).file_size + 1)
         content = _reader(BytesIO(pickled), storages, placeholders)()
 
@@ -48,11 +48,11 @@ def read_archive(path: Path, placeholders: bool) -> Any:
 
 
 def read_pickles(path: Path, placeholders: bool) -> Any:
-    """The content of a file of the old format.
+    """Read a file in the format that PyTorch used before version 1.6.
 
-    It has five pickles: a magic number, a version, the sizes of C's types, the content, and the keys of the storages.
-    Each storage follows, as the number of its elements in eight bytes and then the elements, all little-endian.
-    With ``placeholders``, unknown objects in the content are replaced instead of refused.
+    The file has five pickles: a magic number, a version, the sizes of C types, the content, and the storage keys. Each
+    storage follows, as its element count in eight bytes and then its elements, all little-endian. With
+    ``placeholders``, unknown objects in the content are replaced instead of rejected.
     """
     stream = BytesIO(path.read_bytes())
     storages = _Storages(path.stat().st_size)
@@ -78,10 +78,10 @@ def read_pickles(path: Path, placeholders: bool) -> Any:
 
 
 class _Storages:
-    """The storages that the tensors of a file refer to. Together they are never larger than the file.
+    """Allocates the storages that a file's tensors refer to. Their total size is limited to the file size.
 
     Attributes:
-        by_key: the storages, which still have to be filled.
+        by_key: the allocated storages, whose data is read later.
     """
 
     def __init__(self, file_size: int) -> None:
@@ -89,7 +89,7 @@ class _Storages:
         self._bytes_left = file_size
 
     def __call__(self, reference: Any) -> Storage:
-        """The storage for a reference: ``storage``, the type, a key, a device, a length, and perhaps a part of it."""
+        """Return the storage for a persistent ID: ``("storage", dtype, key, device, length[, view])``."""
         if not isinstance(reference, tuple) or reference[0] != "storage" or not isinstance(reference[2], str):
             raise ValueError("it refers to something that is not a storage")
         _, dtype, key, _, count, part = (*reference[:6], None)[:6]
@@ -106,7 +106,7 @@ class _Storages:
         if part is None:
             return Storage(dtype, whole)
 
-        # Before PyTorch 0.4, a storage could be a part of another.
+        # Before PyTorch 0.4, a storage could be a view of another storage.
         first, length = (number * dtype.itemsize for number in whole_numbers(part[1:]))
         if first + length > len(whole):
             raise ValueError("a storage reaches beyond its end")
@@ -114,7 +114,7 @@ class _Storages:
 
 
 def _reader(stream: BytesIO, storages: _Storages, placeholders: bool) -> Callable[[], Any]:
-    """A function that reads the next pickle of a stream."""
+    """Return a function that reads the next pickle from a stream."""
     allowed = names_for_weights() if placeholders else allowed_names()
     classes = {value for value in allowed.values() if isinstance(value, type)}
     persistent = partial(_referred_object, storages)
@@ -122,24 +122,24 @@ def _reader(stream: BytesIO, storages: _Storages, placeholders: bool) -> Callabl
 
 
 def _referred_object(storages: _Storages, reference: Any) -> Any:
-    """A storage, or what stands for the class of a module, which the old format saves together with its source."""
+    """Resolve a persistent ID to a storage or to a module class, which the old format saves with its source code."""
     if isinstance(reference, tuple) and reference[0] == "module":
         return reference[1]
     return storages(reference)
 
 
 def _opened(archive: zipfile.ZipFile, name: str) -> IO[bytes]:
-    """A member of an archive, whose checksum is tested when it has been read."""
+    """Open a member of a zip archive. Its checksum is verified once the member has been read to the end."""
     member = archive.getinfo(name)
-    if member.compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED):  # others unpack without a limit
+    if member.compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED):  # others have no output limit
         raise ValueError("it is compressed")
-    if member.CRC == 0:  # PyTorch can be told to write no checksums
+    if member.CRC == 0:  # PyTorch can be configured to omit checksums
         member.CRC = None  # type: ignore[assignment]
     return archive.open(member)
 
 
 def _fill(storage: Storage, stream: IO[bytes], byte_order: str) -> None:
-    """Read the bytes of a storage in pieces, so that they are in memory only once."""
+    """Read the bytes of a storage in chunks, to avoid holding a second copy in memory."""
     if byte_order not in ("little", "big"):
         raise ValueError("unknown byte order")
     content = storage.content.numpy()

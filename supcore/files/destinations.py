@@ -15,10 +15,10 @@ _OPEN_FILES = re.compile(r"/proc/(\d+)(/task/\d+)?/fd")
 
 
 def destination(path: Path) -> Path:
-    """Follow links to a file or folder, which need not exist. An open file such as ``/dev/stdout`` is not followed.
+    """Resolve symlinks to a target that need not exist. File descriptor links such as ``/dev/fd/1`` are kept.
 
     Raises:
-        OSError: the links lead in a circle.
+        OSError: the symlinks form a loop.
     """
     for _ in range(_MOST_LINKS):
         if not path.is_symlink() or _process_of(path):
@@ -28,7 +28,7 @@ def destination(path: Path) -> Path:
 
 
 def is_stream(path: Path) -> bool:
-    """Whether a :func:`destination` is a device, a pipe or an open file: it is written to, and never replaced."""
+    """Return whether a path is a device, a pipe or a file descriptor, which must be written to and never replaced."""
     if _process_of(path):
         return True
     return path.exists() and not (path.is_file() or path.is_dir())
@@ -37,10 +37,10 @@ def is_stream(path: Path) -> bool:
 def write_stream(content: Path, path: Path) -> None:
     """Write the content of a file to a device, a pipe or an open file.
 
-    A pipe waits for its reader.
+    Writing to a pipe blocks until the pipe has a reader.
     """
     if _process_of(path) == os.getpid():
-        # The open file is used, not its name: opening it again would overwrite what `>>` keeps.
+        # Duplicate the descriptor: reopening the path would truncate a file that the shell opened with `>>`.
         sys.stdout.flush()
         handle = os.dup(int(path.name))
     else:
@@ -50,22 +50,22 @@ def write_stream(content: Path, path: Path) -> None:
 
 
 def _process_of(path: Path) -> int | None:
-    """The id of the process to which an open file belongs, 12 for ``/proc/12/fd/1``; None for other paths."""
+    """Return the process ID in a file descriptor path, such as 12 for ``/proc/12/fd/1``; None for other paths."""
     folder = os.path.realpath(path.parent)
-    if folder == "/dev/fd":  # on macOS, where it is no link
+    if folder == "/dev/fd":  # on macOS, /dev/fd is not a symlink to /proc
         return os.getpid()
     match = _OPEN_FILES.fullmatch(folder)
     return int(match[1]) if match else None
 
 
 def keep_access(new: Path, old: Path) -> None:
-    """Give a file the owner, the group and the permissions of the one that it replaces, as far as that is allowed."""
+    """Copy the owner, the group and the permissions from the file ``old`` to the file ``new``, where permitted."""
     if not old.exists():
         return
     status = old.stat()
     with suppress(OSError):
         os.chown(new, -1, status.st_gid)
-    with suppress(OSError):  # only root may do this
+    with suppress(OSError):  # only root may change the owner
         os.chown(new, status.st_uid, -1)
     with suppress(OSError):
         new.chmod(stat.S_IMODE(status.st_mode))

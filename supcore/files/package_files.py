@@ -1,4 +1,4 @@
-"""Find the files of the repository that come with the library, such as configurations and images."""
+"""Locate the repository files that are distributed with the library, such as configurations and images."""
 
 import os
 from pathlib import Path
@@ -9,15 +9,15 @@ from supcore.errors import SupError
 AnyPath = TypeVar("AnyPath", str, Path)
 
 _PACKAGE = Path(__file__).resolve().parents[1]
-_COPIES = _PACKAGE / "shipped_files"  # only in a wheel; setup.py makes it
-# The folder of Snakefile, config, resources and so on. In a checkout, it is the repository.
+_COPIES = _PACKAGE / "shipped_files"  # exists only in a wheel; created by setup.py
+# The folder that contains Snakefile, config, resources and so on. In a checkout, it is the repository root.
 SHIPPED = _COPIES if _COPIES.exists() else _PACKAGE.parent
-# Users may write paths that begin with one of these folders, wherever they work.
+# Relative paths that begin with one of these folders are resolved from any working directory.
 _FOLDERS_FOR_USERS = ("config", "examples", "resources", "reference_results")
 
 
 def shipped_file(path: str) -> Path:
-    """The path of a file that comes with the library.
+    """Return the path of a file that is distributed with the library.
 
     Args:
         path: the path in the repository, such as ``config/weights.yaml``.
@@ -29,14 +29,13 @@ def shipped_file(path: str) -> Path:
 
 
 def resolve_path(path: AnyPath) -> AnyPath:
-    """The path, or the library's file of that name if the working directory has none.
+    """Expand a path, falling back to the library's file of that name if the working directory has no such file.
 
     Args:
-        path: a file, a folder, or a pattern of files, such as ``resources/streets/left/*.png``; ``~`` and ``$HOME`` are
-            replaced.
+        path: a file, a folder, or a pattern such as ``resources/streets/left/*.png``; ``~`` and ``$HOME`` are expanded.
     """
     path = type(path)(expanded(str(path)))
-    # For a pattern, the folder in front of the first wildcard or placeholder has to exist.
+    # For a pattern, test whether the folder before the first wildcard or placeholder exists.
     place = Path(path)
     while any(sign in str(place) for sign in "*?{"):
         place = place.parent
@@ -46,7 +45,7 @@ def resolve_path(path: AnyPath) -> AnyPath:
 
 
 def expanded(path: str) -> str:
-    """The path with the home folder in place of ``~`` and values of variables, unless there is a file of that name."""
+    """Expand ``~`` and environment variables in a path, unless a file with the literal name exists."""
     has_abbreviation = path.startswith("~") or "$" in path
     if not has_abbreviation or _exists(Path(path)):
         return path
@@ -54,7 +53,7 @@ def expanded(path: str) -> str:
 
 
 def portable_path(path: AnyPath) -> AnyPath:
-    """The path as results record it: relative to the repository if the file comes with the library."""
+    """Return the path to store in results: relative to the repository if the file is distributed with the library."""
     if not Path(path).is_relative_to(SHIPPED):
         return path
     name = Path(path).relative_to(SHIPPED)
@@ -62,10 +61,9 @@ def portable_path(path: AnyPath) -> AnyPath:
 
 
 def _exists(path: Path) -> bool:
-    """Whether there is a file or folder; also for names about which ``Path.exists`` raises an error."""
+    """Return whether a path exists, without raising an error for names that ``Path.exists`` cannot handle."""
     return os.access(path, os.F_OK)
 
 
 def _is_for_users(path: Path) -> bool:
-    """Whether a relative path begins with one of :data:`_FOLDERS_FOR_USERS`."""
     return bool(path.parts) and path.parts[0] in _FOLDERS_FOR_USERS

@@ -1,4 +1,4 @@
-"""A temporary folder for large copies, which a time limit of a cluster does not leave behind."""
+"""Provide a temporary folder for large files that is removed even if a cluster's time limit terminates the job."""
 
 import shutil
 import signal
@@ -11,7 +11,7 @@ from tempfile import TemporaryDirectory
 
 @contextmanager
 def scratch_folder() -> Iterator[Path]:
-    """A folder in ``TMPDIR`` that is removed after the block, and also before SIGTERM ends the process."""
+    """Yield a folder in ``TMPDIR`` that is removed after the block, or when the process receives SIGTERM."""
     with TemporaryDirectory(prefix="supcore-") as folder:
 
         def remove_and_end(number: int, _: object) -> None:
@@ -19,7 +19,7 @@ def scratch_folder() -> Iterator[Path]:
             signal.signal(number, signal.SIG_DFL)
             signal.raise_signal(number)
 
-        # A program with a handler of its own decides how it ends.
+        # Do not replace a SIGTERM handler that the program has installed itself.
         is_main = threading.current_thread() is threading.main_thread()
         handles = is_main and signal.getsignal(signal.SIGTERM) is signal.SIG_DFL
         if handles:

@@ -1,4 +1,4 @@
-"""Read tables and lists of text in the forms in which editors and spreadsheets save them."""
+"""Read text tables and lists in the various formats that editors and spreadsheets produce."""
 
 import csv
 import math
@@ -12,19 +12,19 @@ from pathlib import Path
 from supcore.errors import SupError, file_errors, sanitized
 from supcore.files import require_regular
 
-LARGEST = 256 * 2**20  # bytes: a million pairs
-# The first bytes of files that are no text, and the names of their formats.
+LARGEST = 256 * 2**20  # bytes; enough for a table of a million pairs
+# The magic bytes of common binary formats, and their descriptions for error messages.
 _BINARY = {b"PK\x03\x04": "a spreadsheet or an archive", b"\xd0\xcf\x11\xe0": "a spreadsheet", b"%PDF": "a PDF"}
 _SEPARATORS = {",": "commas", ";": "semicolons", "\t": "tabs", " ": "spaces"}
-_LATEST_HEADING = 10  # lines in which to look for the names of the columns, not counting empty ones
+_LATEST_HEADING = 10  # the number of non-empty lines that are searched for the header
 _FILE_SUFFIX = re.compile(r"\.[a-z]\w*$")
 
 _MISSING = {"", "-", "–", "—", "n/a", "na", "nan", "none", "null"}
-_COUNTS = ("n_images", "training_samples", "seed", "step")  # columns of whole numbers
-# A number whose commas or points may separate thousands: 4,370 and 1.234.567 and 1,234.5. The groups are the sign
-# between thousands, and the decimal sign if there is another one.
+_COUNTS = ("n_images", "training_samples", "seed", "step")  # columns that must contain integers
+# A number whose commas or points may be thousands separators: 4,370 or 1.234.567 or 1,234.5. The groups capture the
+# thousands separator and, if present, the decimal separator.
 _GROUPED = re.compile(r"[-+]?[1-9]\d{0,2}([.,])\d{3}(?:\1\d{3})*(?:(?!\1)([.,])\d+)?")
-# A number whose comma or point cannot separate thousands: 30,5 and 0.125 and 3,1416. The group is this sign.
+# A number whose comma or point must be a decimal separator: 30,5 or 0.125 or 3,1416. The group captures the separator.
 _DECIMAL = re.compile(r"[-+]?(?:0?|\d+(?=[.,](?:\d\d?|\d{4,})$))([.,])\d+")
 
 
@@ -32,10 +32,10 @@ _DECIMAL = re.compile(r"[-+]?(?:0?|\d+(?=[.,](?:\d\d?|\d{4,})$))([.,])\d+")
 
 
 def read_text(path: str | Path) -> str:
-    """The text of a file in UTF-8, with or without a byte-order mark, or in UTF-16.
+    """Read a text file in UTF-8, with or without a byte-order mark, or in UTF-16.
 
     Raises:
-        SupError: the file cannot be read, is larger than :data:`LARGEST`, or is no text.
+        SupError: the file cannot be read, is larger than :data:`LARGEST`, or is not a text file.
     """
     with file_errors(f"{path}: cannot be read", "correct the path or the permissions"):
         require_regular(path)
@@ -59,7 +59,7 @@ def read_text(path: str | Path) -> str:
 
 
 def read_lines(path: str | Path) -> dict[int, str]:
-    """Lines of a list by their numbers, without empty lines and without comments, which begin with ``#``."""
+    """Read the lines of a file, keyed by line number, skipping empty lines and ``#`` comments."""
     lines = {}
     for number, line in enumerate(read_text(path).splitlines(), 1):
         content = re.sub(r"(^|\s)#.*", "", line).strip()
@@ -69,7 +69,7 @@ def read_lines(path: str | Path) -> dict[int, str]:
 
 
 def spreadsheet_text(text: str) -> str:
-    """Text that no spreadsheet takes for a formula.
+    """Escape a string so that spreadsheets do not interpret it as a formula.
 
     Examples:
         >>> spreadsheet_text("=1+1.png"), spreadsheet_text("1.png")
@@ -82,11 +82,11 @@ def spreadsheet_text(text: str) -> str:
 
 
 class Table(dict[int, dict[str, str]]):
-    """Rows of a table by their line numbers. A row has its cells by the names of the columns, in lower case.
+    """The rows of a table, keyed by line number. Each row maps lowercase column names to cells.
 
     Args:
         path: path of the file, for messages.
-        separator: the sign between the cells.
+        separator: the character between the cells.
     """
 
     def __init__(self, path: str | Path, separator: str) -> None:
@@ -95,16 +95,16 @@ class Table(dict[int, dict[str, str]]):
         self.separator = separator
 
     def number(self, line: int, column: str) -> float | None:
-        """The number in a cell, as any spreadsheet writes it. None if the cell says that there is no number.
+        """Parse the number in a cell, accepting common locale formats. Return None for an empty or "n/a" cell.
 
         Raises:
-            SupError: the cell has no number, or one whose comma or point may mean thousands as well as decimals.
+            SupError: the cell is not a number, or its comma or point could be a thousands or a decimal separator.
         """
         cell = self[line][column]
         if cell.lower() in _MISSING:
             return None
 
-        without_spaces = re.sub("(?<=[0-9])[ '’\xa0\u202f](?=[0-9]{3})", "", cell)  # between thousands
+        without_spaces = re.sub("(?<=[0-9])[ '’\xa0\u202f](?=[0-9]{3})", "", cell)  # thousands separators
         is_count = column in _COUNTS
         with suppress(ValueError):
             number = float(self._with_decimal_point(without_spaces))
@@ -115,7 +115,7 @@ class Table(dict[int, dict[str, str]]):
         raise SupError(f"{self.path}: line {line}: {column} is {cell!r}; write {expected}")
 
     def _with_decimal_point(self, number: str) -> str:
-        """The number as Python reads it. Empty if its comma or point has two meanings."""
+        """Convert a number to Python syntax, or return an empty string if its comma or point is ambiguous."""
         grouped = _GROUPED.fullmatch(number)
         if grouped is None:
             return number.replace(",", ".")
@@ -124,7 +124,7 @@ class Table(dict[int, dict[str, str]]):
         if decimal_sign or number.count(sign) > 1:
             return number.replace(sign, "").replace(",", ".")
 
-        # A single sign before three digits, as in 4,370. The other numbers of the table tell what it means.
+        # A single separator before three digits, as in 4,370, is ambiguous. Infer its meaning from the other cells.
         decimal_signs = self._decimal_signs
         if len(decimal_signs) > 1:
             return ""
@@ -136,7 +136,7 @@ class Table(dict[int, dict[str, str]]):
 
     @cached_property
     def _decimal_signs(self) -> set[str]:
-        """The decimal signs of the table: points or commas that cannot separate thousands, as in 30,5 and 0.125."""
+        """The decimal separators that the table uses in unambiguous numbers, such as 30,5 and 0.125."""
         signs = set()
         for row in self.values():
             for cell in row.values():
@@ -147,25 +147,25 @@ class Table(dict[int, dict[str, str]]):
 
 
 def read_rows(path: str | Path, required: Collection[str], files: Sequence[str] = ()) -> Table:
-    """Read a table of text.
+    """Read a table from a CSV file or a similar text file.
 
-    Separators are commas, semicolons, tabs or spaces. Spaces around cells are ignored, and so are upper case in the
-    names of columns, and empty rows and columns.
+    Separators are commas, semicolons, tabs or spaces. Column names are case-insensitive. Spaces around cells, empty
+    rows and empty columns are ignored.
 
     Args:
-        path: text, see :func:`read_text`.
-        required: names of columns, in lower case.
-        files: the names of the columns of a list that has no such names, because its first line already has files.
+        path: a text file, see :func:`read_text`.
+        required: the names of the required columns, in lower case.
+        files: the column names to assume if the file has no header and its first line already lists file paths.
 
     Raises:
-        SupError: there is no such table. The message names what is missing, or the line.
+        SupError: the file is not a valid table. The message states the missing column or the invalid line.
     """
     text = read_text(path)
     lines = [line for line in text.splitlines() if line.strip(" ,;\t")]
     columns, separator = _find_columns(lines, required)
     has_names = True
 
-    # A table without any of these names may be a list. Then its first line already names files.
+    # If no required column was found, the file may be a headerless list whose first line contains file paths.
     if files and not any(name in columns for name in required):
         separator_of_files = _separator_of_files(lines, len(required))
         if separator_of_files:
@@ -193,10 +193,10 @@ def read_rows(path: str | Path, required: Collection[str], files: Sequence[str] 
 
 
 def _find_columns(lines: Sequence[str], required: Collection[str]) -> tuple[list[str], str]:
-    """The names of the columns, and the separator between them.
+    """Find the header line, and return its column names and its separator.
 
-    Exports may have a title or a line such as ``sep=;`` above the names. So the line with most of the required names
-    counts, split by the separator that gives most of them.
+    Exported tables may have a title or a line such as ``sep=;`` above the header. Therefore, the combination of line
+    and separator that yields the most required column names is used.
     """
     best_columns: list[str] = []
     best_separator = ","
@@ -204,7 +204,7 @@ def _find_columns(lines: Sequence[str], required: Collection[str]) -> tuple[list
     for line in lines[:_LATEST_HEADING]:
         for separator in _SEPARATORS:
             if separator == " " and re.search("[,;\t]", line):
-                continue  # the space is between two words of a name
+                continue  # this line has another separator, so its spaces are part of the column names
             columns = _split(line, separator)
             required_count = len(set(required) & set(columns))
             if required_count > most_required:
@@ -215,7 +215,7 @@ def _find_columns(lines: Sequence[str], required: Collection[str]) -> tuple[list
 
 
 def _separator_of_files(lines: Sequence[str], fewest: int) -> str | None:
-    """The separator of a list of files, whose first line has at least ``fewest``. None if the text is no such list."""
+    """Return the separator that splits the first line into at least ``fewest`` file names, or None if none does."""
     if not lines:
         return None
     for separator in _SEPARATORS:
@@ -226,14 +226,12 @@ def _separator_of_files(lines: Sequence[str], fewest: int) -> str | None:
 
 
 def _split(line: str, separator: str) -> list[str]:
-    """The cells of a single line, in lower case."""
-    beginning = line[:100_000]  # Python refuses longer cells, and names of columns are never that long
+    beginning = line[:100_000]  # the csv module rejects very long cells, and headers are never that long
     reader = csv.reader([beginning], delimiter=separator, skipinitialspace=True)
     return [cell.strip().lower() for cell in next(reader, [])]
 
 
 def _check_columns(path: str | Path, columns: Sequence[str], required: Collection[str]) -> None:
-    """Raise if a required column is missing, or if two columns have the same name."""
     missing = [name for name in required if name not in columns]
     if missing:
         listed = ", ".join(missing[:3])
@@ -250,7 +248,7 @@ def _check_columns(path: str | Path, columns: Sequence[str], required: Collectio
 
 
 def _read_csv(path: str | Path, text: str, separator: str) -> list[tuple[int, list[str]]]:
-    """All rows of a table, each as the number of its line and its cells."""
+    """Parse CSV text into a list of (line number, cells) tuples."""
     reader = csv.reader(StringIO(text, newline=""), delimiter=separator, skipinitialspace=True, strict=True)
     rows = []
     try:

@@ -1,7 +1,7 @@
-"""Read the weights that NVIDIA's samples for TensorRT come with, such as ``trt_weights.bin``.
+"""Read the weight files of NVIDIA's TensorRT samples, such as ``trt_weights.bin``.
 
 Such a file is a sequence of records: a name in ASCII, a zero byte, the number of values as an unsigned 32-bit integer,
-and the values in float32, all little-endian. It has no shapes.
+and the values in float32, all little-endian. The file does not store tensor shapes.
 """
 
 import re
@@ -19,16 +19,16 @@ _HEAD = re.compile(rb"([A-Za-z][\w./]{0,%d})\0(?!\0{4})(.{4})" % (_LONGEST_NAME 
 
 
 def is_tensorrt_weights(path: str | Path) -> bool:
-    """Whether a file begins like a record."""
+    """Return whether a file begins like a TensorRT sample weight file."""
     with existing(path).open("rb") as stream:
         return _HEAD.match(stream.read(_LONGEST_NAME + 5)) is not None
 
 
 def read_tensorrt_weights(path: str | Path) -> dict[str, Tensor]:
-    """The values of every record by its name, as tensors with one dimension.
+    """Read all weights from the file as 1-D tensors, keyed by name.
 
     Raises:
-        SupError: the file is cut off, or has other numbers than float32.
+        SupError: the file is truncated, or its values are not float32.
     """
     content = existing(path).read_bytes()
     records: dict[str, Tensor] = {}

@@ -22,22 +22,22 @@ from supcore.files._torch_formats import read_archive, read_pickles
 _DTYPES = {torch.float64, torch.float32, torch.float16, torch.bfloat16, torch.int64, torch.int32, torch.int16}
 _DTYPES |= {torch.int8, torch.uint8, torch.bool}
 _KEY = "supcore"
-_LFS_POINTER = b"version https://git-lfs.github.com/spec/"  # what a clone has without Git LFS
+_LFS_POINTER = b"version https://git-lfs.github.com/spec/"  # start of the stub that a clone without Git LFS contains
 _ZIP = b"PK\x03\x04"
 
 
 def write_tensors(path: str | Path, tensors: Mapping[str, Tensor], metadata: Mapping[str, Any]) -> None:
-    """Write safetensors, atomically; ``metadata`` (plain values) goes into the header.
+    """Write a safetensors file atomically, storing ``metadata`` (plain values) in its header.
 
-    All metadata is one entry of the header, as sorted JSON. Safetensors writes several entries in random order, and
-    equal content should give equal bytes.
+    All metadata is stored in a single header entry, as JSON with sorted keys. This makes the file deterministic, since
+    safetensors writes multiple entries in random order.
     """
-    # Some norms of RAFT-Stereo have two names; safetensors wants a copy for each.
+    # Clone the tensors, since safetensors rejects shared memory, as in RAFT-Stereo's aliased normalization layers.
     stored = {name: value.detach().cpu().contiguous().clone() for name, value in tensors.items()}
     header = {_KEY: json.dumps(dict(metadata), sort_keys=True)}
     try:
         content = save(stored, metadata=header)  # save_file would leave a temporary file when killed
-    except KeyError as error:  # from its table of types
+    except KeyError as error:  # raised by safetensors for an unsupported dtype
         raise SupError(f"{path}: not written, because safetensors cannot store {error}; use another type") from error
     with atomic_path(path) as temporary:
         temporary.write_bytes(content)
@@ -46,7 +46,7 @@ def write_tensors(path: str | Path, tensors: Mapping[str, Tensor], metadata: Map
 def read_tensors(
     path: str | Path, *, only_header: bool = False, _as_weights: bool = False
 ) -> tuple[dict[str, Tensor], dict[str, Any]]:
-    """The tensors of a safetensors file, or none of them, and the metadata that :func:`write_tensors` put into it."""
+    """Read the tensors of a safetensors file, unless ``only_header``, and the metadata from :func:`write_tensors`."""
     path = existing(path)
     try:
         with safe_open(path, framework="pt") as file:
@@ -64,15 +64,15 @@ def read_tensors(
 
 
 def read_torch(path: str | Path, *, _as_weights: bool = False) -> Any:
-    """The content of a file that ``torch.save`` wrote, if it has only tensors and plain values.
+    """Safely load a file written by ``torch.save``, which may contain only tensors and plain values.
 
-    Both of PyTorch's formats are read with every version of PyTorch, and all tensors are on the CPU.
+    Both of PyTorch's formats are supported with every PyTorch version, and all tensors are loaded onto the CPU.
 
     Raises:
-        SupError: the file is missing or damaged, has other objects, which could run code, or tensors of unusual types.
+        SupError: the file is missing or damaged, or contains objects that could run code or unsupported tensor types.
     """
-    # `_as_weights` is for the loader of networks, which needs only a part of the content and checks that part itself.
-    # It receives placeholders for unknown objects, and tensors of any type. No other caller ever sees a placeholder.
+    # `_as_weights` is for the network loader, which needs only part of the content and validates that part itself. It
+    # receives placeholders for unknown objects, and tensors of any type. Other callers never receive placeholders.
     path = existing(path)
     with path.open("rb") as stream:
         begin = stream.read(512)
@@ -102,8 +102,8 @@ def read_torch(path: str | Path, *, _as_weights: bool = False) -> Any:
 
 
 def _foreign(path: Path, begin: bytes) -> SupError:
-    """The error for another kind of file, by its first bytes."""
-    if re.fullmatch(rb"[\t\n\r -~]*|\0*", begin):  # text or nothing, as a failed download leaves
+    """Create the error for a file in an unsupported format, with a remedy that depends on its first bytes."""
+    if re.fullmatch(rb"[\t\n\r -~]*|\0*", begin):  # text or an empty file, typical of a failed download
         return SupError(f"{path}: is neither a PyTorch nor a safetensors file; choose another, or download it again")
     return SupError(
         f"{path}: is neither a PyTorch nor a safetensors file; choose another, or convert it. Weights in another "
@@ -116,7 +116,7 @@ def _unusual(path: Path, kind: str) -> SupError:
 
 
 def _is_other_zip(path: Path) -> bool:
-    """Whether a file is a whole zip archive that PyTorch did not write, such as NumPy's ``.npz``."""
+    """Return whether a file is a valid zip archive that PyTorch did not write, such as NumPy's ``.npz``."""
     try:
         with zipfile.ZipFile(path) as archive:
             return not any(name.endswith("data.pkl") for name in archive.namelist())
@@ -125,12 +125,12 @@ def _is_other_zip(path: Path) -> bool:
 
 
 def read_either(path: str | Path) -> Any:
-    """The content of a safetensors or a PyTorch file. The first bytes tell which one it is."""
+    """Read a safetensors or a PyTorch file, detecting the format from its first bytes."""
     return read_tensors(path) if is_safetensors(path) else read_torch(path)
 
 
 def refuse_zip_bomb(path: Path) -> None:
-    """Raise for a compressed zip. PyTorch writes none, and one may unpack to more than the memory."""
+    """Raise an error for a compressed zip, which could exhaust the memory, or for a TorchScript archive."""
     size = path.stat().st_size
     with path.open("rb") as stream:
         if stream.read(4) != _ZIP:
@@ -151,11 +151,11 @@ def refuse_zip_bomb(path: Path) -> None:
 
 
 def _is_plain_zip_end(end: bytes, size: int) -> bool:
-    """Whether Python and PyTorch, which search in two ways, find the same list of members.
+    """Return whether the zip's end records are standard, so that Python and PyTorch find the same central directory.
 
     Args:
-        end: the last 98 bytes. In large files these are the 64-bit record of the list (56 bytes), the position of this
-            record (20), and the old record (22). Small files have only the old record.
+        end: the last 98 bytes. In large files, these are the ZIP64 end record (56 bytes), its locator (20), and the
+            classic end record (22). Small files have only the classic end record.
         size: the size of the file.
     """
     old_record = end[-22:].rjust(22, b"\0")
@@ -172,7 +172,7 @@ def _is_plain_zip_end(end: bytes, size: int) -> bool:
 
 
 def check_tensors(path: Path, content: Any) -> None:
-    """Raise if a tensor is no plain array of numbers, or larger than its storage."""
+    """Raise an error if any tensor is not a plain dense CPU tensor, or is larger than its storage."""
     for tensor in _tensors(content):
         is_plain = (
             tensor.dtype in _DTYPES
@@ -187,7 +187,7 @@ def check_tensors(path: Path, content: Any) -> None:
 
 
 def _tensors(content: Any) -> Iterator[Tensor]:
-    """Every tensor in nested mappings and lists. A list may even contain itself."""
+    """Yield every tensor in nested mappings, lists and tuples, which may contain reference cycles."""
     waiting = [content]
     seen = set()
     while waiting:
@@ -200,7 +200,7 @@ def _tensors(content: Any) -> Iterator[Tensor]:
 
 
 def is_safetensors(path: str | Path) -> bool:
-    """Whether a file begins like safetensors: the header's length in eight bytes, then JSON."""
+    """Return whether a file begins like safetensors: the header's length in eight bytes, then JSON."""
     path = existing(path)
     with path.open("rb") as stream:
         begin = stream.read(9)
@@ -208,7 +208,7 @@ def is_safetensors(path: str | Path) -> bool:
 
 
 def existing(path: str | Path) -> Path:
-    """The path of a file that can be opened; raises a SupError for others."""
+    """Return the path after checking that it is a readable file and not a Git LFS pointer; else raise a SupError."""
     path = Path(path)
     with file_errors(f"{path}: cannot be opened", "check the path and its permissions"):
         if not path.is_file():
@@ -223,6 +223,6 @@ def existing(path: str | Path) -> Path:
 
 
 def first_line(error: Exception) -> str:
-    """The first line of an exception's message, shortened; the type of an exception without a message."""
+    """Return the shortened first line of an exception's message, or the name of its type if it has no message."""
     lines = str(error).splitlines() or [type(error).__name__]
     return sanitized(lines[0], 300)

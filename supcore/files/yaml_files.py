@@ -1,4 +1,4 @@
-"""Read untrusted YAML: no duplicate keys, and no aliases that expand to huge values."""
+"""Read untrusted YAML, rejecting duplicate keys and aliases that expand to huge values."""
 
 import copy
 import io
@@ -15,12 +15,12 @@ from supcore.files import require_regular
 
 LARGEST = 2 * 2**20  # bytes; PyYAML reads a megabyte in ten seconds
 DEEPEST = 100
-MOST_VALUES = 1_000_000  # each alias counts like its content
-LONGEST_NUMBER = 18  # digits; Python refuses to print thousands of them
+MOST_VALUES = 1_000_000  # limit on the number of values after all aliases are expanded
+LONGEST_NUMBER = 18  # digits; Python raises an error when printing integers with thousands of digits
 
 
 class _Loader(yaml.SafeLoader):
-    """Refuses duplicate keys, and says where an error is."""
+    """A safe YAML loader that rejects duplicate keys and reports the position of invalid values."""
 
     def compose_mapping_node(self, anchor: Any) -> yaml.MappingNode:
         node = super().compose_mapping_node(anchor)
@@ -39,19 +39,19 @@ class _Loader(yaml.SafeLoader):
             return super().construct_object(node, deep)
         except (yaml.YAMLError, RecursionError):
             raise
-        except Exception as error:  # a value that does not fit its tag causes almost any exception
+        except Exception as error:  # a value that is invalid for its tag can raise almost any exception
             kind = node.tag.rpartition(":")[2]  # such as `timestamp`
             problem = f"{sanitized(node.value)!r} is not a valid {kind}"
             raise yaml.MarkedYAMLError(problem=problem, problem_mark=node.start_mark) from error
 
 
 def read_yaml(path: str | Path) -> Any:
-    """The content of a YAML file of plain values.
+    """Read a YAML file that contains only plain values.
 
     Raises:
-        OSError: it cannot be read.
-        ValueError: it is not valid UTF-8 or YAML, has a duplicate key, or is too large. The message is one line to put
-            behind the name of the file.
+        OSError: the file cannot be read.
+        ValueError: the file is not valid UTF-8 or YAML, has a duplicate key, or is too large. The message is a single
+            line that is meant to follow the file name.
     """
     require_regular(path)
     size = Path(path).stat().st_size
@@ -62,8 +62,8 @@ def read_yaml(path: str | Path) -> Any:
 
 @lru_cache(maxsize=64)
 def _parsed(file: bytes) -> Any:
-    """The content of the bytes of a file. It is kept, since a plan reads its files several times."""
-    # PyYAML gets a stream. If it got the text, its errors would quote lines, which may have a password.
+    """Parse the bytes of a YAML file. The result is cached, since planning a run reads each file several times."""
+    # Pass a stream: given a string, PyYAML would quote source lines in its errors, which could reveal a password.
     with io.TextIOWrapper(io.BytesIO(file), encoding="utf-8") as stream:
         try:
             content = yaml.load(stream, _Loader)
@@ -83,7 +83,7 @@ def _parsed(file: bytes) -> Any:
             raise ValueError(sanitized(" ".join(str(error).split()), 300)) from error
         except RecursionError as error:
             raise ValueError("nests too deep") from error
-    # Snakemake, too, prefers to read a file as JSON, whose number 5e-05 would be text in YAML.
+    # Like Snakemake, prefer to parse the file as JSON, because YAML would parse the number 5e-05 as a string.
     with suppress(ValueError):
         content = json.loads(file)
     check_size(content)
@@ -91,9 +91,9 @@ def _parsed(file: bytes) -> Any:
 
 
 def blank_keys(path: str | Path) -> set[tuple[str, ...]]:
-    """The keys without a value, each with those above it, in a file that :func:`read_yaml` has read.
+    """Return the full paths of the keys that have no value, in a file that :func:`read_yaml` has accepted.
 
-    YAML takes them for ``null``. But who writes that word means it, while a blank is often a line that was left over.
+    YAML parses a blank value as ``null``, but unlike an explicit ``null``, a blank is often an accidental leftover.
     """
     return set(_blank_keys(Path(path).read_bytes()))
 
@@ -112,10 +112,10 @@ def _blank_keys(file: bytes) -> list[tuple[str, ...]]:
 
 
 def check_size(content: Any) -> None:
-    """Refuse plain values that would take ages to check, or that Python cannot print.
+    """Reject parsed content that would be too slow to validate, or that Python cannot print.
 
     Raises:
-        ValueError: they nest too deep, have aliases of aliases, or huge numbers.
+        ValueError: the content is nested too deeply, expands to too many values, or contains huge integers.
     """
     count = 0
     waiting = [(content, 0)]  # values and their depths
@@ -124,7 +124,7 @@ def check_size(content: Any) -> None:
         count += 1
         if isinstance(value, int) and abs(value) >= 10**LONGEST_NUMBER:
             raise ValueError(f"contains a number of more than {LONGEST_NUMBER} digits")
-        if depth > DEEPEST:  # also a list that contains itself
+        if depth > DEEPEST:  # also catches a list that contains itself
             raise ValueError(f"nests more than {DEEPEST} levels deep")
         if count > MOST_VALUES:
             raise ValueError("its aliases expand to too many values")
