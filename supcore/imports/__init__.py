@@ -1,7 +1,7 @@
-"""Import optional packages, names at first use, and the code of users by its path, ``package.module:Name``.
+"""Check for optional packages, import names lazily, and import user code by its path, ``package.module:Name``.
 
-An edit of a user's code makes results stale. ``own_sources`` finds its files without running them, for the plan of a
-workflow, and ``own_code`` finds those of a network that has been built.
+Editing user code makes results stale. ``own_sources`` finds the user's source files without running them, for planning
+a workflow, and ``own_code`` finds the source files of an instantiated network.
 """
 
 import ast
@@ -26,7 +26,7 @@ def require_workflow(part: str, *packages: str) -> None:
     """Check that packages of the ``workflow`` extra, given by their import names, are installed.
 
     Raises:
-        ImportError: one is missing, which ``part`` of the library needs; its ``name`` is :data:`EXTRA`.
+        ImportError: a package that ``part`` of the library needs is missing. The error's ``name`` is :data:`EXTRA`.
     """
     missing = [package for package in packages if find_spec(package) is None]
     if missing:
@@ -34,12 +34,12 @@ def require_workflow(part: str, *packages: str) -> None:
 
 
 def lazy_names(package: str) -> Callable[[str], Any]:
-    """Make the ``__getattr__`` of a package, so that its light parts work without loading PyTorch.
+    """Create a lazy ``__getattr__`` for a package, so that its lightweight modules work without loading PyTorch.
 
-    Names that its source imports below ``if TYPE_CHECKING`` are imported at first use, and listed in ``dir()``.
+    Names that the package imports under ``if TYPE_CHECKING`` are imported on first use, and are listed by ``dir()``.
 
     Args:
-        package: its ``__name__``.
+        package: the package's ``__name__``.
     """
     contents = vars(sys.modules[package])
     modules = _late_imports(Path(contents["__file__"]))
@@ -48,13 +48,13 @@ def lazy_names(package: str) -> Callable[[str], Any]:
     def get(name: str) -> Any:
         if name not in modules:
             raise AttributeError(f"module {package!r} has no attribute {name!r}")
-        return getattr(__import__(modules[name], fromlist=[name]), name)  # as `from … import`, so also a module
+        return getattr(__import__(modules[name], fromlist=[name]), name)  # like `from … import`; supports submodules
 
     return get
 
 
 def _late_imports(file: Path) -> dict[str, str]:
-    """The names that a file imports below ``if TYPE_CHECKING``, each with its module."""
+    """Map each name that a file imports under ``if TYPE_CHECKING`` to the module that provides it."""
     modules = {}
     for block in ast.parse(file.read_text(encoding="utf-8")).body:
         if not isinstance(block, ast.If):
@@ -67,7 +67,7 @@ def _late_imports(file: Path) -> dict[str, str]:
 
 
 class LazyModule:
-    """A module that is only imported when one of its names is used."""
+    """A proxy that imports a module only when one of its attributes is accessed."""
 
     def __init__(self, name: str) -> None:
         self._name = name
@@ -80,13 +80,13 @@ Kind = TypeVar("Kind")
 
 
 def is_import_path(name: str) -> bool:
-    """Whether a name is an import path rather than a key of one of the library's registries."""
+    """Return whether a name is an import path, ``package.module:Name``, rather than a registry key."""
     module, colon, attribute = name.partition(":")
     return bool(module and colon and attribute)
 
 
 def make_own_code_importable() -> None:
-    """Let Python import modules of the working directory and the examples, which commands do not find by themselves."""
+    """Add the working directory and the folder that contains the examples to ``sys.path``, for console scripts."""
     for folder in (str(SHIPPED), str(Path.cwd())):
         if folder in sys.path:
             sys.path.remove(folder)
@@ -104,7 +104,7 @@ def import_from(path: str) -> object:
 
 
 def find_entry(name: str, registry: Mapping[str, Kind], kind: type[Kind]) -> Kind:
-    """The entry ``name`` of one of the library's registries, or the instance of ``kind`` at an import path."""
+    """Return the entry ``name`` of ``registry``, or import an instance of ``kind`` if ``name`` is an import path."""
     if name in registry:
         return registry[name]
     if not is_import_path(name):
@@ -119,23 +119,25 @@ def find_entry(name: str, registry: Mapping[str, Kind], kind: type[Kind]) -> Kin
 
 @cache
 def code_of(path: str) -> str:
-    """The name of a module. Unless it is the library's, a hash of its code and of its imports from its package follows.
+    """Return a string that identifies a module's code: its name and, for modules outside supcore, a source hash.
+
+    The hash also covers the modules that it imports from its own package.
 
     Args:
-        path: ``package.module``, or ``package.module:Name`` for something in it.
+        path: ``package.module``, or ``package.module:Name`` for an object in the module.
 
     Raises:
-        ImportError: there is no source of it.
+        ImportError: the module's source file or the object is not found.
     """
     module, _, attribute = path.partition(":")
     top, *below = module.split(".")
-    if top == "supcore":  # for the library's own code, the versions in running/stage_versions.py count
+    if top == "supcore":  # changes to the library's own code are tracked in running/stage_versions.py
         return module
     root = _place_of(top)
     source = _file(root.joinpath(*below))
     if source is None:
         raise ImportError(f"no module {module} on Python's path")
-    # Importing the module may take seconds. So its text is searched for the name instead.
+    # Search the source text for the name, because importing the module may take seconds.
     text = source.read_text(encoding="utf-8", errors="replace")
     if attribute and not re.search(rf"\b{re.escape(attribute)}\b|import \*|__getattr__", text):
         raise ImportError(f"{source} has no {attribute}")
@@ -144,7 +146,7 @@ def code_of(path: str) -> str:
 
 
 def _place_of(package: str) -> Path:
-    """The folder of a package, or the path of a single module without its suffix."""
+    """Return the folder of a package, or the path of a single-file module without its suffix."""
     spec = find_spec(package)
     if spec is None:
         return Path(package)
@@ -154,7 +156,7 @@ def _place_of(package: str) -> Path:
 
 
 def _file(place: Path) -> Path | None:
-    """The source of the package or module at a path without suffix; None if there is none."""
+    """Return the source file of the package or module at a path without suffix, or None if there is none."""
     for file in (place / "__init__.py", place.with_suffix(".py")):
         if file.is_file():
             return file
@@ -162,10 +164,10 @@ def _file(place: Path) -> Path | None:
 
 
 def _sources(module: str, root: Path) -> set[Path]:
-    """The files of a module, and of all modules of its package that it imports, with the C++ code beside them.
+    """Return the source files of a module and of its transitive imports within its package, including C++ sources.
 
     Args:
-        module: its import path.
+        module: the module's import path.
         root: folder of the package.
     """
     package = module.partition(".")[0]
@@ -187,7 +189,7 @@ def _sources(module: str, root: Path) -> set[Path]:
 
 
 def _imported(file: Path, package: str) -> Iterator[str]:
-    """The names that a file imports. Some are modules, and others may be names in a module."""
+    """Yield the dotted names that a file imports, which may refer to modules or to objects in modules."""
     for node in ast.walk(ast.parse(file.read_bytes(), str(file))):
         if isinstance(node, ast.Import):
             for imported in node.names:

@@ -1,7 +1,7 @@
-"""Notice the files that a user's network reads by itself, such as a checkpoint, since they decide its results.
+"""Track the files that a user's network reads, such as a checkpoint, since they affect its results.
 
-Python tells of every file that it opens, but not of those that compiled code opens. So the usual loaders with compiled
-readers are recognized by their calls. A configuration declares any other file under ``networks.<name>.files``.
+A Python audit hook reports the files that Python opens, but not the files that native code opens. Calls to common
+native loaders are therefore detected separately. Other files must be declared under ``networks.<name>.files``.
 """
 
 import os
@@ -20,26 +20,26 @@ from supcore.files import sha256
 from supcore.files.package_files import SHIPPED
 from supcore.imports.own_sources import is_installed, own_sources
 
-# The name of a loader's function, and that of its argument with the path: safetensors, TorchScript and ONNX Runtime.
+# Maps a loader function's name to the name of its path argument, for safetensors, TorchScript and ONNX Runtime.
 _LOADERS = {"load_file": "filename", "load": "f", "__init__": "path_or_bytes"}
 _SYSTEM = ("/proc", "/sys", "/dev", "/etc", "/usr/lib", "/usr/share", "/usr/include", "/System", "/Library")
 
 _NOTED: ContextVar[set[Path] | None] = ContextVar("opened files", default=None)
-_HASHES: dict[str, dict[Path, str]] = {}  # by the name of the network
+_HASHES: dict[str, dict[Path, str]] = {}  # keyed by network name
 
 
 def opened_files(name: str) -> dict[Path, str]:
-    """The SHA-256 of each file that the code of a network has read in this process, apart from its known sources."""
+    """Return the SHA-256 of each file that a network's code has read in this process, excluding its known sources."""
     return dict(_HASHES.get(name, {}))
 
 
 @contextmanager
 def noting_opened_files(name: str, *, builds: bool = False) -> Iterator[None]:
-    """Within the block, the code of a network runs. Files that it also writes are its own work, and do not count.
+    """Track the files that a network's code reads within the block. Files that it also writes are ignored.
 
     Args:
-        name: of the network.
-        builds: whether the network is being built. Only then are calls watched, which slows Python down.
+        name: the name of the network.
+        builds: whether the network is being built. Only then are function calls traced, which slows Python down.
     """
     _listen()
     noted: set[Path] = set()
@@ -69,7 +69,7 @@ def noting_opened_files(name: str, *, builds: bool = False) -> Iterator[None]:
 
 @cache
 def _listen() -> None:
-    sys.addaudithook(_note_event)  # which cannot be removed
+    sys.addaudithook(_note_event)  # audit hooks cannot be removed, so this function is cached
 
 
 def _note_event(event: str, arguments: tuple[Any, ...]) -> None:
@@ -94,7 +94,7 @@ def _note(path: Any) -> None:
 
 
 def _is_users(file: Path) -> bool:
-    """Whether a file is no part of the system, of a package, or of the settings and caches that packages keep."""
+    """Return whether a file is the user's, rather than a system file or a package's code, settings or cache."""
     if is_installed(file) or file.parent.suffix in (".egg-info", ".dist-info") or ".snakemake" in file.parts:
         return False
     others: list[Any] = [*_SYSTEM, Path(__file__).parents[1]]

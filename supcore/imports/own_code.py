@@ -1,4 +1,4 @@
-"""Which of a user's source files make up a network, so that an edit of them is noticed."""
+"""Find and hash the user's source files that define a network, so that edits to them are detected."""
 
 import sys
 from contextlib import suppress
@@ -12,12 +12,12 @@ from supcore.imports.own_sources import digest, is_installed, own_sources
 
 
 def own_code_hash(network: nn.Module) -> str | None:
-    """A hash of the files with the classes of a network and its layers, and of the user's files that these import.
+    """Hash the source files that define a network and its layers, and the user's files that they import.
 
-    Their paths do not count. Neither do installed packages, except that of the network's class. None if there are no
-    such files, as for the library's networks.
+    File paths do not affect the hash. Installed packages are excluded, except for the package that defines the
+    network's class. Return None if there are no such files, as for the library's networks.
     """
-    if "_code_hash" in vars(network):  # from when it was built
+    if "_code_hash" in vars(network):  # cached when the network was built
         return cast(str | None, vars(network)["_code_hash"])
     package = type(network).__module__.partition(".")[0]
     pending = [type(layer).__module__ for layer in network.modules()]
@@ -28,7 +28,7 @@ def own_code_hash(network: nn.Module) -> str | None:
         if file is None or file in files:
             continue
         files.add(file)
-        with suppress(ImportError, SyntaxError):  # a relative import that never runs, or an edit in progress
+        with suppress(ImportError, SyntaxError):  # a relative import that never runs, or a half-edited file
             pending += _imported(file, sys.modules[name].__package__ or "")
     for part in network.modules():
         name = getattr(part, "architecture", "")
@@ -38,14 +38,14 @@ def own_code_hash(network: nn.Module) -> str | None:
 
 
 def files_of_layers(network: nn.Module) -> set[Path]:
-    """The sources of the classes of all layers, installed ones too, without those of PyTorch and of the library."""
+    """Return the source files of all layer classes, including installed packages other than PyTorch and supcore."""
     names = {type(layer).__module__ for layer in network.modules()}
     files = [_own_source(name, name.partition(".")[0]) for name in names]
     return {file for file in files if file is not None}
 
 
 def _own_source(module: str, own_package: str) -> Path | None:
-    """The source of an imported module, if it is the user's."""
+    """Return the source file of an imported module if it is user code, and None otherwise."""
     package = module.partition(".")[0]
     file = Path(getattr(sys.modules.get(module), "__file__", None) or "")
     if package in ("supcore", "torch") or file.suffix != ".py" or not file.is_file():

@@ -14,7 +14,10 @@ from supcore.imports import _file, _imported, _place_of, _sources, code_of
 
 
 def located(name: str) -> tuple[Path | None, str]:
-    """For ``path/file.py:Name``, the folder to import from and the module; for ``module:Name``, None and the module."""
+    """Return the folder to import from and the module name for ``path/file.py:Name`` or ``module:Name``.
+
+    The folder is None for ``module:Name``.
+    """
     place = name.rpartition(":")[0]
     if not (place.endswith(".py") or "/" in place or place.startswith(".")):
         return None, place
@@ -26,7 +29,7 @@ def located(name: str) -> tuple[Path | None, str]:
     is_in_package = bool(re.search(rb"^from \.", file.read_bytes(), re.MULTILINE))
     if not is_in_package and _imports_neighbor_in_src(file):
         return top.parent, top.name
-    # Many repositories have an __init__.py at their top, which is no package.
+    # Many repositories have an __init__.py in their root folder, although that folder is not used as a package.
     while is_in_package or ((top.parent / "__init__.py").is_file() and not _is_top(top.parent)):
         top = top.parent
         parts.insert(0, top.name)
@@ -35,7 +38,7 @@ def located(name: str) -> tuple[Path | None, str]:
 
 
 def _imports_neighbor_in_src(file: Path) -> bool:
-    """Whether a file in ``src`` imports a package beside it by its own name. Then ``src`` itself is no package."""
+    """Return whether a file in ``src`` imports a sibling package as top-level, so that ``src`` is not a package."""
     if file.parent.name != "src":
         return False
     names = re.findall(r"^(?:from|import) (\w+)", file.read_text(encoding="utf-8", errors="replace"), re.MULTILINE)
@@ -47,7 +50,7 @@ def _is_top(folder: Path) -> bool:
 
 
 def source_of(name: str) -> Path | None:
-    """The file that the name of a user's network leads to."""
+    """Return the source file that a user's network name refers to, or None if it is not found."""
     folder, module = located(name)
     top, *below = module.split(".")
     with suppress(ImportError, ValueError):  # a class in a notebook has no file
@@ -56,9 +59,9 @@ def source_of(name: str) -> Path | None:
 
 
 def own_sources(name: str) -> set[Path]:
-    """That file, and all that it imports from its package or from folders of the user.
+    """Return a user network's source file, and its transitive imports from its package or from the user's folders.
 
-    These folders are its own, the working directory, and those that a file which changes ``sys.path`` names.
+    The user's folders are the file's import root, the working directory, and folders that may be added to ``sys.path``.
     """
     _, module = located(name)
     source = source_of(name)
@@ -77,7 +80,7 @@ def own_sources(name: str) -> set[Path]:
         if file is None or file in files:
             continue
         files.add(file)
-        with suppress(ImportError, SyntaxError):  # a relative import that never runs, or an edit in progress
+        with suppress(ImportError, SyntaxError):  # a relative import that never runs, or a half-edited file
             folders = _named_folders(file) + folders
             pending += _imported(file, imported if file.name == "__init__.py" else imported.rpartition(".")[0])
     return files
@@ -91,7 +94,7 @@ def _first_file(folders: Sequence[Path], module: str) -> Path | None:
 
 
 def _named_folders(file: Path) -> list[Path]:
-    """The folders that a file may put on Python's path."""
+    """Return the folders that a file may add to ``sys.path``, guessed from its string literals."""
     content = file.read_bytes()
     if b"sys.path" not in content:
         return []
@@ -99,26 +102,28 @@ def _named_folders(file: Path) -> list[Path]:
     for node in ast.walk(ast.parse(content)):
         if isinstance(node, ast.Constant) and isinstance(node.value, str) and node.value:
             folders += [start / os.path.expanduser(node.value) for start in (Path.cwd(), file.parent)]  # noqa: PTH111
-    return list(filter(os.path.isdir, folders))  # unlike those of Path, these functions take any text
+    return list(filter(os.path.isdir, folders))  # unlike pathlib, os.path accepts any string without raising
 
 
 def is_installed(file: Path) -> bool:
-    """Whether a file belongs to Python or to an installed package."""
+    """Return whether a file belongs to the standard library or to an installed package."""
     is_in_package = bool({"site-packages", "dist-packages"} & set(file.parts))
     return is_in_package or file.is_relative_to(sysconfig.get_path("stdlib"))
 
 
 def digest(files: Iterable[Path]) -> str:
-    """A hash of the contents of source files. Their paths and the ends of their lines do not count."""
+    """Hash the contents of source files, ignoring their paths and line endings."""
     contents = [file.read_bytes().replace(b"\r\n", b"\n") for file in {file.resolve() for file in files}]
     return hashlib.sha256(b"\0".join(sorted(contents))).hexdigest()[:16]
 
 
 def planned_code(name: str) -> str:
-    """A text that changes with :func:`own_sources`. For a single package it is that of earlier releases.
+    """Return a string that identifies a user network's code, and changes when any of its :func:`own_sources` does.
+
+    For code in a single package, the string equals that of earlier releases, so that their results remain valid.
 
     Raises:
-        ImportError: there is no source of it.
+        ImportError: the network's source file is not found.
     """
     folder, module = located(name)
     sources = own_sources(name)
