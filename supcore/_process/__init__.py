@@ -1,5 +1,5 @@
-"""Shield a command or a job from its environment.
+"""Isolate a command or a job from its environment.
 
-- ``terminal`` handles what a terminal or a notebook passes on to the process.
+- ``terminal`` handles the variables and signals that the process receives from a terminal or a notebook.
 - ``torch_settings`` restores the global PyTorch settings that a user's code changes.
 """

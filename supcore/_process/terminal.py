@@ -15,7 +15,7 @@ def prepare_process() -> None:
     if "MPLBACKEND" in os.environ:
         os.environ["MPLBACKEND"] = "agg"
 
-    # Under nohup, the signal is ignored and must remain so.
+    # Under nohup, SIGHUP is ignored and must remain ignored.
     is_main_thread = threading.current_thread() is threading.main_thread()
     if is_main_thread and hasattr(signal, "SIGHUP") and signal.getsignal(signal.SIGHUP) is signal.SIG_DFL:
         signal.signal(signal.SIGHUP, _interrupt)
@@ -23,20 +23,20 @@ def prepare_process() -> None:
 
 def _interrupt(*_: object) -> None:
     """Handle SIGHUP as Ctrl-C, so that the run cancels its jobs and releases its lock."""
-    # Both the shell and the kernel send the signal. A second interruption would abort the cleanup.
+    # Both the shell and the kernel send SIGHUP. A second interruption would abort the cleanup.
     signal.signal(signal.SIGHUP, signal.SIG_IGN)
     _discard_output_to_closed_terminal()
-    if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:  # as in a background command of a script
+    if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:  # e.g., in a script's background command
         raise KeyboardInterrupt
     if os.getpgrp() == os.getpid():
-        # If no shell forwards the signal, the jobs have not received it, and Snakemake would wait for them to finish.
+        # If no shell forwards SIGHUP, the jobs have not received it, and Snakemake would wait for them to finish.
         os.killpg(os.getpid(), signal.SIGINT)
     else:
         signal.raise_signal(signal.SIGINT)
 
 
 def _discard_output_to_closed_terminal() -> None:
-    """Redirect stdout and stderr to the null device if they are closed, since a failed message would be an error."""
+    """Redirect stdout and stderr to the null device if they are closed, so that printing does not raise an error."""
     for descriptor in (1, 2):
         try:
             os.write(descriptor, b"")

@@ -17,7 +17,7 @@ class _Setting(NamedTuple):
 
     def value(self) -> Any:
         """Return the value, or None if this PyTorch version lacks the setting or cannot report it."""
-        # PyTorch refuses to report an older TensorFloat-32 switch that contradicts the newer ones.
+        # PyTorch raises an error when a legacy TensorFloat-32 flag is read that conflicts with the newer flags.
         with suppress(AttributeError, RuntimeError):
             return self.read()
         return None
@@ -47,7 +47,7 @@ def restoring_torch_settings() -> Iterator[list[str]]:
 
 @cache
 def _settings() -> list[_Setting]:
-    """List the settings. A setting that also affects others precedes them."""
+    """List the global PyTorch settings to restore. A setting precedes the other settings that it affects."""
     import torch
 
     def of_backend(path: str) -> _Setting:
