@@ -10,7 +10,7 @@ from typing import Any
 
 from supcore.errors import sanitized
 
-# A longer pair of values is a hash or a list, which tells a reader nothing.
+# Longer "old → new" texts are omitted from messages, because they are unreadable hashes or lists.
 _LONGEST_VALUES = 60
 
 
@@ -19,9 +19,9 @@ class Change:
     """One reason why a result is stale.
 
     Attributes:
-        words: the reason, for the user.
+        words: the description of the reason that is shown to the user.
         setting: the path of the changed setting, such as ``attack.steps``; empty for other reasons.
-        is_damage: whether an output is no longer what its job has written.
+        is_damage: whether an output file was modified after its job wrote it.
     """
 
     words: str
@@ -30,12 +30,15 @@ class Change:
 
 
 def changed_settings(recorded: Any, present: Any, name: str = "") -> list[Change]:
-    """Each entry in which two values of JSON differ, with its values if these are short. ``name`` is their path."""
+    """List the entries that differ between two JSON values.
+
+    Each change includes the old and new values if they are short. ``name`` is the dotted path of the compared setting.
+    """
     if recorded == present:
         return []
     changes = []
     if isinstance(recorded, dict) and isinstance(present, dict):
-        absent = 1 if name.endswith("versions") else "(not set)"  # fingerprints leave out first versions
+        absent = 1 if name.endswith("versions") else "(not set)"  # fingerprints omit stage versions equal to 1
         for key in recorded | present:
             path = f"{name}.{key}" if name else key
             changes += changed_settings(recorded.get(key, absent), present.get(key, absent), path)

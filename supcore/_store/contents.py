@@ -1,7 +1,7 @@
 """Compute content hashes of files and folders, independently of their locations and timestamps.
 
-:class:`Contents` caches the hashes for one point in time. A *reader* is a custom hash function for a file whose bytes
-are not the right criterion, such as a manifest, which is hashed by the images that it lists.
+:class:`Contents` caches the hashes for one point in time. A *reader* is a custom hash function for a file that should
+not be compared byte by byte, such as a manifest, which is hashed by the images that it lists.
 
 A *note* is a small JSON file in ``.snakemake/supcore``. Notes cache the hashes of large files across runs, and carry
 messages between the scheduler and its jobs. They can be deleted between runs.
@@ -18,23 +18,23 @@ from typing import Any, TypeVar
 
 from supcore.files import read_json, sha256
 
-# What is there saves time or passes between a run and its jobs. It may be deleted between runs.
+# Folder for cached hashes and for messages between the scheduler and its jobs. It may be deleted between runs.
 SCRATCH = Path(".snakemake/supcore")
-_LARGE_BYTES = 2**18  # a smaller file is read as quickly as its stored hash
-_SETTLED_NS = 2 * 10**9  # a younger file may change again within one tick of the file system's clock
+_LARGE_BYTES = 2**18  # hashing a smaller file is as fast as reading its cached hash
+_SETTLED_NS = 2 * 10**9  # a newer file could change again without getting a different timestamp
 
 Value = TypeVar("Value")
-# Hashes a file by more, or by less, than its bytes. It gets the file, and the path that this may be a copy of.
+# A custom hash function. Its arguments are the file, the original path (if the file is a copy), and the hash cache.
 Reader = Callable[[Path, str, "Contents"], str | None]
 
 
 class Contents:
-    """The contents of files at one moment: each file is looked at once.
+    """A cache of file hashes for one point in time, in which each file is hashed at most once.
 
     Attributes:
-        may_write: whether a reader may keep what it has learned beside the results.
-        readers: by the paths of the files that do not count by their bytes.
-        stand_ins: for each file that counts by the contents of another one, the path of that.
+        may_write: whether custom hash functions may write cache files next to the results.
+        readers: the custom hash functions, keyed by file path.
+        stand_ins: maps the path of a file to the path of another file whose hash is used instead.
     """
 
     def __init__(self, may_write: bool = True) -> None:
@@ -45,18 +45,18 @@ class Contents:
         self._values: dict[Hashable, Any] = {}
 
     def anew(self) -> "Contents":
-        """The contents at this moment, hashed in the same ways."""
+        """Return an empty hash cache that uses the same custom hash functions and file substitutions."""
         later = Contents(self.may_write)
         later.readers = self.readers
         later.stand_ins = self.stand_ins
         return later
 
     def of(self, path: str, stands_for: str | None = None) -> str | None:
-        """The hash of a file or folder; None if it is absent.
+        """Return the hash of a file or folder, or None if it is missing.
 
         Args:
             path: the file or folder.
-            stands_for: the path of the original, if this is a copy.
+            stands_for: the path of the original file, if ``path`` is a copy.
         """
         path = self.stand_ins.get(path, path)
         if path not in self._hashes:
@@ -64,16 +64,16 @@ class Contents:
         return self._hashes[path]
 
     def assume(self, path: str, digest: str | None) -> None:
-        """Let a file count with a hash that it had or will have."""
+        """Use ``digest``, a recorded or predicted hash, as the hash of a file instead of reading the file."""
         self._hashes[path] = digest
 
     def forget(self, path: str) -> None:
-        """Look again at a file that has been written."""
+        """Discard the cached hash and the cached value of a file after the file has been rewritten."""
         self._hashes.pop(path, None)
         self._values.pop(path, None)
 
     def once(self, key: Hashable, find: Callable[[], Value]) -> Value:
-        """A value that readers share. If its key is a path, it is forgotten with that file."""
+        """Return the cached value of ``key``, calling ``find`` on first use. :meth:`forget` clears path keys."""
         if key not in self._values:
             self._values[key] = find()
         value: Value = self._values[key]
@@ -91,7 +91,7 @@ class Contents:
 
 
 def names_in(folder: str) -> list[str]:
-    """The sorted paths of all files within a folder, without hidden files, which tools and systems leave there."""
+    """Return the sorted relative paths of all files in a folder tree, excluding hidden files such as ``.DS_Store``."""
     names = []
     for parent, _, files in os.walk(folder):
         inner = os.path.relpath(parent, folder)
@@ -100,7 +100,7 @@ def names_in(folder: str) -> list[str]:
 
 
 def file_hash(file: Path, read: Callable[[Path], str] = sha256) -> str:
-    """The hash of a file. A large one is read only if it has changed."""
+    """Return the hash of a file. The hash of a large file is cached on disk until the file changes."""
     status = file.stat()
     if status.st_size < _LARGE_BYTES:
         return read(file)
@@ -117,24 +117,24 @@ def file_hash(file: Path, read: Callable[[Path], str] = sha256) -> str:
 
 
 def digest_of(value: Any) -> str:
-    """The SHA-256 of a value of JSON."""
+    """Return the SHA-256 hash of a JSON-serializable value."""
     return hashlib.sha256(json.dumps(value, sort_keys=True).encode()).hexdigest()
 
 
 def note_file(subject: str) -> Path:
-    """The file of a note."""
+    """Return the path of the file in which :func:`note` stores the values for ``subject``."""
     return SCRATCH / "hashes" / digest_of(subject)[:32]
 
 
 def note(subject: str, values: Mapping[str, Any] | None) -> None:
-    """Store values of JSON for other processes and later runs, if the folder can be written."""
+    """Store JSON-serializable values for other processes and later runs. Write errors are ignored."""
     with suppress(OSError):
         note_file(subject).parent.mkdir(parents=True, exist_ok=True)
         note_file(subject).write_text(json.dumps(values), encoding="utf-8")
 
 
 def recall(subject: str) -> Any:
-    """What :func:`note` has stored; None if it is missing or half written."""
+    """Return the values that :func:`note` stored for ``subject``, or None if the file is missing or incomplete."""
     try:
         return read_json(note_file(subject))
     except (OSError, ValueError):

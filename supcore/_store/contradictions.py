@@ -18,12 +18,12 @@ _UNKNOWN_HASH = "not the stored one"
 
 
 class OwnRecords:
-    """What the user has recorded about one result, in its own record and in those of later results.
+    """Checks stored results against the user's provenance records of one result and of its downstream results.
 
     Args:
-        step: the step of the result, after it was compared with its record.
-        written: that record; None if there is none.
-        contents: of files.
+        step: the job that produces the result, after the result was compared with its provenance record.
+        written: the result's provenance record, or None if it has none.
+        contents: the cache of file hashes.
     """
 
     def __init__(self, step: Step, written: Record | None, contents: Contents) -> None:
@@ -32,7 +32,7 @@ class OwnRecords:
         self._contents = contents
 
     def against_origin(self, stored: Record) -> Change | None:
-        """A user's file from which a stored result was made in another version; None if there is none."""
+        """Report a user file that differs from the version that the stored result used; return None if none does."""
         step = self._step
         result = step.result
         if not step.lacks_source and not stored.opened:
@@ -49,10 +49,10 @@ class OwnRecords:
         return None
 
     def against_outputs(self, stored: Record) -> Change | None:
-        """An output that the user's results have seen with other contents than a stored one; None if there is none."""
+        """Report a stored output that differs from the version that the user's results used; otherwise return None."""
         result = self._step.result
         if self._written is not None:
-            # A stale result has no say, since it is replaced in any case.
+            # A stale result is not compared, because it will be replaced anyway.
             differing = [] if self._step.changes else result.other_outputs(self._written, stored)
         else:
             differing = []
@@ -62,7 +62,7 @@ class OwnRecords:
         return Change(f"your results were computed from a different {differing[0]}") if differing else None
 
     def assume_outputs(self) -> None:
-        """Let absent outputs count with the user's hashes, so that no stored result that follows is taken either."""
+        """Use the user's recorded hashes for missing outputs, so that downstream stored results are rejected too."""
         hashes = dict.fromkeys(self._step.result.files, _UNKNOWN_HASH)
         for path, _, digest in self._readings:
             if digest:
@@ -71,7 +71,7 @@ class OwnRecords:
             self._contents.assume(path, hashes[path])
 
     def _users_files(self) -> Iterator[tuple[str, str]]:
-        """The names and hashes of the user's files that the result was last made from."""
+        """Yield the names and hashes of the user's files that the result was last computed from."""
         step = self._step
         if self._written is not None:
             yield from self._written.opened.items()
@@ -79,7 +79,7 @@ class OwnRecords:
             if source and self._written.selection == step.present.selection:
                 yield SETTING, source
             return
-        # The nearest records are the most recent ones.
+        # Search downstream results breadth-first: the closest results have the most recent provenance records.
         later = list(dict.fromkeys(step.users))
         while later:
             origins = [self._record_of(each).origins.get(step.recipe) for each in later]
@@ -91,10 +91,10 @@ class OwnRecords:
 
     @cached_property
     def _readings(self) -> list[tuple[str, list[str | None], str | None]]:
-        """For each output that a later result has read with today's settings: its path, and two guesses of its hash.
+        """The result's outputs that downstream jobs read under the current settings, with their recorded hashes.
 
-        A record lists the hashes of an input by position, and the list may have changed since. So the first guess has
-        all hashes of that input, and the second is the one at today's position, if the list has kept its length.
+        Each entry is ``(path, all hashes of the input, hash at the file's position)``. A provenance record lists input
+        hashes by position, and the list may have changed since. The last item is None if the list's length changed.
         """
         readings = []
         for user in dict.fromkeys(self._step.users):
@@ -109,6 +109,6 @@ class OwnRecords:
         return readings
 
     def _record_of(self, step: Step) -> Record:
-        """The record of a later result; an empty one if it has none."""
+        """Return the provenance record of a downstream result, or an empty record if it has none."""
         file = step.result.record_file
         return self._contents.once(str(file), lambda: read_record(file) or Record({}, {}))

@@ -7,8 +7,8 @@ reruns, so that it can be restored if the job fails or the user returns to the p
 Two marker files qualify an archived copy:
 
 - ``.retired``: the user forced a recomputation or deleted the outputs, so the copy is not restored automatically.
-- ``.displaced``: a stored result replaced this result of the user's. The copy is retained even if its kind normally
-  retains none.
+- ``.displaced``: a stored result replaced the user's own result. The copy is retained even if results of this type are
+  normally not archived.
 """
 
 import os
@@ -31,10 +31,10 @@ DISPLACED_NOTE = (
     "Some of your results were stale and have been replaced by stored results. Your versions are archived in "
     "replaced_sups/, replaced_weights/ and the hidden .kept_* folders next to each result"
 )
-# Settings that only say where a result was computed. A stored result is valid whatever their values.
+# Settings that only describe the machine that computed a result. They are ignored when a stored result is compared.
 _MACHINE = ("device", "threads", "deterministic")
 
-# For folders of a run, the folders that have the same paths in stored runs, in order of precedence.
+# Maps each result folder of this run to the corresponding folders of stored runs, in order of precedence.
 StoredRuns = Mapping[str, Sequence[Path]]
 
 
@@ -44,12 +44,12 @@ class CopyError(SupError):
 
 @dataclass(frozen=True)
 class Copy:
-    """The files of a result in some place. Any but the record may be absent.
+    """The files of a result in one location. Any file except the provenance record may be missing.
 
     Attributes:
-        folder: the place, for messages.
-        places: for the path of the record, which comes first, and of each output, its path in this copy.
-        is_foreign: whether it belongs to somebody else, so that it is only read.
+        folder: the location of the copy, as shown in messages.
+        places: maps the original paths (provenance record first, then the outputs) to their paths in this copy.
+        is_foreign: whether the copy comes from a stored run and is therefore read-only.
     """
 
     folder: Path
@@ -58,23 +58,24 @@ class Copy:
 
     @property
     def record_file(self) -> Path:
-        """Its record."""
+        """The path of the copy's provenance record."""
         return Path(next(iter(self.places.values())))
 
     @property
     def absent(self) -> set[str]:
-        """The outputs that it lacks."""
+        """The original paths of the outputs that are missing from this copy."""
         return {path for path, place in self.places.items() if not Path(place).exists()}
 
     @property
     def is_retired(self) -> bool:
-        """Whether the user has asked for the result to be computed again since this copy was made."""
+        """Whether the user has requested a recomputation of the result since this copy was archived."""
         return (self.folder / _RETIRED).exists()
 
     def records(self, result: Result, present: Record, contents: Contents) -> tuple[Record, Record] | None:
-        """Its record, and ``present`` with the outputs that it has; None without a record.
+        """Return the copy's provenance record, and ``present`` updated with the hashes of the copy's outputs.
 
-        The record of a foreign copy is returned with today's machine settings. Its provenance keeps the real ones.
+        Return None if the copy has no record. For a copy from a stored run, the machine settings in the returned record
+        are replaced by the current values. The provenance file keeps the original values.
         """
         recorded = result.recorded(contents, self.record_file)
         if recorded is None:
@@ -86,7 +87,7 @@ class Copy:
         return recorded, replace(present, outputs=result.output_hashes(contents, self.places))
 
     def whole_record(self, result: Result, present: Record, contents: Contents) -> Record | None:
-        """Its record if a job has made it, with whatever settings, and its first output is undamaged."""
+        """Return the copy's provenance record if a job computed the copy and its first output is intact, else None."""
         records = self.records(result, present, contents)
         if records is None:
             return None
@@ -96,7 +97,7 @@ class Copy:
         return recorded if is_whole and not recorded.doubt and not recorded.touched else None
 
     def take(self, result: Result, log: str | None) -> None:
-        """Put it in the place of the result. The record comes first, so that no output is ever without it."""
+        """Restore this copy to the result's paths. The provenance record is copied first, so no output lacks one."""
         remedy = "free some disk space, or choose other folders"
         with file_errors(f"{result.name}: cannot be copied from {self.folder}", remedy):
             for path, place in self.places.items():
@@ -105,17 +106,17 @@ class Copy:
                 duplicate(Path(place), Path(path), may_link=not self.is_foreign)
             if log:
                 duplicate(self.folder / _LOG, Path(log))
-            result.unfinished_mark.unlink(missing_ok=True)  # of a job that was to replace it
+            result.unfinished_mark.unlink(missing_ok=True)  # left by an interrupted job
 
 
 def in_place(result: Result) -> Copy:
-    """The result itself."""
+    """Return a :class:`Copy` that refers to the result's files at their original paths."""
     paths = [str(result.record_file), *result.files]
     return Copy(result.record_file.parent, dict(zip(paths, paths, strict=True)))
 
 
 def in_folder(result: Result, folder: Path, *, is_foreign: bool = False) -> Copy:
-    """A copy whose files lie side by side."""
+    """Return a :class:`Copy` that has all files of the result directly in ``folder``."""
     paths = list(in_place(result).places)
     names = [Path(path).name for path in paths]
     if len(set(names)) < len(names):
@@ -124,7 +125,7 @@ def in_folder(result: Result, folder: Path, *, is_foreign: bool = False) -> Copy
 
 
 def in_stored_runs(result: Result, stored: StoredRuns) -> list[Copy]:
-    """The copies in all stored runs that have a record of the result, in order of precedence."""
+    """Return the result's copies from all stored runs that contain its provenance record, in order of precedence."""
     paths = list(in_place(result).places)
     copies: list[Copy] = []
     for own, folders in stored.items():
@@ -139,10 +140,12 @@ def in_stored_runs(result: Result, stored: StoredRuns) -> list[Copy]:
 
 
 class Replaced:
-    """The shelf of one result. Its kind says how many copies stay; any other lasts until the job has finished.
+    """The archive of the previous versions of one result.
+
+    ``Kind.copies`` sets how many versions are retained. Additional versions are kept only until the job has finished.
 
     Attributes:
-        folder: has the copies of all results of this kind.
+        folder: the folder that contains the archived copies of all results of this type.
     """
 
     def __init__(self, result: Result) -> None:
@@ -151,18 +154,18 @@ class Replaced:
         self._shelf = Shelf(stem)
 
     def __iter__(self) -> Iterator[Copy]:
-        """All copies, the latest first."""
+        """Iterate over all archived copies, newest first."""
         return (in_folder(self._result, folder) for folder in self._shelf.copies())
 
     def offers(self) -> list[Copy]:
-        """The copies that may be taken back."""
+        """Return the archived copies that may be restored automatically."""
         return [copy for copy in self if not copy.is_retired]
 
     def put(self, log: str | None) -> Copy | None:
-        """Make a copy of the result as it is now, with the log of its job; None if nothing of it is there.
+        """Archive the result with its job's log and return the copy, or return None if there is nothing to archive.
 
         Raises:
-            SupError: it cannot be written.
+            SupError: the copy cannot be written.
         """
         folder = self._own_folder()
         if folder is None:
@@ -171,7 +174,7 @@ class Replaced:
         first = Path(self._result.name)
         with file_errors(f"{first}: cannot be archived in {folder.parent}", "free space there, or delete the result"):
             folder.mkdir(parents=True, exist_ok=True)
-            # A file that an interrupted run has put there stays, since its original may have been deleted.
+            # Files that an interrupted run has already archived are kept, since their originals may have been deleted.
             for path, place in copy.places.items():
                 duplicate(Path(path), Path(place))
             for companion in self._result.kind.companions:
@@ -184,24 +187,26 @@ class Replaced:
         return copy
 
     def rescue(self, present: Record, contents: Contents) -> None:
-        """Let the kind keep parts of the copies, before a new result makes these needless."""
+        """Call ``Kind.rescue`` on each intact archived copy, to save reusable parts before the copy is deleted."""
         for copy in self:
             record = copy.whole_record(self._result, present, contents)
             if record is not None:
                 self._result.kind.rescue(self._result, copy, record)
 
     def replace_with(self, copy: Copy, record: Record, present: Record, contents: Contents, log: str | None) -> bool:
-        """Put a copy in the place of the result, after :meth:`put`. A foreign copy never destroys a measurement.
+        """Replace the result with a copy. Call :meth:`put` first.
+
+        If a copy from a stored run replaces a different measurement, the user's version is retained in the archive.
 
         Args:
-            copy: a current copy.
-            record: its record, from :meth:`Copy.records`.
-            present: what the result would be made from today.
-            contents: of files.
+            copy: an up-to-date copy of the result.
+            record: the copy's provenance record, from :meth:`Copy.records`.
+            present: the current fingerprint of the result.
+            contents: the cache of file hashes.
             log: the path of the job's log.
 
         Returns:
-            Whether :meth:`tidy` now keeps a result of the user's because of this copy.
+            Whether a replaced version of the user's result was newly marked so that :meth:`tidy` retains it.
         """
         result = self._result
         has_displaced = False
@@ -215,17 +220,17 @@ class Replaced:
                     has_displaced = True
         copy.take(result, log)
         written = result.recorded(contents)
-        if written is not None and written.settings != record.settings:  # it comes from another machine
+        if written is not None and written.settings != record.settings:  # the copy was computed on another machine
             result.write(record)
         return has_displaced
 
     def retire(self) -> None:
-        """Let no job take the present copies, because the user wants the result to be computed again."""
+        """Exclude the archived copies from automatic restoration, because the user requested a recomputation."""
         for folder in self._shelf.copies():
             _mark(folder, _RETIRED)
 
     def tidy(self) -> None:
-        """Delete the copies that are no longer needed, once the result is safely in its place."""
+        """Delete the archived copies that are no longer needed. Call this only after the result has been written."""
         kind = self._result.kind
         own_folder = self._own_folder()
         needless = []
@@ -240,13 +245,13 @@ class Replaced:
             elif kind.is_made_by_job(copy.record_file):
                 replaced.append(copy.folder)
         discard(needless + replaced[kind.copies :] + displaced[MOST_REPLACED:])
-        with suppress(OSError):  # a folder is not empty
+        with suppress(OSError):  # stop at the first non-empty folder
             for folder in self._shelf.stem.parents:
                 if self.folder != Path(self._result.name).parent and folder.is_relative_to(self.folder):
                     folder.rmdir()
 
     def _own_folder(self) -> Path | None:
-        """The folder for a copy of the result as it is now; None if nothing of it is there."""
+        """Return the archive folder for the result's existing files, or None if there is nothing to archive."""
         for file in (self._result.record_file, Path(self._result.name)):
             if file.is_file():
                 return self._shelf.place(sha256(file))
@@ -254,7 +259,7 @@ class Replaced:
 
 
 def _mark(folder: Path, name: str) -> None:
-    """Put an empty file into the folder of a copy. The folder keeps its age, by which copies are ordered."""
+    """Create a marker file in a copy's folder, preserving the folder's timestamp, which orders the copies."""
     status = folder.stat()
     (folder / name).touch()
     os.utime(folder, ns=(status.st_atime_ns, status.st_mtime_ns))
@@ -263,7 +268,7 @@ def _mark(folder: Path, name: str) -> None:
 def offers(
     result: Result, stored: Sequence[Copy], present: Record, contents: Contents, *, can_run: bool
 ) -> Iterator[Copy]:
-    """The copies that may take the place of a result, the user's own first; see ``Kind.further_copies``."""
+    """Yield the copies that could replace a result: the user's archived copies, then ``Kind.further_copies``."""
     shelf = Replaced(result)
     yield from shelf.offers()
     copies = [in_place(result), *shelf, *stored]

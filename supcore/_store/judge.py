@@ -4,8 +4,8 @@
 checked in dependency order. Deleting a file does not invalidate the results derived from it: its recorded hash is used
 instead.
 
-If a result is stale or missing, the judge looks for a current copy in the archive and in stored runs. A real run puts
-that copy in place and updates incomplete records. A dry run only plans as if it had done so.
+If a result is stale or missing, the archive and the stored runs are searched for a current copy. A real run restores
+that copy and updates incomplete records. A dry run changes no files, but plans as if the copy had been restored.
 """
 
 import os
@@ -29,7 +29,7 @@ _NO_RECORD = "has no provenance record"
 
 
 class Mode(Protocol):
-    """What a call of the scheduler does."""
+    """The execution mode of one scheduler invocation, such as a dry run or ``--touch``."""
 
     @property
     def will_only_look(self) -> bool:
@@ -45,11 +45,11 @@ class Mode(Protocol):
 
 
 class Judge:
-    """Compares results with today's jobs. In a real run, it also completes their records, and takes copies.
+    """Checks results for staleness. In a real run, it also updates provenance records and restores current copies.
 
     Args:
-        mode: of this call.
-        warn: prints a line.
+        mode: the execution mode of the scheduler.
+        warn: the function that prints a warning.
         settings_count: False if the user has asked to compare only files.
     """
 
@@ -61,9 +61,9 @@ class Judge:
         self.contents = Contents(may_write=not mode.will_only_look)
 
     def judge(self, step: Step) -> None:
-        """Fill in the ``recorded``, ``changes`` and ``is_certain`` of a step, after those of its makers."""
+        """Set ``recorded``, ``changes`` and ``is_certain`` of a step. Its upstream steps must be checked first."""
         result = step.result
-        if result.kind.is_listing and step.is_new:  # hashing all of its files is left to its job
+        if result.kind.is_listing and step.is_new:  # the job will hash the listed files, which is slow
             return
         step.look(self.contents)
         has_certain_inputs = all(maker.is_certain for maker in step.makers.values())
@@ -92,7 +92,7 @@ class Judge:
             self.contents.assume(result.name, step.listed)
 
     def _changes(self, step: Step, written: Record | None) -> list[Change]:
-        """Why a result is stale; nothing if it is current or absent."""
+        """Return the reasons why a result is stale, or an empty list if it is current or missing."""
         result = step.result
         if written is None and result.unfinished_mark.exists() and (step.exists or list(Replaced(result))):
             return [Change("its job was interrupted")]
@@ -110,12 +110,12 @@ class Judge:
 
     def _differences(self, step: Step, recorded: Record, present: Record) -> list[Change]:
         changes = step.result.changes(recorded, present, self.contents, settings=self.settings_count)
-        # Of an input that is absent with its record, only this record tells how it was made.
+        # If an input and its provenance record are both missing, only `recorded` shows how the input was produced.
         for path, maker in step.makers.items():
             if maker.recorded is not None or maker.listed or not self.settings_count:
                 continue
             is_costly = maker.result.kind.noun(maker.result) or maker.lacks_source
-            if not recorded.origins and is_costly:  # of an earlier release
+            if not recorded.origins and is_costly:  # older provenance records lack `origins`
                 remedy = "if its settings have changed, request it as a target"
                 self._tell(f"Warning: {path} is missing and {_NO_RECORD}; {remedy}")
             elif not maker.is_origin_of(recorded, self.contents):
@@ -123,7 +123,7 @@ class Judge:
         return changes
 
     def _is_contradicted(self, step: Step) -> bool:
-        """Whether a later result has recorded other settings for a file that has lost its own record."""
+        """Return whether a downstream result recorded different settings for a file that has no provenance record."""
         for user in step.users if self.settings_count else ():
             record = user.result.recorded(self.contents)
             hashes = hashes_by_path(user.result.inputs, record.inputs) if record else {}
@@ -135,13 +135,13 @@ class Judge:
     # ---- copies ----
 
     def _drop_contradicted_copies(self, step: Step, own: OwnRecords) -> None:
-        """Keep only the stored copies that agree with the user's records, so that no job takes another one."""
+        """Remove the stored copies that conflict with the user's provenance records, so that no job reuses them."""
         for copy in list(step.stored):
             records = copy.records(step.result, step.present, self.contents)
             if records is None:
                 continue
             reason = own.against_origin(records[0])
-            # A copy with other settings is never taken as a whole, but its parts may still be right.
+            # A copy with different settings is never restored as a whole, but parts of it may still be reusable.
             if reason is None and not self._differences(step, *records):
                 reason = own.against_outputs(records[0])
             if reason is not None:
@@ -149,16 +149,19 @@ class Judge:
                 step.contradictions[copy.folder] = reason
 
     def why_not_stored(self, step: Step) -> dict[Path, list[Change]]:
-        """For each stored run with a copy of a result that has to be made, the settings and inputs that differ."""
+        """Return, for each stored run, the differences that prevent its copy of the result from being reused."""
         reasons = {folder: [reason] for folder, reason in step.contradictions.items()}
         for copy in step.stored if step.recipe else ():
             records = copy.records(step.result, step.present, self.contents)
             if records is not None:
                 reasons[copy.folder] = self._differences(step, *records)
-        return reasons if all(reasons.values()) else {}  # a current copy only lacks a file
+        return reasons if all(reasons.values()) else {}  # no differences: the copy is current but incomplete
 
     def _take_copy(self, step: Step, own: OwnRecords) -> bool:
-        """Put a current copy in the place of a stale or absent result. A dry run only counts on that."""
+        """Replace a stale or missing result with a current copy, and return whether one was found.
+
+        A dry run updates only the plan, not the files.
+        """
         result = step.result
         can_run = not any(path in maker.absent for path, maker in step.makers.items())
         for copy in offers(result, step.stored, step.present, self.contents, can_run=can_run):
@@ -167,10 +170,10 @@ class Judge:
             records = copy.records(result, step.present, self.contents) if is_better else None
             if records is None or self._differences(step, *records):
                 continue
-            # Later results were made from this one, so a copy may only complete it.
+            # Downstream results depend on the existing outputs, so a copy must have the same output hashes.
             if step.recorded and not step.changes and result.other_outputs(step.recorded, records[0]):
                 continue
-            if copy.is_foreign and copy not in step.stored and own.against_outputs(records[0]):  # made of parts
+            if copy.is_foreign and copy not in step.stored and own.against_outputs(records[0]):  # partial reuse
                 continue
 
             if copy.is_foreign:
@@ -201,29 +204,32 @@ class Judge:
         for path in copy.places:
             self.contents.forget(path)
             with suppress(FileNotFoundError):
-                os.utime(path)  # for jobs that go by time stamps
+                os.utime(path)  # for jobs that compare timestamps
 
     # ---- records ----
 
     def _count_as_recorded(self, step: Step, recorded: Record) -> None:
-        """Judge later results by the recorded outputs, since an absent or altered one is no change of theirs."""
+        """Use the recorded output hashes, so that a deleted or altered output does not make downstream jobs stale."""
         for path, digest in hashes_by_path(step.result.outputs, recorded.outputs).items():
             if digest and not (self._mode.only_touches and self.contents.of(path)):
                 self.contents.assume(path, digest)
 
     def complete(self, step: Step, written: Record | None) -> None:
-        """Complete the record of a result that is kept, so that later changes are noticed, and settle the result."""
+        """Add missing hashes to the provenance record of a retained result, and update the result's stored paths.
+
+        The added hashes allow later changes to be detected.
+        """
         assert step.recorded is not None
         result = step.result
-        if result.changes(step.recorded, step.present, self.contents):  # in settings that this run ignores
+        if result.changes(step.recorded, step.present, self.contents):  # differences in settings that this run ignores
             return
         record = step.recorded.with_hashes(step.present)
         record.selection = step.present.selection
         if step.is_certain and self.settings_count:
             record.origins = step.origins()
-        # The hashes of releases without fingerprints can be translated only beside their files.
+        # Hashes from record formats without fingerprints can be converted only if the hashed files still exist.
         can_translate = step.recorded.format >= 5 or all(map(os.path.exists, [result.name, *step.makers]))
-        with suppress(SupError, OSError):  # shared results may be read-only, and a job says what is wrong with files
+        with suppress(SupError, OSError):  # shared results may be read-only, and jobs report invalid files
             if record != written and can_translate:
                 result.write(record)
                 self.contents.forget(str(result.record_file))
@@ -231,7 +237,7 @@ class Judge:
         step.recorded = record
 
     def touch(self, step: Step) -> None:
-        """Record a result as made from the present settings and files, unless its record says so already."""
+        """Mark a result as up to date by writing the current settings and file hashes to its provenance record."""
         assert step.recorded is not None
         result = step.result
         with suppress(SupError):
@@ -248,7 +254,7 @@ class Judge:
         self.contents.forget(str(result.record_file))
 
     def _tell_of_doubts(self, step: Step, recorded: Record) -> None:
-        """Warn of all that a result is taken to be made from, but that cannot be checked."""
+        """Warn if a result's provenance record is unreliable, or if files that the result depends on are missing."""
         result = step.result
         if recorded.doubt and not step.changes:
             remedy = f"To recompute it, add --forcerun {result.name}; to accept it as it is, run once with --touch"
@@ -267,5 +273,5 @@ class Judge:
 
 
 def _doubt_text(record: Record) -> str:
-    """The reason why a record may be unreliable, as it is shown to the user."""
+    """Return the message that explains why a provenance record may be unreliable."""
     return _NO_RECORD if record.doubt == _UNKNOWN else record.doubt

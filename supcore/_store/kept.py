@@ -26,21 +26,21 @@ def keep(
     work: str,
     minutes: float | None = None,
 ) -> None:
-    """See to it that a value is in its place. The first process that misses it makes it, and the others wait.
+    """Ensure that a cached value exists. If it is missing, one process computes it while the others wait.
 
-    Such a value changes no result, so it is no input of a job. If somebody deletes it, no result is made again.
+    The value does not affect any result, so it is not a job input. Deleting it does not cause results to be recomputed.
 
     Args:
-        place: its file or folder.
-        is_made: whether it is there, and was made from what it would be made from now.
-        make: computes and writes it.
-        work: what ``make`` does, for the log of a waiting process.
+        place: the file or folder that stores the value.
+        is_made: returns whether the value exists and is up to date.
+        make: computes and writes the value.
+        work: a description of ``make``, which a waiting process logs.
         minutes: see :func:`lock_job`.
     """
     if is_made():
         return
     with lock_job(place, minutes=minutes, work=work):
-        if not is_made():  # another process may have made it while this one waited
+        if not is_made():  # another process may have computed the value during the wait
             make()
 
 
@@ -48,15 +48,15 @@ def keep(
 def lock_job(
     checkpoint: str | Path, *, minutes: float | None = None, work: str = "running the same job"
 ) -> Iterator[None]:
-    """Lock ``<checkpoint>.lock``, waiting for the process that holds it; the lock of a dead process is free.
+    """Acquire the lock ``<checkpoint>.lock``, waiting until the process that holds it releases it or dies.
 
-    A scheduler locks its working directory, but several of these may share their results. Where the file system has
-    no locks, a warning says so and the job goes on.
+    A scheduler locks its working directory, but several working directories may share their results. If the file system
+    does not support locks, a warning is logged and the job continues.
 
     Args:
         checkpoint: file or folder that only one process may write.
         minutes: how long to wait; None for no limit.
-        work: what the other process is doing, for the log.
+        work: a description of the other process's activity, for the log.
 
     Raises:
         OSError: the folder cannot be written.

@@ -23,23 +23,24 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, eq=False, repr=False)
 class Kind:
-    """A kind of results. With the defaults, every input and output counts by its bytes, and no replaced result stays.
+    """A type of result. By default, all inputs and outputs are hashed byte by byte, and no old version is retained.
 
-    Files are meant by their names in the rule.
+    Inputs and outputs are identified by their names in the rule.
 
     Attributes:
-        name: by which rules declare it.
-        readers: for the inputs and outputs that do not count by their bytes.
-        stand_ins: for each output that counts in later results by the contents of another output, the name of that.
-        uncounted: the inputs that do not count, since they follow from the other inputs and the settings.
-        follows: the uncounted input with whose job this one is forced, too.
-        is_quick: whether it only shows other results, as a table does. Without a record, it is made again.
-        repeats: whether its job gives the same bytes again, as a download or conversion does.
-        is_listing: whether its first output lists the user's files, and has their hash, which takes long to find.
-        source: the setting that has the hash of the user's files that it is made from, and is None while these are
-            absent; empty without such files.
-        copies: how many replaced results stay, if they have taken work.
-        companions: the outputs that other kinds have in the same place, with ``{stem}`` for that of the first output.
+        name: the name that rules use to declare this type.
+        readers: custom hash functions for the inputs and outputs that are not hashed byte by byte.
+        stand_ins: maps an output to another output whose hash represents it in downstream fingerprints.
+        uncounted: the inputs that are not fingerprinted, because the other inputs and the settings determine them.
+        follows: an input from ``uncounted``. If the job that produces this input is forced, this job is forced too.
+        is_quick: whether the result only presents other results, like a table. Regenerated if its provenance is lost.
+        repeats: whether rerunning the job produces identical bytes, as for a download or a conversion.
+        is_listing: whether the first output lists user files and is identified by their hash, which is slow to compute.
+        source: the name of the setting that contains the hash of the user's source files, or None while these files are
+            missing. Empty if the result has no source files.
+        copies: the number of replaced versions to retain, if they were expensive to compute.
+        companions: the file names that other result types write to the same location, which are archived as well.
+            ``{stem}`` stands for the stem of the first output.
     """
 
     name: str = ""
@@ -60,87 +61,87 @@ class Kind:
     # ---- the fingerprint ----
 
     def declare(self, files: Files, contents: Contents) -> None:
-        """Tell the contents how some inputs or outputs of a job are hashed."""
+        """Register the custom hash functions and file substitutions for a job's ``files`` with ``contents``."""
         for name in files.keys() & self.readers.keys():
             contents.readers.update(dict.fromkeys(files[name], self.readers[name]))
         for name, other in self.stand_ins.items():
             contents.stand_ins.update(zip(files.get(name, ()), files.get(other, ()), strict=False))
 
     def describe(self, result: Result, contents: Contents) -> tuple[dict[str, Any], dict[str, Any]]:
-        """The ``settings`` and the ``selection`` of today's record, as values of JSON."""
+        """Return the ``settings`` and ``selection`` entries of the current fingerprint, as JSON-serializable values."""
         return result.params | {"wildcards": result.wildcards}, {}
 
     def output_hashes(self, result: Result, places: Files, contents: Contents) -> Hashes:
-        """The contents of the outputs, or of their copies, which lie in ``places``."""
+        """Return the hashes of the outputs, reading the outputs or their copies from the paths in ``places``."""
         hashes = {}
         for name, paths in result.outputs.items():
             hashes[name] = list(map(contents.of, places[name], paths))
         return hashes
 
     def opened(self, result: Result) -> dict[str, str]:
-        """The hashes of the files that the job has read in this process without naming them as inputs."""
+        """Return the hashes of the files that the job has read in this process but did not declare as inputs."""
         return {}
 
     def opened_path(self, result: Result, name: str) -> str:
-        """Where a file of :meth:`opened` is today."""
+        """Return the current path of a file that :meth:`opened` lists as ``name``."""
         return name
 
     def read(self, result: Result, contents: Contents, file: Path | None = None) -> Record | None:
-        """The record of a result, or a copy of that in another ``file``; None if it is missing or damaged."""
+        """Read the result's provenance record, or its copy in ``file``. Return None if it is missing or damaged."""
         return read_record(file or result.record_file)
 
-    # ---- what the user is told ----
+    # ---- messages ----
 
     def reworded(self, result: Result, change: Change) -> Change:
-        """A changed setting in words that the user knows."""
+        """Return the change with its description rephrased in user-facing terms."""
         return change
 
     def absence(self, result: Result) -> str:
-        """For a listing, the warning that its files are absent."""
+        """Return the warning for a result, such as a dataset manifest, whose listed files are missing."""
         return f"The files of {result.name} are missing; using their recorded hash"
 
     def noun(self, result: Result) -> str:
-        """What the result in this place is called if it has taken work, such as ``training``; otherwise empty."""
+        """Return the noun that messages use for an expensive result, such as ``training``, or "" for a cheap result."""
         return self.name if self.copies else ""
 
-    # ---- its files ----
+    # ---- archived copies ----
 
     def shelf(self, first: Path) -> tuple[Path, Path]:
-        """The folder with the copies of all results of the kind, and how the paths of one result's copies begin."""
+        """Return the archive folder of this result type, and the path prefix of one result's archived copies."""
         return first.parent, first.with_name(f".kept_{first.name}")
 
     def took_work(self, record_file: Path) -> bool:
-        """Whether a copy is worth keeping, by its record. Another kind may have made it in the same place."""
+        """Return whether an archived copy was expensive enough to retain. The copy may be of another result type."""
         return True
 
     def is_made_by_job(self, record_file: Path) -> bool:
-        """Whether a job has written a record. What the user or an earlier release has made is never deleted."""
+        """Return whether a job wrote the provenance record. Copies from users or older releases are never deleted."""
         return read_record(record_file) is not None
 
     def further_copies(
         self, result: Result, present: Record, copies: list[Copy], contents: Contents, *, can_run: bool
     ) -> Iterator[Copy]:
-        """The copies that may take the place of a stale or absent result, if none on its shelf is current.
+        """Yield additional candidates to replace a stale or missing result, if none of its archived copies is current.
 
         Args:
-            result: the result.
-            present: what it would be made from today.
-            copies: all that there is of it: the result in its place, the copies on its shelf, and those of stored runs.
-            contents: of files.
-            can_run: whether all inputs of its job are there.
+            result: the result to replace.
+            present: the current fingerprint of the result.
+            copies: all existing versions: the result itself, its archived copies, and its copies in stored runs.
+            contents: the cache of file hashes.
+            can_run: whether all inputs of the result's job exist.
         """
         return (copy for copy in copies if copy.is_foreign)
 
     def rescue(self, result: Result, copy: Copy, record: Record) -> None:
-        """Keep the parts of an undamaged, replaced result that later jobs can use."""
+        """Save the parts of an intact archived copy that later jobs can reuse."""
 
     def settle(self, result: Result, contents: Contents) -> None:
-        """Bring up to date what does not count in a current result, such as paths.
+        """Update the parts of a current result that are excluded from its fingerprint, such as file paths.
 
         Raises:
-            SupError: that is not possible.
+            SupError: the result cannot be updated.
         """
 
     def read_with_it(self, result: Result) -> list[str]:
-        """The inputs that a job needs whenever it reads this result."""
+        """Return the additional input files that every job needs in order to read this result."""
         return []

@@ -2,7 +2,7 @@
 
 A job creates a :class:`Work` object before it computes anything. The object hashes the inputs, and verifies that they
 have not changed since the run was planned. It then restores a current copy if one exists. Otherwise it marks the
-outputs as unfinished while the job writes them, so that the files of a killed job are never taken for a result.
+outputs as unfinished while the job writes them, so that the files of a killed job are never mistaken for a result.
 """
 
 import logging
@@ -27,20 +27,20 @@ logger = logging.getLogger(__name__)
 
 
 class Work:
-    """The result of a job that is about to start.
+    """Manages the cached result of one job, from within the job's process.
 
-    The inputs are hashed now. If the user edits one while the job runs, the next run finds it changed.
+    The inputs are hashed on construction. If the user edits an input while the job runs, the next run detects the edit.
 
     Args:
-        result: what the job makes.
-        log: the path of its log.
-        kind_named: finds a kind by its name.
+        result: the result that the job produces.
+        log: the path of the job's log.
+        kind_named: returns the result type with a given name.
 
     Attributes:
-        order: what the run has planned it with.
+        order: the input hashes and options that the scheduler passed to the job.
 
     Raises:
-        SupError: an input is no longer the result that this run has planned with.
+        SupError: an input has changed since the run was planned.
     """
 
     def __init__(self, result: Result, log: str, kind_named: Callable[[str], Kind]) -> None:
@@ -63,7 +63,7 @@ class Work:
         self._present = result.present(self._contents)
 
     def is_in_place(self) -> bool:
-        """Whether the outputs exist and are current, since another process has run the same job."""
+        """Return whether the outputs already exist and are current, because another process has run the same job."""
         recorded = self._result.recorded(self._contents)
         present = replace(self._present, outputs=self._result.output_hashes(self._contents.anew()))
         if recorded is None or self._changes(in_place(self._result), recorded, present):
@@ -72,10 +72,10 @@ class Work:
         return True
 
     def take_kept(self) -> bool:
-        """Put a current copy of the result back, with its record and its log; False if there is none."""
+        """Restore a current copy of the result with its provenance record and log. Return whether a copy was found."""
         result = self._result
         noun = result.kind.noun(result)
-        if noun:  # another run may have finished here, with other settings
+        if noun:  # archive any result that a concurrent run with different settings has written
             self._shelf.put(None)
         self._shelf.rescue(self._present, self._contents)
         reasons = []
@@ -99,14 +99,14 @@ class Work:
         return False
 
     def _changes(self, copy: Copy, recorded: Record, present: Record) -> list[Change]:
-        """Why a copy is not the result of this job."""
+        """Return the reasons why a copy cannot be reused as the result of this job."""
         missing = [Change(f"{Path(path).name} is missing") for path in sorted(copy.absent)]
         return missing or self._result.changes(recorded, present, self._contents, settings=self.order.settings_count)
 
     def replaced(self) -> Iterator[tuple[Path, dict[str, Any]]]:
-        """The folder and the fingerprint of each undamaged result that a job has made in this place before.
+        """Yield the folder and the fingerprint of each intact previous version of the result that a job computed.
 
-        Those of stored runs come last.
+        Versions from stored runs come last.
         """
         for copy in [*self._shelf.offers(), *self._stored]:
             record = copy.whole_record(self._result, self._present, self._contents)
@@ -115,12 +115,12 @@ class Work:
 
     @contextmanager
     def unfinished(self) -> Iterator[None]:
-        """Within the block, the job writes its outputs. If it is killed, no later run takes them for finished."""
+        """Mark the outputs as unfinished during the block, so that later runs reject the outputs of a killed job."""
         result = self._result
         mark = result.unfinished_mark
         mark.parent.mkdir(parents=True, exist_ok=True)
         mark.touch()
-        # Looking at all files behind a listing again would take too long.
+        # Manifests and other file listings are not rechecked, because rehashing all listed files would take too long.
         files = {path: digest for path, digest in self.order.inputs.items() if path not in self.order.listings}
         try:
             with checked_writes(partial(_check_replaced, files, self._contents.anew(), {})):
@@ -133,11 +133,11 @@ class Work:
             write_json(result.record_file, {"fingerprint": self.fingerprint()})
         mark.unlink(missing_ok=True)
         self._hand_in(result.recorded(self._contents))
-        if result.kind.noun(result):  # the scheduler deletes the outputs if it is interrupted before it sees the end
+        if result.kind.noun(result):  # archive now: an interrupted scheduler may delete the finished outputs
             self._shelf.put(self._log)
 
     def fingerprint(self) -> dict[str, Any]:
-        """The fingerprint for the provenance, with the outputs that are written."""
+        """Return the fingerprint to store in the provenance file, including the hashes of the written outputs."""
         outputs = self._result.output_hashes(self._contents.anew())
         return replace(self._present, outputs=outputs, opened=self._result.kind.opened(self._result)).stored_form()
 
@@ -156,7 +156,7 @@ def _check_inputs(hashes: Mapping[str, str | None], contents: Contents) -> None:
 
 
 def _check_replaced(hashes: Mapping[str, str | None], contents: Contents, seen: dict[str, tuple[int, int]]) -> None:
-    """Check the inputs that were written since the last call, which ``seen`` remembers."""
+    """Verify the hashes of inputs that were rewritten since the last call. ``seen`` tracks their inodes and mtimes."""
     for path, digest in hashes.items():
         with suppress(FileNotFoundError):
             status = Path(path).stat()

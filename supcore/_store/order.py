@@ -13,16 +13,16 @@ from supcore._store.record import Files, Record
 
 @dataclass(frozen=True)
 class Order:
-    """What a run has planned a job with. The defaults are for a job that no run has started.
+    """The information that the scheduler passes to a job. The defaults apply to a job started without a scheduler.
 
     Attributes:
-        inputs: the hashes of the inputs that other jobs make, by their paths.
-        listings: the inputs that stand for other files.
-        absent: the listings whose files are absent.
-        makers: the name of the kind, and the outputs, of each job that makes an input.
+        inputs: the hashes of the inputs that other jobs produce, keyed by path.
+        listings: the inputs that list other files, such as dataset manifests.
+        absent: the ``listings`` whose listed files are missing.
+        makers: the result type's name and the outputs of each job that produces an input.
         settings_count: False if the user has asked to compare only files.
-        forced_by: a name of the run if the user has forced the job; otherwise empty.
-        stored: the folder and the places of each copy in a stored run that the job may take.
+        forced_by: an identifier of the run if the user has forced the job; otherwise empty.
+        stored: the folder and the file paths of each copy in a stored run that the job may reuse.
     """
 
     inputs: dict[str, str | None] = field(default_factory=dict)
@@ -35,25 +35,25 @@ class Order:
 
 
 def give_order(result: str, order: Order) -> None:
-    """Leave an order for the job that makes the result of this name."""
+    """Store an :class:`Order` for the job that produces ``result``, and clear that job's previous report."""
     note(f"order of {result}", asdict(order))
     hand_in(result, None)
 
 
 def order_of(result: str) -> Order | None:
-    """The latest order for a result, if there is one."""
+    """Return the latest :class:`Order` for a result, or None if there is none."""
     try:
         return Order(**recall(f"order of {result}"))
-    except TypeError:  # there is none, or one of another release
+    except TypeError:  # the order is missing, or has the format of another release
         return None
 
 
 def hand_in(result: str, record: Record | None) -> None:
-    """Tell the run what a job has made. Another run may replace the record beside the result, but not this note."""
+    """Send a job's provenance record to the scheduler, in a file that runs sharing the result cannot overwrite."""
     note(f"receipt of {result}", record.stored_form() if record else None)
 
 
 def receipt_of(result: str) -> Record | None:
-    """What :func:`hand_in` has told."""
+    """Return the provenance record that a job sent with :func:`hand_in`, or None if there is none."""
     receipt = recall(f"receipt of {result}")
     return Record(**receipt) if receipt else None

@@ -12,25 +12,25 @@ from supcore.files import read_json
 
 FORMAT = 7
 
-Files = dict[str, list[str]]  # the inputs or outputs of a job, by their names in its rule
-Hashes = dict[str, list[str | None]]  # of such files; None if a file was missing, or if nothing tells
+Files = dict[str, list[str]]  # the input or output paths of a job, keyed by their names in the rule
+Hashes = dict[str, list[str | None]]  # the hashes of `Files`; None if a file was missing or its hash is unknown
 
 
 @dataclass
 class Record:
-    """The entry ``fingerprint`` in the JSON file beside a result.
+    """A provenance record: the entry ``fingerprint`` in the JSON file next to a result.
 
     Attributes:
-        settings: the wildcards and params that decide the result.
-        inputs: the contents that it was made from.
-        outputs: its own contents.
-        opened: the hashes of the files that a user's code has read, by their paths.
-        selection: for a listing, how its files were chosen. This is compared only while these are absent.
-        origins: how its inputs were made, in case their own records are lost: for the hash of each job's settings, the
-            hashes of the user's files that the job has read.
-        touched: whether the user has declared all this by ``--touch``, and no job has made the result so.
-        doubt: why the result may not be what the record says. Every run repeats this.
-        format: the number of this format.
+        settings: the wildcards and params that determine the result.
+        inputs: the hashes of the input files.
+        outputs: the hashes of the output files.
+        opened: the hashes of the files that a user's code has read, keyed by path.
+        selection: the options that selected the files of a listing. Compared only while these files are missing.
+        origins: how the inputs were produced, in case their own records are lost. Maps the hash of each upstream job's
+            settings to the hashes of the user files that the job read.
+        touched: whether the record was written by ``--touch`` instead of by a job that computed the result.
+        doubt: the reason why the record may not match the result. Every run prints it as a warning.
+        format: the version number of the record format.
     """
 
     settings: dict[str, Any]
@@ -44,17 +44,17 @@ class Record:
     format: int = FORMAT
 
     def stored_form(self) -> dict[str, Any]:
-        """The record for JSON, without the entries that have nothing to say."""
+        """Return the record as a JSON-serializable dict, omitting empty optional entries."""
         return {name: value for name, value in asdict(self).items() if value or name in ("settings", "inputs")}
 
     def with_hashes(self, present: "Record") -> "Record":
-        """The record in today's format, with the present hash of each file that is not absent."""
+        """Return the record in the current format, updated with the hashes in ``present`` of all existing files."""
         inputs = _filled(present.inputs, self.inputs)
         return replace(self, inputs=inputs, outputs=_filled(present.outputs, self.outputs), format=FORMAT)
 
 
 def read_record(file: Path) -> Record | None:
-    """The record in a JSON file; None if it is missing or damaged."""
+    """Read the provenance record from a JSON file. Return None if it is missing or damaged."""
     try:
         return Record(**read_json(file)["fingerprint"])
     except (OSError, ValueError, KeyError, TypeError):
@@ -65,7 +65,7 @@ def hashes_by_path(files: Files, hashes: Hashes) -> dict[str, str | None]:
     """Return the hash of each of a job's inputs or outputs. A list whose length has changed is omitted."""
     by_path: dict[str, str | None] = {}
     for name, paths in files.items():
-        if len(hashes.get(name, [])) == len(paths):  # otherwise, the positions belong to other files
+        if len(hashes.get(name, [])) == len(paths):  # hashes are matched to paths by position
             by_path.update(zip(paths, hashes.get(name, []), strict=True))
     return by_path
 

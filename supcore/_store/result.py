@@ -18,13 +18,13 @@ from supcore._store.kind import Kind
 from supcore._store.record import Files, Hashes, Record
 from supcore.files import read_json, write_json
 
-# Params that say where a job finds and keeps things. All others decide its result, its checkpoints and its kept values.
+# Params that specify where a job reads and stores files. All others affect its result, checkpoints and cached values.
 PLACES = ("places", "checkpoint", "checkpoint_every", "clean", "kept", "command")
-UNLISTED = "cannot be listed"  # in place of the hash of a listing's files
+UNLISTED = "cannot be listed"  # replaces the hash of a listing whose files cannot be enumerated
 
 
 def plain_params(params: Mapping[str, Any]) -> dict[str, Any]:
-    """The params of a job without its kind. The entries of the param ``settings`` are among them, by their names."""
+    """Return a job's params without its :class:`Kind`, merging the entries of ``settings`` into the top level."""
     plain = {name: value for name, value in params.items() if not isinstance(value, Kind)}
     if isinstance(plain.get("settings"), dict):
         return dict(plain.pop("settings")) | plain
@@ -32,28 +32,28 @@ def plain_params(params: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def counted_params(params: Mapping[str, Any]) -> dict[str, Any]:
-    """The :func:`plain_params` that decide the result of a job."""
+    """Return the :func:`plain_params` that affect the result of a job."""
     return plain_params({name: value for name, value in params.items() if name not in PLACES})
 
 
 class Result:
-    """The outputs of one job, with all that decides them. The run and the job itself describe it alike.
+    """The outputs of one job, and the params and inputs that determine them. Used by both the scheduler and the job.
 
     Args:
-        kind: as its rule declares it.
-        rule: the name of its rule.
-        wildcards: their values by name.
-        params: their values by name.
-        inputs: their paths.
-        outputs: their paths.
+        kind: the result type that the rule declares.
+        rule: the name of the rule.
+        wildcards: the wildcard values, keyed by name.
+        params: the param values, keyed by name.
+        inputs: the input paths, keyed by name.
+        outputs: the output paths, keyed by name.
 
     Attributes:
-        name: the path of its first output.
-        params: the params that count.
-        places: the params that do not count.
-        inputs: the inputs that count.
-        followed: the paths of the input that its kind ``follows``.
-        record_file: the output ``provenance`` or, if the rule has none, a hidden file beside the first output.
+        name: the path of the first output.
+        params: the params that are included in the fingerprint.
+        places: the params that are excluded from the fingerprint.
+        inputs: the inputs that are included in the fingerprint.
+        followed: the paths of the input that ``Kind.follows`` specifies.
+        record_file: the output ``provenance`` or, if the rule has none, a hidden file next to the first output.
     """
 
     def __init__(
@@ -80,48 +80,51 @@ class Result:
 
     @property
     def files(self) -> list[str]:
-        """The paths of its outputs, without the record."""
+        """The paths of the outputs, excluding the provenance record."""
         return list(chain(*self.outputs.values()))
 
     @property
     def unfinished_mark(self) -> Path:
-        """A file that exists while the job writes outputs which have no record yet."""
+        """The path of a marker file that exists while the job writes outputs that have no provenance record yet."""
         return self.record_file.with_name(f".{self.record_file.name.lstrip('.')}.begun")
 
     @property
     def hashed_setting(self) -> str:
-        """The name of the setting that may have the hash of a user's files. Stored origins depend on this default."""
+        """The name of the setting that contains the hash of the user's source files, if there are any.
+
+        The default name must not change, because the ``origins`` of existing provenance records depend on it.
+        """
         return self.kind.source or "own_content"
 
-    # ---- today ----
+    # ---- the current fingerprint ----
 
     def declare(self, contents: Contents) -> None:
-        """Tell the contents how its files are hashed, before any of them is."""
+        """Register the result's custom hash functions with ``contents``. Call this before hashing any of its files."""
         self.kind.declare(self.inputs, contents)
         self.kind.declare(self.outputs, contents)
 
     def present(self, contents: Contents) -> Record:
-        """What the job would be made from now, without its outputs."""
+        """Return the current fingerprint of the job: its settings and input hashes, without output hashes."""
         settings, selection = self.kind.describe(self, contents)
         hashes = {name: list(map(contents.of, paths)) for name, paths in self.inputs.items()}
         return Record(settings, hashes, selection=selection)
 
     def output_hashes(self, contents: Contents, copies: Mapping[str, str] | None = None) -> Hashes:
-        """The contents of the outputs, or of their ``copies``."""
+        """Return the hashes of the outputs, or of their ``copies`` if given."""
         places = dict(self.outputs)
         if copies:
             for name, paths in self.outputs.items():
                 places[name] = [copies[path] for path in paths]
         return self.kind.output_hashes(self, places, contents)
 
-    # ---- the record ----
+    # ---- the provenance record ----
 
     def recorded(self, contents: Contents, file: Path | None = None) -> Record | None:
-        """Its record, or a copy of that in another ``file``; None if it is missing or damaged."""
+        """Read the result's provenance record, or its copy in ``file``. Return None if it is missing or damaged."""
         return self.kind.read(self, contents, file)
 
     def write(self, record: Record) -> None:
-        """Put a record beside the finished result. The rest of its provenance stays, and so does the file's age."""
+        """Write the provenance record of a finished result, preserving the file's other entries and its timestamp."""
         content = {}
         with suppress(OSError, ValueError, TypeError):
             content = dict(read_json(self.record_file))
@@ -133,7 +136,10 @@ class Result:
     # ---- the comparison ----
 
     def changes(self, recorded: Record, present: Record, contents: Contents, *, settings: bool = True) -> list[Change]:
-        """Each file and, if ``settings`` count, each setting that is not as in the record. Absent is not changed."""
+        """List the files that differ from the provenance record, and the differing settings if ``settings`` is True.
+
+        A missing file is not reported as a change.
+        """
         if not settings:
             recorded = replace(recorded, settings=present.settings, opened={})
         if present.settings.get(self.hashed_setting, "") is None:
@@ -158,7 +164,7 @@ class Result:
             if contents.of(path) not in (None, digest):
                 changes.append(Change(path))
 
-        # A listing has the hash of its files, so it changes with them without being damaged.
+        # The hash of a listing changes when the listed files change, which must not be reported as an altered output.
         if not (self.kind.is_listing and changes):
             altered = self.other_outputs(recorded, present, may_have_moved=bool(changes))
             changes += [Change(f"{path} was altered", is_damage=True) for path in altered]
@@ -167,8 +173,8 @@ class Result:
     def other_outputs(self, first: Record, second: Record, *, may_have_moved: bool = False) -> list[str]:
         """Return the outputs whose contents in the ``second`` record differ from those in the ``first``.
 
-        A record lists hashes by position, without paths. If a list of outputs has another length, or ``may_have_moved``
-        because the result is stale, the hashes are matched regardless of their positions.
+        A record lists hashes by position, without paths. Positions are ignored if the number of outputs differs, or if
+        ``may_have_moved`` is set because the result is stale.
         """
         others = []
         for name, new_hashes in second.outputs.items():
@@ -179,6 +185,6 @@ class Result:
                     if None not in (old, new) and old != new:
                         others.append(path)
             elif any(old and old not in new_hashes for old in old_hashes):
-                # If no recorded content is lost, an unknown file is an additional output and not an altered one.
+                # If no recorded hash has disappeared, a file with a new hash is an added output, not an altered one.
                 others += [path for path, new in zip(paths, new_hashes, strict=False) if new and new not in old_hashes]
         return others

@@ -21,17 +21,17 @@ from supcore.errors import SupError
 
 
 class Run:
-    """The steps of one call of a scheduler, which adds them, has them judged, and tells when their jobs start and end.
+    """The state of one scheduler invocation. The scheduler adds its jobs here, and reports when they start and end.
 
     Args:
-        mode: of this call.
-        warn: prints a line.
+        mode: the execution mode of the scheduler.
+        warn: the function that prints a warning.
         settings_count: False if the user has asked to compare only files.
-        stored: for folders of this run, the folders that have the same paths in stored runs. They are never written.
+        stored: maps each result folder of this run to the corresponding read-only folders of stored runs.
 
     Attributes:
-        steps: by the path of each output.
-        unfinished: the steps whose jobs are still to run.
+        steps: the steps, keyed by the path of each output.
+        unfinished: the steps whose jobs have yet to run.
     """
 
     def __init__(self, mode: Mode, warn: Callable[[str], None], *, settings_count: bool, stored: StoredRuns) -> None:
@@ -40,39 +40,41 @@ class Run:
         self.unfinished: set[Step] = set()
         self._stored = stored
         self._name = uuid4().hex
-        self._copies: dict[Step, Copy | None] = {}  # of what was there when a job started
-        self._benchmarks: dict[Step, tuple[bytes, bytes]] = {}  # its record and its benchmark file at that time
+        self._copies: dict[Step, Copy | None] = {}  # the result that was archived when each job started
+        self._benchmarks: dict[Step, tuple[bytes, bytes]] = {}  # provenance and benchmark file contents at job start
 
     # ---- the plan ----
 
     def add(self, job: Job, result: Result) -> Step:
-        """Add a job, after the jobs that make its inputs."""
+        """Add a job to the dependency graph. The jobs that produce its inputs must be added first."""
         result.declare(self.judge.contents)
         step = Step(job, result, self.steps, in_stored_runs(result, self._stored))
         self.steps |= dict.fromkeys(job.outputs, step)
         return step
 
     def decide(self, new_steps: Iterable[Step], others: Iterable[Job]) -> None:
-        """Judge new steps in their order, and find the ``unfinished`` ones, given the other jobs that will run.
+        """Check new steps for staleness, in order, and set ``unfinished`` to the steps that must run.
+
+        ``others`` are the jobs without a fingerprint that will also run.
 
         Raises:
-            CopyError: a current copy cannot be put in place.
+            CopyError: a current copy of a result cannot be restored.
         """
         for step in new_steps:
             try:
                 self.judge.judge(step)
             except CopyError:
                 raise
-            except Exception as error:  # of a user's code, say, or of a damaged record
+            except Exception as error:  # for example, from a user's code or a damaged provenance record
                 step.changes = [Change(f"cannot be checked until its job runs ({error})")]
         self.unfinished = steps_to_run(self.steps, others)
 
     def forget(self, step: Step) -> None:
-        """Prepare for the deletion of a step's outputs, after which no run takes a copy from the shelf."""
+        """Prepare for the deletion of a step's outputs, so that later runs do not restore them from the archive."""
         result = step.result
         shelf = Replaced(result)
         shelf.tidy()
-        if result.kind.noun(result) and not result.kind.is_made_by_job(result.record_file):  # the user has put it there
+        if result.kind.noun(result) and not result.kind.is_made_by_job(result.record_file):  # supplied by the user
             shelf.put(None)
         shelf.retire()
         if not result.has_provenance:
@@ -81,7 +83,7 @@ class Run:
     # ---- the jobs ----
 
     def start(self, step: Step) -> None:
-        """Keep a result aside before the scheduler deletes it, and give its job the order."""
+        """Archive a result before the scheduler deletes it, and send an :class:`Order` to the result's job."""
         result = step.result
         shelf = Replaced(result)
         self._copies[step] = shelf.put(step.job.log)
@@ -110,25 +112,25 @@ class Run:
         give_order(result.name, order)
 
     def restore(self, step: Step) -> None:
-        """Put back the result that a failed job was to replace."""
+        """Restore the previous result from the archive after its job has failed."""
         copy = self._copies.get(step)
         if copy is not None and copy.folder.is_dir() and not Path(step.result.name).exists():
-            with suppress(OSError, SupError):  # the next run finds the copy
+            with suppress(OSError, SupError):  # the next run will find the archived copy
                 copy.take(step.result, None)
                 Replaced(step.result).tidy()
 
     def finish(self, step: Step) -> None:
-        """Delete needless copies of a job's result, and note what it has made.
+        """After a successful job, delete obsolete archived copies of its result, and register the new output hashes.
 
         Raises:
-            SupError: the plan has kept results of a file that has now come out differently.
+            SupError: a recomputed output has changed, but the plan retains downstream results of its previous version.
         """
         result = step.result
         contents = self.judge.contents
         with suppress(OSError):
             Replaced(result).tidy()
             record, benchmark = self._benchmarks.pop(step, (None, b""))
-            if step.job.benchmark and record == result.record_file.read_bytes():  # the job has kept its result
+            if step.job.benchmark and record == result.record_file.read_bytes():  # the job reused the old result
                 Path(step.job.benchmark).write_bytes(benchmark)
 
         for path in step.job.outputs:

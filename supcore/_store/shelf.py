@@ -11,34 +11,34 @@ from contextlib import suppress
 from glob import escape
 from pathlib import Path
 
-MOST_REPLACED = 3  # copies of one piece of work
+MOST_REPLACED = 3  # the maximum number of archived copies of one result or checkpoint
 
 
 class Shelf:
-    """The copies of one result or checkpoint, each a file or folder whose name ends with a hash.
+    """The archived copies of one result or checkpoint, each a file or folder whose name ends with a hash.
 
     Args:
-        stem: their path before that hash.
+        stem: the common path prefix of the copies, which precedes the hash.
     """
 
     def __init__(self, stem: Path) -> None:
         self.stem = stem
 
     def place(self, digest: str) -> Path:
-        """The path of the copy with a hash."""
+        """Return the path of the copy whose hash is ``digest``."""
         return self.stem.with_name(f"{self.stem.name}_{digest[:12]}")
 
     def copies(self) -> list[Path]:
-        """The paths of all copies, the latest first."""
+        """Return the paths of all copies, newest first."""
         ages = {}
         for copy in self.stem.parent.glob(f"{escape(self.stem.name)}_{'[0-9a-f]' * 12}"):
-            with suppress(OSError):  # another process has taken it
+            with suppress(OSError):  # another process has moved or deleted the copy
                 ages[copy] = -copy.stat().st_mtime_ns
         return sorted(ages, key=ages.__getitem__)
 
 
 def discard(copies: Iterable[Path]) -> None:
-    """Delete files and folders, as far as they are there."""
+    """Delete the given files and folders, ignoring paths that do not exist."""
     for copy in copies:
         if copy.is_dir():
             shutil.rmtree(copy, ignore_errors=True)
@@ -47,9 +47,9 @@ def discard(copies: Iterable[Path]) -> None:
 
 
 def duplicate(source: Path, target: Path, *, may_link: bool = True) -> None:
-    """Give a file, or each file of a folder, a second name at once; do nothing if it is missing.
+    """Hard-link or copy a file atomically, or each file of a folder. Do nothing if ``source`` is missing.
 
-    Without ``may_link``, the target shares nothing with the source, neither its age nor its permissions.
+    If ``may_link`` is False, the file is always copied, without its timestamps and permissions.
     """
     if source.is_dir():
         target.mkdir(parents=True, exist_ok=True)
@@ -62,11 +62,11 @@ def duplicate(source: Path, target: Path, *, may_link: bool = True) -> None:
     unfinished = target.with_name(f".{target.stem}.{os.getpid():08x}{target.suffix}")
     unfinished.unlink(missing_ok=True)
     if may_link:
-        with suppress(OSError):  # another file system, or one without hard links
+        with suppress(OSError):  # the target is on another file system, or hard links are unsupported
             os.link(source.resolve(), unfinished)
     try:
         if not unfinished.exists():
             shutil.copyfile(source, unfinished)
         unfinished.replace(target)
     finally:
-        unfinished.unlink(missing_ok=True)  # a part of the file, after a full disk
+        unfinished.unlink(missing_ok=True)  # remove a partial copy, for example if the disk is full

@@ -21,57 +21,57 @@ from supcore._store.copies import Copy
 from supcore._store.record import Record, hashes_by_path
 from supcore._store.result import UNLISTED, Result
 
-# Among the origins in a record, the name of the hash that a setting has of a user's files.
+# The key in `Record.origins` for a hash of user files that comes from a setting instead of from an input path.
 SETTING = "<setting>"
 
 
 class Job(Protocol):
-    """A job, as the scheduler has it."""
+    """The interface to one of the scheduler's jobs."""
 
     inputs: list[str]
     outputs: list[str]
 
     @property
     def is_asked_for(self) -> bool:
-        """Whether the user has forced it."""
+        """Whether the user has forced the job to run."""
 
     @property
     def targets(self) -> list[str]:
-        """The outputs that the user has asked for."""
+        """The outputs that the user has requested as targets."""
 
     @property
     def log(self) -> str | None:
-        """The path of its log."""
+        """The path of the job's log."""
 
     @property
     def benchmark(self) -> str | None:
-        """The path of the file with its time and memory."""
+        """The path of the file that stores the job's run time and memory usage."""
 
     def mark_finished(self) -> None:
-        """Tell the scheduler that its outputs were put in place."""
+        """Notify the scheduler that the job's outputs have been restored."""
 
 
 class Step:
-    """A job that is judged by its fingerprint, whether or not it will run.
+    """A node of the dependency graph: a job whose result is checked by fingerprint, whether or not the job will run.
 
     Args:
-        job: as the scheduler has it.
-        result: what it makes.
-        steps: the earlier steps, by the paths of their outputs.
-        stored: its copies in stored runs, in order of precedence.
+        job: the scheduler's job.
+        result: the result that the job produces.
+        steps: the previously added steps, keyed by output path.
+        stored: the result's copies in stored runs, in order of precedence.
 
     Attributes:
-        makers: the steps that make the inputs of its fingerprint, by the paths of these.
-        users: the steps among whose makers it is.
-        absent: its outputs that are not there.
-        present: what it would be made from today.
-        recorded: what it was made from; None if nothing of it is there.
-        changes: why it is stale.
-        contradictions: for each stored copy that the user's own records rule out, the reason. Such a copy is no longer
-            in ``stored``.
-        taken: the foreign copy that has taken its place, or would.
-        is_certain: whether no job of this run will change what its outputs contain.
-        recipe: a hash of its settings, and of those of all steps before it.
+        makers: the upstream steps that produce the fingerprinted inputs, keyed by input path.
+        users: the downstream steps that read this step's outputs.
+        absent: the paths of the missing outputs.
+        present: the current fingerprint.
+        recorded: the recorded fingerprint, or None if neither the outputs nor their provenance record exist.
+        changes: the reasons why the result is stale.
+        contradictions: the reason for rejecting each stored copy that conflicts with the user's provenance records.
+            Rejected copies are removed from ``stored``.
+        taken: the copy from a stored run that replaced the result, or that would replace it in a real run.
+        is_certain: whether the contents of the outputs are guaranteed not to change during this run.
+        recipe: a hash of the settings of this step and of all upstream steps.
     """
 
     def __init__(self, job: Job, result: Result, steps: Mapping[str, "Step"], stored: list[Copy]) -> None:
@@ -96,7 +96,7 @@ class Step:
         self.recipe = ""
 
     def look(self, contents: Contents) -> None:
-        """Find what it would be made from today, and what its outputs contain."""
+        """Compute the step's current fingerprint, its output hashes and its settings hash, ``recipe``."""
         self.present = self.result.present(contents)
         self.present.outputs = self.result.output_hashes(contents)
         settings = self.present.settings | {self.result.hashed_setting: None}
@@ -104,57 +104,57 @@ class Step:
 
     @property
     def exists(self) -> bool:
-        """Whether any output but its record is there."""
+        """Whether any output other than the provenance record exists."""
         return not self.absent.issuperset(self.result.files)
 
     @cached_property
     def is_new(self) -> bool:
-        """Whether nothing of it is there or stored, nor of any result that follows from it."""
+        """Whether neither this result nor any downstream result exists, either locally or in a stored run."""
         is_nowhere = self.absent.issuperset(self.job.outputs) and not self.stored
         return is_nowhere and all(user.is_new for user in self.users)
 
     @property
     def was_used(self) -> bool:
-        """Whether the record of a later result says that it was finished once."""
+        """Whether the provenance record of a downstream result shows that this result has been computed before."""
         return any(user.recorded and self.recipe in user.recorded.origins for user in self.users)
 
     @property
     def listed(self) -> str | None:
-        """For a listing whose files are there, the hash that it will have."""
+        """The hash that a file listing, such as a manifest, will have. None for other results or missing files."""
         digest = self.present.settings.get(self.result.kind.source) if self.result.kind.is_listing else None
         return None if digest == UNLISTED else digest
 
     @property
     def lacks_source(self) -> bool:
-        """Whether the user's files that it is made from are absent."""
+        """Whether the user files that the result is computed from are missing."""
         source = self.result.kind.source
         return bool(source) and self.present.settings.get(source) is None
 
     @property
     def lacks_listed(self) -> bool:
-        """Whether it is a listing of absent files."""
+        """Whether the result is a file listing, such as a manifest, whose listed files are missing."""
         return self.result.kind.is_listing and self.lacks_source
 
     @property
     def is_quickly_made(self) -> bool:
-        """Whether it only shows other results, as a table does, and has the files to do so."""
+        """Whether the result only presents other results, like a table, and its source files are available."""
         only_shows = self.result.kind.is_quick or not self.result.has_provenance
         return only_shows and not any(maker.lacks_listed for maker in self.makers.values())
 
     @property
     def is_predictable(self) -> bool:
-        """Whether the result of its job is known beforehand, as that of a repeated download or conversion is."""
+        """Whether the job's output is known in advance, as when a download or a conversion is repeated."""
         kind = self.result.kind
         if self.listed:
             return True
         if not all(change.is_damage for change in self.changes):
             return False
-        if self.is_asked_for:  # the user may distrust anything but a hash of their own file
+        if self.is_asked_for:  # a forced job is predictable only if its source files are hashed
             return kind.repeats and bool(kind.source) and not kind.is_listing
         return kind.repeats
 
     def origins(self) -> dict[str, dict[str, str]]:
-        """The entry of that name for its record."""
+        """Return the ``origins`` entry of the provenance record, which describes how the inputs were produced."""
         known = dict(self.recorded.origins) if self.recorded else {}
         for maker in self.makers.values():
             known |= maker.recorded.origins if maker.recorded else {}
@@ -166,7 +166,7 @@ class Step:
         return origins
 
     def _users_files(self) -> dict[str, str]:
-        """The hashes of the files that it reads and no step makes, as far as they are known."""
+        """Return the known hashes of the files that this step reads and that no other step produces."""
         files: dict[str, str] = {}
         for record in filter(None, (self.recorded, self.present)):
             hashes = hashes_by_path(self.result.inputs, record.inputs) | record.opened
@@ -175,7 +175,7 @@ class Step:
         return files
 
     def is_origin_of(self, record: Record, contents: Contents) -> bool:
-        """Whether a later result says that this one was made with today's settings and files."""
+        """Return whether a downstream provenance ``record`` matches this step's current settings and user files."""
         for step in self._ancestors:
             for name, digest in record.origins.get(step.recipe, {}).items():
                 if name == SETTING:
@@ -188,11 +188,14 @@ class Step:
 
 
 def steps_to_run(steps: Mapping[str, Step], others: Iterable[Job]) -> set[Step]:
-    """The stale and the requested steps, the makers of their absent inputs, and all whose inputs may change by these.
+    """Select the steps that must run.
+
+    These are the stale and forced steps, the steps whose missing outputs are needed, and all steps whose inputs may
+    change as a consequence.
 
     Args:
-        steps: by the paths of their outputs.
-        others: the jobs without a fingerprint that will run.
+        steps: all steps, keyed by output path.
+        others: the jobs that have no fingerprint and will run.
     """
     needed: set[str] = set()
     changing: set[str] = set()
