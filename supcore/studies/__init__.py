@@ -1,11 +1,11 @@
 """The paper's experiments, with their evaluations, tables and figures.
 
-A study has two classes. ``PerImagePlan`` in ``plans/per_image.py`` answers what the plan of a run asks: the settings,
-jobs, SUPs and names of figures. Every start of Snakemake asks this, so ``plans/`` imports neither PyTorch nor pandas.
-``PerImage`` in ``per_image.py`` inherits these answers, and makes the records, tables and figures of the study.
-To add a study, write both classes, and name them in :data:`STUDIES` below and in ``PLANS`` of ``plans/__init__.py``.
-If the evaluation needs PyTorch, put the tables and figures into a third class between the two, in ``_reports/``.
-A study from outside the library is a single class, a subclass of :class:`Study`.
+Each study consists of two classes. A plan class, such as ``PerImagePlan`` in ``plans/per_image.py``, declares the
+settings, jobs, SUPs and figure names. Snakemake imports the plans at every start, so ``plans/`` imports neither PyTorch
+nor pandas. A subclass, such as ``PerImage`` in ``per_image.py``, computes the errors, tables and figures.
+To add a study, write both classes, and register them in :data:`STUDIES` and in ``PLANS`` of ``plans/__init__.py``.
+If the evaluation needs PyTorch, put the tables and figures into an intermediate class in ``_reports/``.
+A user-defined study is a single subclass of :class:`Study`.
 """
 
 from collections.abc import Mapping
@@ -16,7 +16,7 @@ from supcore.imports import import_from, lazy_names
 from supcore.studies.plans import PLANS
 from supcore.studies.plans.base import COMMON_KEYS, Drawing, StudyPlan
 
-if TYPE_CHECKING:  # imported at first use, since pandas would slow down every plan
+if TYPE_CHECKING:  # imported lazily, because importing pandas would slow down workflow planning
     from supcore.studies.base import DerivedStudy, Study
 
 __all__ = ["COMMON_KEYS", "STUDIES", "DerivedStudy", "Drawing", "Study", "StudyPlan", "make_study"]
@@ -43,17 +43,17 @@ STUDIES = {
 
 
 def study_path(name: str, settings: Mapping[str, Any]) -> str:
-    """Import path of a study: ``study`` in its settings, or that of the library's study with this name.
+    """Return a study's import path: its ``study`` setting, or else the path of the built-in study ``name``.
 
     Raises:
-        SupError: there is neither.
+        SupError: ``study`` is not set and no built-in study has this name.
     """
     path = settings.get("study", STUDIES.get(name))
     if path is None:
         known = known_names(name, [*STUDIES, "or give its class as study"])
         raise SupError(f"config key studies.{name}: unknown study; {known}")
 
-    # The library's studies are known by the names of their classes, whichever module these are taken from.
+    # Built-in studies are identified by class name, regardless of the module in the import path.
     module, _, class_name = str(path).partition(":")
     if module.startswith("supcore.studies."):
         for known_path in STUDIES.values():
@@ -63,7 +63,7 @@ def study_path(name: str, settings: Mapping[str, Any]) -> str:
 
 
 def find_study(name: str, settings: Mapping[str, Any]) -> type[StudyPlan]:
-    """The class that answers what the plan of a run asks a study, see :func:`study_path`.
+    """Return the plan class of a study, which declares its settings, jobs and figures. See :func:`study_path`.
 
     Raises:
         SupError: there is no such study.
@@ -76,7 +76,7 @@ def find_study(name: str, settings: Mapping[str, Any]) -> type[StudyPlan]:
 
 
 def make_study(name: str, settings: Mapping[str, Any]) -> "Study":
-    """A study with its settings, which makes records, tables and figures, see :func:`study_path`.
+    """Instantiate a study that computes per-image errors, tables and figures. See :func:`study_path`.
 
     Raises:
         SupError: there is no such study.
@@ -93,7 +93,7 @@ def _import_study(name: str, path: str) -> "type[Study]":
         path: the import path of the class.
 
     Raises:
-        SupError: there is no such class, or it is no study.
+        SupError: the class does not exist or is not a subclass of ``Study``.
     """
     from supcore.studies.base import Study
 

@@ -1,4 +1,4 @@
-"""The sentences of a table's caption, and of the note below it. ``_protocol.py`` writes the rest of the protocol."""
+"""Build the sentences of table captions and notes. ``_protocol.py`` writes the paragraph on the evaluation protocol."""
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
@@ -44,7 +44,7 @@ def with_images(matrix: Matrix, images: Mapping[str, Mapping[str, Any]]) -> Matr
 def seeds_in_words(sups: pd.DataFrame) -> str:
     """List the seeds in some rows of a transfer table, such as "seeds 0 and 1 at ε = 0.02, and seed 0 at ε = 0.01"."""
     seeds_of_sources = sups.groupby(["epsilon", "source"])["seed"].agg(_seeds)
-    if (seeds_of_sources.groupby("epsilon").nunique() > 1).any():  # some sources have seeds of their own
+    if (seeds_of_sources.groupby("epsilon").nunique() > 1).any():  # the sources use different seeds
         sources_by_seeds: dict[str, list[str]] = {}
         for source in ordered(sups["source"]):
             sources_by_seeds.setdefault(seeds_in_words(sups[sups["source"] == source]), []).append(label(source))
@@ -88,7 +88,7 @@ def kept_stripes_note(starts: Sequence[Mapping[str, Any]], sups: pd.DataFrame) -
 
 
 def _which_sups(chosen: pd.DataFrame, of_source: pd.DataFrame) -> str:
-    """Identify some SUPs of a source in parentheses. Return an empty text if they are all of its SUPs."""
+    """Describe a subset of a source's SUPs in parentheses. Return "" if the subset contains all of its SUPs."""
     if len(chosen) == len(of_source):
         return ""
     epsilons_by_words: dict[tuple[str, str], list[str]] = {}

@@ -1,4 +1,4 @@
-"""The features that the stages of a network's encoder compute for both views."""
+"""Extract the features of both views at each stage of a network's encoder."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, suppress
@@ -17,29 +17,29 @@ from supcore.networks.output_checks import is_of_library
 
 
 class NotExaminable(Exception):  # noqa: N818, it is an answer, and no fault
-    """A network has no stages that both views pass through. The message says why."""
+    """Raised if a network has no encoder stage that processes both views. The message states the reason."""
 
 
 class _Complete(Exception):  # noqa: N818
-    """All stages have seen both views, so the rest of the prediction is needless."""
+    """Raised to stop the forward pass early, once all stages have processed both views."""
 
 
 class Encoder:
-    """Some submodules of a network that take the left view and then the right one, or both views at once.
+    """The encoder stages of a network: submodules that process both views, either left then right or together.
 
-    A stage that takes both views returns them as a batch, or as two elements of a tuple, list or dictionary.
+    A stage that processes both views together must return a batch, or two elements of a tuple, list or dictionary.
 
     Args:
         network: the network.
-        stages: the names of the submodules, or the last parts of these names. None takes ``encoder_stages``.
+        stages: the names of the submodules, or suffixes of their dotted names. None selects ``encoder_stages``.
 
     Attributes:
-        layers: the position of each stage, from 1.
+        layers: the 1-based position of each stage.
         problems: for each stage that could not be measured on some pair, the reason.
 
     Raises:
-        NotExaminable: it has no stages.
-        SupError: it has no submodule of a name.
+        NotExaminable: no stages are specified for the network.
+        SupError: a stage name matches no submodule.
     """
 
     def __init__(self, network: StereoNetwork, stages: Sequence[str] | None = None) -> None:
@@ -52,12 +52,12 @@ class Encoder:
         self.problems: dict[str, str] = {}
 
     def features(self, left: Tensor, right: Tensor) -> dict[str, Tensor]:
-        """For each stage, the 2×C×h×w features of both views of one pair, without the mean of each channel.
+        """Return each stage's 2×C×h×w features for both views of one pair, with the channel means subtracted.
 
         A stage that does not return such features is moved to :attr:`problems`, and is not measured again.
 
         Raises:
-            NotExaminable: no stage is left.
+            NotExaminable: no measurable stage remains.
         """
         seen: dict[str, list[Tensor]] = {name: [] for name in self._stages}
 
@@ -65,8 +65,8 @@ class Encoder:
             if self._network._foreign._is_trial():
                 return
             for view in _views_in(output, inputs=(args, kwargs)):
-                seen[name].append(view.to(torch.float32, copy=True))  # later layers may work in place
-            # A user's code may catch exceptions, or need its end.
+                seen[name].append(view.to(torch.float32, copy=True))  # copy: later layers may work in place
+            # Stop early only in built-in networks: user code may catch the exception or need to run to completion.
             if all(len(views) >= 2 for views in seen.values()) and is_of_library(self._network):
                 raise _Complete
 
@@ -90,19 +90,19 @@ class Encoder:
         return features
 
     def at_matches(self, maps: Tensor, truth: Tensor) -> tuple[Tensor, Tensor]:
-        """The left features at each pixel whose match is in the right image, and the right features there: C×n each.
+        """Sample left and right features (C×n each) at ground-truth correspondences that lie inside both images.
 
         Args:
-            maps: 2×C×h×w, which cover the padded images.
+            maps: 2×C×h×w features that cover the padded images.
             truth: 1×1×H×W disparity in pixels.
         """
         height, width = truth.shape[2:]
         rows, columns = valid_pixels(truth)[0, 0].nonzero(as_tuple=True)
         matches = columns - truth[0, 0, rows, columns]
         points = torch.stack([torch.stack((across, rows.to(truth)), dim=1) for across in (columns.to(truth), matches)])
-        points = points[:, matches >= 0] + 0.5  # the centers of pixels
+        points = points[:, matches >= 0] + 0.5  # shift to pixel centers
 
-        # The network may resize the images to its only size, and pads them.
+        # Account for the network's padding and for resizing to its fixed input size, if it has one.
         inner_height, inner_width = stated(self._network, "fixed_image_size") or (height, width)
         left, right, top, bottom = self._network._padding(inner_height, inner_width, extra_block=True)
         points = points * truth.new_tensor([inner_width / width, inner_height / height]) + truth.new_tensor([left, top])
@@ -112,13 +112,13 @@ class Encoder:
 
 
 def correlation(first: Tensor, second: Tensor) -> float:
-    """The cosine of two tensors of one shape, from -1 to 1."""
+    """Return the cosine similarity, from -1 to 1, of two flattened tensors of the same shape."""
     return float(F.cosine_similarity(first.flatten().double(), second.flatten().double(), dim=0))
 
 
 def _submodule(network: nn.Module, name: str) -> nn.Module:
     modules = dict(network.named_modules(remove_duplicate=False))
-    # torch.compile inserts a name of its own, which the user may write or leave out.
+    # torch.compile inserts `_orig_mod` into module names. Accept stage names with or without it.
     ending = f".{name}".replace("._orig_mod", "")
     paths = [path for path in modules if f".{path}".replace("._orig_mod", "").endswith(ending)]
     if not paths:
@@ -128,11 +128,11 @@ def _submodule(network: nn.Module, name: str) -> nn.Module:
 
 
 def _views_in(output: Any, inputs: Any) -> list[Tensor]:
-    """The C×h×w features of each view in the output of one call of a module."""
+    """Extract the C×h×w features of each view from the output of one module call."""
     outputs = _largest_maps(output)
     if not outputs:
         return []
-    # Two maps from a single view are something else, such as the state and the context of a recurrent network.
+    # Two outputs for a single input view are not two views, but, for example, a recurrent state and its context.
     has_one_view = sum(len(maps) for maps in _largest_maps(inputs)) == 1
     if len(outputs) == 2 and len(outputs[0]) == 1 and not has_one_view:
         return [maps[0] for maps in outputs]
@@ -140,7 +140,7 @@ def _views_in(output: Any, inputs: Any) -> list[Tensor]:
 
 
 def _largest_maps(values: Any) -> list[Tensor]:
-    """The first N×C×h×w tensor with the most cells among some nested values, and all others of its shape."""
+    """Return the N×C×h×w tensors in a nested structure that have the shape of the first one with the largest h·w."""
     candidates = list(_maps_in(values))
     if not candidates:
         return []
@@ -149,7 +149,7 @@ def _largest_maps(values: Any) -> list[Tensor]:
 
 
 def _maps_in(output: Any) -> Iterator[Tensor]:
-    """The N×C×h×w tensors in the output of a module."""
+    """Yield the N×C×h×w tensors in the possibly nested output of a module."""
     if isinstance(output, Tensor) and output.ndim == 4:
         yield output
     elif isinstance(output, Mapping | list | tuple):

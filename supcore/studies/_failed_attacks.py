@@ -1,4 +1,4 @@
-"""Where has a white-box attack failed? There, a network's own SUP makes it look more robust than it is."""
+"""Detect failed white-box attacks, which make a network appear more robust than it is."""
 
 from collections.abc import Collection
 from typing import NamedTuple
@@ -10,13 +10,13 @@ from supcore.evaluation.labels import attacked_by, label, ordered, source_label
 from supcore.reporting.tabular.selection import by_best_reference, groups
 from supcore.sup_names import epsilon_text
 
-# An own SUP is clearly beaten if its D1 is below this share of another one, and by so many points.
+# A white-box attack has failed if its D1 is below this fraction of the highest D1, and at least _POINTS lower.
 _SHARE = 0.95
 _POINTS = 0.5
 
 
 class Failure(NamedTuple):
-    """A column of a transfer table, with D1 in percent under the network's own SUPs and under the strongest source."""
+    """A failed white-box attack, with D1 (%) under the white-box SUPs (``own``) and under the strongest source."""
 
     dataset: str
     epsilon: float
@@ -27,11 +27,11 @@ class Failure(NamedTuple):
 
 
 def find_failures(averaged: pd.DataFrame, other_attacks: Collection[str]) -> list[Failure]:
-    """The columns in which another source or a control clearly beats the network's own SUPs.
+    """Find the transfer table columns in which another source or a control clearly beats the white-box SUPs.
 
     Args:
         averaged: rows of a transfer table, averaged over seeds.
-        other_attacks: sources that do not try to raise their network's error by gradients.
+        other_attacks: sources that are not untargeted gradient attacks, and so are not treated as white-box attacks.
     """
     failures = []
     attacked = by_best_reference(averaged[averaged["source"] != CLEAN])
@@ -48,10 +48,10 @@ def find_failures(averaged: pd.DataFrame, other_attacks: Collection[str]) -> lis
 
 
 def caption_note(failures: Collection[Failure], multistarts: Collection[str]) -> str:
-    """A warning for the note below a table with these failures; empty if there are none.
+    """Return a warning about failed white-box attacks for the note below a table, or "" if there are none.
 
     Args:
-        failures: those of the table.
+        failures: the failed attacks in the table.
         multistarts: the networks whose white-box SUPs come from the optimizer ``multistart``.
     """
     targets = ordered(failure.target for failure in failures)
@@ -71,7 +71,7 @@ def caption_note(failures: Collection[Failure], multistarts: Collection[str]) ->
 
 
 def warnings_of(failures: Collection[Failure], multistarts: Collection[str]) -> list[str]:
-    """One line for each network with failures, which names the largest. The arguments are as in `caption_note`."""
+    """Return one warning per network, describing its largest failure. The arguments are as in `caption_note`."""
     warnings = []
     for target in ordered(failure.target for failure in failures):
         of_target = [failure for failure in failures if failure.target == target]

@@ -1,7 +1,7 @@
 """Write the protocol of a run as one paragraph of prose, which an author can adapt for a paper.
 
 The facts are the settings of the transfer study. ``plans/_protocol.py`` derives most of them from the configuration,
-and ``_reports/recorded.py`` adds those that only the finished jobs know.
+and ``_reports/recorded.py`` adds the facts that are available only after the jobs have run.
 """
 
 from collections.abc import Collection, Iterable, Mapping
@@ -24,7 +24,7 @@ _MULTISTART = (
 
 
 def protocol(table: pd.DataFrame, settings: _Facts) -> str:
-    """Describe how the errors in a transfer table were measured. Return an empty text if the settings do not tell."""
+    """Describe how the errors in a transfer table were measured. Return "" if the settings lack this information."""
     if "images" not in settings or table.empty:
         return ""
     rows = with_attacked_targets(by_best_reference(table[table["n_images"] > 0]))
@@ -65,7 +65,7 @@ def _evaluation(rows: pd.DataFrame, settings: _Facts) -> list[str]:
 
 
 def _network_exceptions(rows: pd.DataFrame, settings: _Facts) -> list[str]:
-    """Name the networks that run at their own size, in gray, or in a lower precision."""
+    """List the networks that run at a fixed input size, on grayscale images, or in reduced precision."""
     recorded = settings.get("recorded", {})
     sizes = [settings["images"][dataset].get("sides") for dataset in set(rows["dataset"])]
     sentences = []
@@ -167,14 +167,14 @@ def _methods(perturbed: pd.DataFrame, settings: _Facts) -> list[str]:
 
 
 def _optimized_on(source: str, methods: _Facts) -> Collection[str]:
-    """Return the networks whose gradients made the SUPs of a source."""
+    """Return the networks whose gradients were used to optimize the SUPs of a source."""
     if source == NOISE or methods.get(source, {}).get("made_by") == "stripes":
         return []
     return attacked_by(source)
 
 
 def _method(method: _Facts, datasets: Collection[str]) -> str:
-    """Describe the method of one source, as sentences that lack their first subject."""
+    """Describe the method of one source. The caller prepends the subject of the first sentence."""
     if "dataset" not in method:
         return f"are {method['method']}."
     pairs = f"{method['frames']} of {label(method['dataset'])}"
@@ -184,7 +184,7 @@ def _method(method: _Facts, datasets: Collection[str]) -> str:
         pairs = f"{method['crops']} from {pairs}"
     if set(datasets).intersection(method["tested"]):
         pairs += ", which include test frames"
-    if "made_by" not in method:  # settings that version 0.10.0 saved with its table
+    if "made_by" not in method:  # tables saved by version 0.10.0 lack this key
         return f"are made on {pairs} ({method['method']})."
 
     if method["made_by"] == "stripes":
@@ -203,7 +203,7 @@ def _method(method: _Facts, datasets: Collection[str]) -> str:
 
 
 def _method_exceptions(perturbed: pd.DataFrame, settings: _Facts) -> list[str]:
-    """Name the sources that were made without crops, in a lower precision, or on other weights than the evaluated."""
+    """List the sources optimized without crops, in reduced precision, or on weights other than the evaluated ones."""
     recorded = settings.get("recorded", {})
     methods = settings.get("methods", {})
     sources = set(perturbed["source"]) & methods.keys()
@@ -215,7 +215,7 @@ def _method_exceptions(perturbed: pd.DataFrame, settings: _Facts) -> list[str]:
             if facts.get("size"):
                 fixed.add(network)
             elif "size" not in facts and network in settings.get("external", ()):
-                unknown.add(network)  # it is not evaluated, or an earlier version has evaluated it
+                unknown.add(network)  # the network was not evaluated, or an earlier version evaluated it
 
     sentences = []
     if fixed:

@@ -1,4 +1,4 @@
-"""The table and figure of the study of transfer across data sets."""
+"""The table and figure of the study of transfer across datasets."""
 
 from __future__ import annotations
 
@@ -18,10 +18,10 @@ if TYPE_CHECKING:  # tables need no Matplotlib
 
 
 class AcrossDatasets(AcrossDatasetsPlan, DerivedStudy):
-    """Errors of each network on each data set under its own SUPs, by the data set that these were made on."""
+    """Errors of each network on each dataset under white-box SUPs, by the dataset used to optimize the SUPs."""
 
     def derive(self, tables: Mapping[str, pd.DataFrame]) -> pd.DataFrame:
-        """The white-box rows of the transfer table, with a data set as their ``source``, and their controls."""
+        """Select the white-box rows and their controls, and set ``source`` to the dataset used to optimize the SUP."""
         transfer = tables["transfer"]
         networks = {source: network for source, (network, _) in self.settings["made_on"].items()}
         datasets = {source: dataset for source, (_, dataset) in self.settings["made_on"].items()}
@@ -32,7 +32,7 @@ class AcrossDatasets(AcrossDatasetsPlan, DerivedStudy):
         attacked = attacks[["dataset", "target"]].drop_duplicates()
         controls = transfer[~reporting.is_attack(transfer)].merge(attacked)
 
-        # The paper's numbers belong to the names of the transfer table.
+        # The published values refer to the original source names, so remove them.
         table = pd.concat([controls, attacks]).assign(published_d1=float("nan"), published_epe=float("nan"))
         return reporting.summary.sort_table(table, reporting.summary.key_columns())
 
@@ -44,5 +44,5 @@ class AcrossDatasets(AcrossDatasetsPlan, DerivedStudy):
             yield from transfer_matrices(shown, metric)
 
     def draw(self, shown: pd.DataFrame, tables: Mapping[str, pd.DataFrame], **options: Any) -> Figure:
-        """The heat maps of all data sets."""
+        """Draw one heat map per dataset."""
         return reporting.bars.transfer_heatmap(shown)

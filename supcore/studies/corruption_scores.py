@@ -14,7 +14,7 @@ from supcore.studies.plans.corruption_scores import CorruptionScoresPlan
 
 ERRORS = ["d1", "epe"]
 
-# The columns with scores, and what they are called in print; others are in the CSV only.
+# The score columns and their printed headings. Columns with an empty heading appear only in the CSV file.
 SCORES = {
     "d1": "clean D1 (%)",
     "epe": "",
@@ -43,27 +43,27 @@ class CorruptionScores(CorruptionScoresPlan, DerivedStudy):
 
 
 def corruption_scores(table: pd.DataFrame, baseline: str | None = None) -> pd.DataFrame:
-    """Scores of every network under every corruption, and their means over the corruptions.
+    """Compute the robustness scores of every network under every corruption, and their means over corruptions.
 
-    With the errors E on corrupted images, averaged over the severities, and C on clean ones:
+    Let E be the error on corrupted images, averaged over the severities, and C the error on clean images:
 
     - ``ce``, the corruption error (Hendrycks and Dietterich, 2019), is 100 · E / E_baseline; its mean is the mCE;
-    - ``relative_ce`` is 100 · (E - C) / (E_baseline - C_baseline), the same for the loss of accuracy;
-    - ``d1_resilience`` is 100 · (100 - E) / (100 - C), the share of the clean accuracy that is kept, as the resilience
-      rate of RoboDepth (Kong et al., 2023), which mixes the relative depth error and an accuracy; higher is better;
+    - ``relative_ce`` is 100 · (E - C) / (E_baseline - C_baseline), the corresponding ratio of error increases;
+    - ``d1_resilience`` is 100 · (100 - E) / (100 - C), the percentage of the clean accuracy that is retained, like the
+      resilience rate of RoboDepth (Kong et al., 2023), which mixes relative depth error and accuracy; higher is better;
     - ``epe_increase`` is 100 · (E - C) / C;
     - ``d1_change`` (percent) and ``epe_change`` (pixels) are errors against the clean prediction, as in RobustSpring.
 
     Args:
         table: table of the corruption study; only its rows without a perturbation are used.
-        baseline: network that corruption errors are relative to; by default the first of the table.
+        baseline: network that corruption errors are relative to; by default the first network in the table.
 
     Returns:
-        One row per data set, network and corruption, and one with the corruption ``mean``: ``d1`` (percent) and
-        ``epe`` (pixels) on clean images, and the scores, which are empty where they would divide by 0 or less.
+        One row per dataset, network and corruption, and one with the corruption ``mean``: ``d1`` (percent) and ``epe``
+        (pixels) on clean images, and the scores, which are empty where they would divide by 0 or less.
 
     Raises:
-        SupError: a baseline without rows, or a network that lacks a corruption of the others.
+        SupError: the baseline is not in the table, or a network lacks a corruption that other networks have.
     """
     unperturbed = table[(table["source"] == CLEAN) & (table["n_images"] > 0)]
     unperturbed = unperturbed.rename(columns={"target": "network"})
@@ -76,7 +76,7 @@ def corruption_scores(table: pd.DataFrame, baseline: str | None = None) -> pd.Da
 
 
 def _scores_of(rows: pd.DataFrame, baseline: str | None) -> pd.DataFrame:
-    """The scores on one data set, from the rows of the corruption study's table without a perturbation."""
+    """Compute the scores on one dataset from the corruption study's rows without a perturbation."""
     is_corrupted = rows["corruption"] != NO_CORRUPTION
     has_truth = rows["reference"] == "ground_truth"
     corrupted = rows[is_corrupted & has_truth]
@@ -89,7 +89,7 @@ def _scores_of(rows: pd.DataFrame, baseline: str | None) -> pd.DataFrame:
         column = f"{metric}_mean"
         distances = against_clean_prediction.groupby(["network", "corruption"])[column].mean()
         scores[f"{metric}_change"] = distances.unstack()
-        if corrupted.empty:  # without ground truth there is no other score
+        if corrupted.empty:  # all other scores require ground truth
             continue
 
         error = _mean_over_severities(corrupted, column)
@@ -114,18 +114,18 @@ def _scores_of(rows: pd.DataFrame, baseline: str | None) -> pd.DataFrame:
 
 
 def _positive(values: "pd.Series[float]") -> "pd.Series[float]":
-    """The values to divide by, NaN in place of 0 and less."""
+    """Replace non-positive values with NaN, so that the result is safe to divide by."""
     return values.where(values > 0)
 
 
 def _mean_over_severities(corrupted: pd.DataFrame, column: str) -> pd.DataFrame:
-    """Errors by network and corruption.
+    """Return the errors by network and corruption, averaged over severities.
 
     Raises:
-        SupError: a network lacks a severity that another one has; its mean would look better.
+        SupError: a network lacks a severity that another network has, which would bias its mean.
     """
     cells = corrupted.pivot(index="network", columns=["corruption", "severity"], values=column)
-    columns: Any = cells.columns  # a corruption and a severity each
+    columns: Any = cells.columns  # (corruption, severity) tuples
     for corruption, severity in columns:
         errors = cells[corruption, severity]
         missing = errors.index[errors.isna()]
@@ -136,7 +136,7 @@ def _mean_over_severities(corrupted: pd.DataFrame, column: str) -> pd.DataFrame:
 
 
 def _in_rows(scores: dict[str, pd.DataFrame], corrupted: pd.DataFrame) -> pd.DataFrame:
-    """One row per network and corruption in the order of the study's table, and one with the mean over corruptions."""
+    """Stack the scores into one row per network and corruption, in table order, plus a mean row per network."""
     columns = {}
     for name, score in scores.items():
         mean = score.mean(axis="columns")
@@ -148,12 +148,12 @@ def _in_rows(scores: dict[str, pd.DataFrame], corrupted: pd.DataFrame) -> pd.Dat
 
 
 def score_matrices(scores: pd.DataFrame, baseline: str | None = None) -> Iterator[reporting.Matrix]:
-    """The mean scores, one printed table per data set."""
+    """Yield one table of mean scores per dataset."""
     printed = {name: title for name, title in SCORES.items() if title}
     for (dataset,), rows in reporting.groups(scores, ["dataset"]):
         means = rows[rows["corruption"] == "mean"].set_index("network")
         numbers = means[list(printed)].rename(columns=printed).rename_axis(None)
-        corruption_count = rows["corruption"].nunique() - 1  # without their mean
+        corruption_count = rows["corruption"].nunique() - 1  # excluding the "mean" row
         caption = (
             f"Robustness to {corruption_count} corruptions on {label(dataset)}. mCE is the mean corruption error as a "
             f"percentage of that of the baseline, {label(baseline or means.index[0])}. Relative mCE compares the error "

@@ -1,4 +1,4 @@
-"""The evaluation of the study of features: where in its encoder does a SUP part the two views?"""
+"""Measure at which encoder stages a SUP decorrelates the features of the two views."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
@@ -17,13 +17,13 @@ from supcore.studies._reports.features import FeaturesReport
 
 
 class Features(FeaturesReport):
-    """Correlations of features in each stage of an encoder: with the clean ones, and between the views."""
+    """Feature correlations at each encoder stage: between perturbed and clean images, and between the two views."""
 
     def measure(self, target: Target, conditions: Sequence[Condition]) -> pd.DataFrame:
-        """Both correlations are cosines, from -1 to 1, after the mean of each channel is removed from each view.
+        """Compute both correlations as cosine similarities (-1 to 1), after subtracting each view's channel means.
 
-        ``layer`` counts the stages from 1. A stage that cannot be measured is left out, with a warning. A network
-        without any measured stage has a single row, with the ``reason``.
+        ``layer`` is the 1-based stage number. A stage that cannot be measured is skipped with a warning. If no stage
+        can be measured, the result is a single row with the ``reason``.
         """
         try:
             encoder = Encoder(target.network, self.settings.get("stages", {}).get(target.name))
@@ -36,7 +36,7 @@ class Features(FeaturesReport):
     def _rows_of_measurable_stages(
         self, target: Target, encoder: Encoder, conditions: Sequence[Condition]
     ) -> list[Row]:
-        """The rows of the stages that could be measured on every pair. Each other stage is reported."""
+        """Return the rows of the stages that could be measured on every pair, and warn about each other stage."""
         try:
             rows = list(self._rows(target, encoder, conditions))
         finally:

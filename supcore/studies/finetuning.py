@@ -27,13 +27,14 @@ class Finetuning(FinetuningPlan, Study):
     def table(
         self, records: Sequence[str], tables: Mapping[str, pd.DataFrame], published: PublishedResults, seed: int
     ) -> pd.DataFrame:
-        """Three conditions with the original names of the networks, each with clean images and noise.
+        """Group the transfer table into three conditions, using the original network names and keeping the controls.
 
-        ``before`` has original networks under SUPs that were optimized on original networks, ``finetuned_original``
-        fine-tuned networks under the same SUPs, and ``finetuned_new`` those under SUPs optimized on fine-tuned ones.
+        ``before`` contains the original networks under their SUPs. ``finetuned_original`` contains the fine-tuned
+        networks under the same SUPs. ``finetuned_new`` contains the fine-tuned networks under SUPs optimized on
+        fine-tuned networks.
         """
         transfer = tables["transfer"]
-        # For each condition, the networks and sources of its rows in the transfer table, with their original names.
+        # For each condition, map its networks and sources in the transfer table to their original names.
         original_of_tuned = {tuned: original for original, tuned in self.settings["finetuned"].items()}
         unchanged = {original: original for original in original_of_tuned.values()}
         conditions = {
@@ -49,15 +50,15 @@ class Finetuning(FinetuningPlan, Study):
                 target=transfer["target"].map(networks),
                 source=transfer["source"].map({CLEAN: CLEAN, NOISE: NOISE, **sources}),
             )
-            # `map` gave NaN to the networks and sources of other conditions.
+            # `map` returns NaN for the networks and sources of other conditions.
             parts.append(rows.dropna(subset=["target", "source"]))
 
-        # The transfer table has the paper's numbers for the networks' own names; those of this study differ.
+        # Drop the published values, because they were looked up before the networks were renamed.
         columns = [column for column in transfer if not str(column).startswith("published_")]
         return pd.concat(parts, ignore_index=True)[["condition", *columns]]
 
     def matrices(self, shown: pd.DataFrame) -> Iterator[reporting.Matrix]:
-        """D1 of every network on clean images and under its own SUP, by condition."""
+        """Yield tables of each network's D1 on clean images and under its white-box SUP, by condition."""
         layout = reporting.TableLayout("target", "condition", ("network", "state"), reporting.LOWEST_IN_ROW)
         white_box = shown[(shown["source"] == shown["target"]) | (shown["source"] == CLEAN)]
         for (_, _, size, epsilon), rows in reporting.groups(white_box, GRID):
@@ -66,9 +67,9 @@ class Finetuning(FinetuningPlan, Study):
             yield reporting.arrange(rows, layout, f"finetuning-{size or 'clean'}-{bound}", caption)
 
     def figure(self, shown: pd.DataFrame, tables: Mapping[str, pd.DataFrame]) -> Figure:
-        """D1 against epsilon: one panel per network, one line per condition."""
+        """Plot D1 against epsilon, with one panel per network and one line per condition."""
         is_white_box = shown["source"] == shown["target"]
-        # choose_size finds the size that most sources have; here it shall be the one that most conditions have.
+        # `choose_size` counts sources. Pass the conditions as sources to find the size that most conditions have.
         size = reporting.choose_size(shown[is_white_box].assign(source=shown["condition"]))
         rows = shown[(shown["source"] == CLEAN) | (is_white_box & (shown["size"] == size))]
 
@@ -84,9 +85,9 @@ class Finetuning(FinetuningPlan, Study):
         return reporting.curves.line_panels(panels, entries, title)
 
     def paper_rows(self, table: pd.DataFrame) -> pd.DataFrame:
-        """All rows. The published numbers of networks before fine-tuning have an empty condition."""
+        """Return all rows, renaming the condition ``before`` to "", as in the published numbers."""
         return table.assign(condition=table["condition"].replace({"before": ""}))
 
     def measured(self, table: pd.DataFrame) -> pd.DataFrame:
-        """Fine-tuned networks; the transfer study measures the others."""
+        """Return only the rows of fine-tuned networks, because the transfer study measures the original networks."""
         return self.paper_rows(table[table["condition"] != "before"])

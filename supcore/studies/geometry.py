@@ -1,4 +1,4 @@
-"""The evaluation of the study of geometry: does a SUP bring the scene nearer, or move it away?"""
+"""Measure whether a SUP makes the scene appear nearer or farther."""
 
 import math
 from collections.abc import Iterator, Sequence
@@ -16,13 +16,14 @@ from supcore.studies._reports.geometry import GeometryReport
 
 
 class Geometry(GeometryReport):
-    """Which pixels come nearer and which move away, and the distribution of disparities before and after."""
+    """Pixels that appear nearer or farther than in the clean prediction, and the distribution of disparities."""
 
     def measure(self, target: Target, conditions: Sequence[Condition]) -> pd.DataFrame:
-        """For each range of disparities, and for all, percentages of the image's pixels with ground truth.
+        """Compute percentages of each image's ground-truth pixels, per disparity range and over all ranges.
 
-        ``true`` and ``predicted`` have such a disparity in the range. ``nearer`` and ``farther`` have their true
-        disparity in it, and differ from the clean prediction by more than 3 px and 5 %.
+        ``true`` and ``predicted`` count the pixels whose true or predicted disparity is in the range. ``nearer`` and
+        ``farther`` count the pixels whose true disparity is in the range and whose prediction is larger or smaller than
+        the clean prediction by more than 3 px and 5 %.
         """
         rows: list[Row] = []
         for prediction in predict_attacked(replace(target, batch=1), conditions):

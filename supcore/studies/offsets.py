@@ -1,4 +1,4 @@
-"""The evaluation of the study of offsets: do deformable convolutions deform anything?"""
+"""Measure the sampling offsets of deformable convolutions, to check whether the layers actually use them."""
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
@@ -21,16 +21,16 @@ from supcore.studies._reports.offsets import ALL_LAYERS, OffsetsReport
 
 
 class Offsets(OffsetsReport):
-    """How far deformable convolutions move their samples on clean images."""
+    """Mean length of the sampling offsets of each deformable convolution on clean images."""
 
     def conditions(self, job: StudyJob) -> list[Condition]:
-        """Clean images. With a ``perturb`` of their own, they are predicted again instead of being read from a file."""
+        """Return clean images only. The identity ``perturb`` forces a forward pass instead of a cached prediction."""
         return [Condition(CLEAN, perturb=unperturbed)]
 
     def measure(self, target: Target, conditions: Sequence[Condition]) -> pd.DataFrame:
-        """``offset`` is the mean length of a layer's offsets in cells of its feature map, over both views.
+        """Compute ``offset``, the mean length of each layer's offsets in feature-map cells, over both views.
 
-        Layer 0 has the mean over all layers, which is 0 for a network without deformable convolutions.
+        Layer 0 contains the mean over all layers, which is 0 for a network without deformable convolutions.
         """
         target = replace(target, batch=1, metrics=())  # a batch would mix the offsets of its images
         rows = []
@@ -48,14 +48,14 @@ class Offsets(OffsetsReport):
 
 @contextmanager
 def _recorded_offsets(network: StereoNetwork) -> Iterator[dict[int, list[float]]]:
-    """Note the mean length of the offsets whenever a deformable convolution runs, by its number in the network."""
+    """Record the mean offset length of each call of a deformable convolution, keyed by its 1-based layer number."""
     layers = [module for module in network.modules() if isinstance(module, DeformableConvolution | Deformed)]
     lengths: dict[int, list[float]] = defaultdict(list)
 
     def note(layer: DeformableConvolution | Deformed, inputs: tuple[Tensor]) -> None:
         if network._foreign._is_trial():
             return
-        offsets = layer._offsets_and_logits(inputs[0])[0].unflatten(1, (-1, 2))  # pairs (dy, dx)
+        offsets = layer._offsets_and_logits(inputs[0])[0].unflatten(1, (-1, 2))  # (dy, dx) offsets
         lengths[1 + layers.index(layer)].append(float(offsets.float().norm(dim=2).mean()))
 
     with ExitStack() as hooks:

@@ -18,14 +18,14 @@ __all__ = ["PerImage", "beside_universal", "per_image", "per_image_snapshots"]
 
 
 class PerImage(PerImageReport):
-    """Per-image attacks through one network, evaluated on all networks.
+    """Per-image attacks, each optimized on one network and evaluated on all networks.
 
-    With snapshots, its records and table also have the column ``steps``. With a target, they are errors against it, and
-    have the share of pixels that reach it.
+    With snapshots, the results contain the additional column ``steps``. For targeted attacks, errors are measured
+    against the target disparity, and the results include the percentage of pixels that reach it.
     """
 
     def conditions(self, job: StudyJob) -> list[Condition]:
-        """Every attack at every epsilon, after each of the measured steps."""
+        """Return one condition for each attack, epsilon and measured step."""
         attacked_network = job.attacked()
         against_truth = self.settings["target"] == "ground_truth"
         conditions = self._clean_images(job)
@@ -41,20 +41,20 @@ class PerImage(PerImageReport):
         return conditions
 
     def _clean_images(self, job: StudyJob) -> list[Condition]:
-        """With a target, how many pixels are at it without an attack; measured once, by the first job."""
+        """Return the clean baseline condition of a targeted attack. Only the first source's job evaluates it."""
         if self.goal is None or job.network != self.settings["sources"][0]:
             return []
         return [Condition(CLEAN, labels=self._labels(CLEAN, 0), goal=self.goal)]
 
     def _labels(self, attack: str, step: int) -> dict[str, str]:
-        """The values of the columns :attr:`labels`."""
+        """Return the values of the :attr:`labels` columns for one attack and step."""
         labels = {"attack": attack}
         if "steps" in self.labels:
             labels["steps"] = str(step)
         return labels
 
     def measure(self, target: Target, conditions: Sequence[Condition]) -> pd.DataFrame:
-        """Per-image errors of one network; with a target only those against it."""
+        """Compute one network's per-image errors. For targeted attacks, keep only the errors against the target."""
         records = super().measure(target, conditions)
         if self.goal is None:
             return records
@@ -62,16 +62,16 @@ class PerImage(PerImageReport):
 
 
 def per_image(attack: PerImageAttack, *, against_truth: bool) -> Perturb:
-    """Attack every pair separately, away from ground truth or from the clean prediction.
+    """Return a function that attacks each pair, maximizing the error against ground truth or the clean prediction.
 
-    The attacked images are kept in memory for the networks that follow.
+    The attacked images are cached in memory, so that they can be reused for other networks.
     """
     last = attack.options.steps
     return per_image_snapshots(attack, [last], against_truth=against_truth)[last]
 
 
 def per_image_snapshots(attack: PerImageAttack, steps: Sequence[int], *, against_truth: bool) -> dict[int, Perturb]:
-    """As :func:`per_image`, after each of the steps. One attack on a pair gives the images of all of them."""
+    """Like :func:`per_image`, but return one function per step in ``steps``. Each pair is attacked only once."""
     attacked: dict[tuple[int, ...], dict[int, Views]] = {}
 
     def apply(batch: Batch, step: int) -> Views:

@@ -35,7 +35,7 @@ class Ranking(RankingPlan, DerivedStudy):
                 cells["epsilon"] = float(row["epsilon"])
                 cells["mark"] = standing(row)
                 if cells["mark"]:
-                    cells |= {"rank": None, "last_rank": None}  # a rank would only count the other marked networks
+                    cells |= {"rank": None, "last_rank": None}  # marked networks are ranked only among themselves
                 rows.append(cells)
         return pd.DataFrame(rows, columns=_COLUMNS).astype(dict.fromkeys(["rank", "last_rank", "worst_seed"], "Int64"))
 
@@ -49,7 +49,7 @@ class Ranking(RankingPlan, DerivedStudy):
         return tables["transfer"]
 
     def matrices(self, shown: pd.DataFrame) -> Iterator[Matrix]:
-        """Yield one table per dataset and epsilon, from the largest epsilon; first for D1, and then for EPE."""
+        """Yield one table per dataset and epsilon, by decreasing epsilon, first for D1 and then for EPE."""
         for metric in _METRICS:
             for _, matrix in self._matrices(shown, metric):
                 yield matrix
@@ -69,7 +69,7 @@ class Ranking(RankingPlan, DerivedStudy):
         return Transfer("transfer", self.settings)
 
     def _ranked(self, table: pd.DataFrame, metric: Literal["d1", "epe"]) -> list[Row]:
-        """Rank the networks of a transfer table, from the largest epsilon."""
+        """Rank the networks of a transfer table, and sort the rows by dataset and decreasing epsilon."""
         attacked = {source: attacked_by(source) for source in set(table["source"])}
         searches = self._transfer._searches(table)
         rows = leaderboard(table, attacked | searches, stripes=searches, metric=metric)
@@ -77,7 +77,7 @@ class Ranking(RankingPlan, DerivedStudy):
         return sorted(rows, key=lambda row: (datasets.index(row["dataset"]), -float(row["epsilon"])))
 
     def _matrices(self, table: pd.DataFrame, metric: Literal["d1", "epe"]) -> Iterator[tuple[str, Matrix]]:
-        """Yield the tables of one metric with their notes, each after its dataset."""
+        """Yield (dataset, table) pairs for one metric, with the notes added to each table."""
         failures = self._transfer._failures(table)
         failed = {(failure.dataset, failure.epsilon, failure.target) for failure in failures}
         for (dataset, epsilon), matrix in ranking_matrices(self._ranked(table, metric), metric, failed).items():

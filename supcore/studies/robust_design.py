@@ -28,12 +28,12 @@ _ATTACKS = [CLEAN, NOISE, "white_box", "transfer", "control"]
 class RobustDesign(RobustDesignPlan, DerivedStudy):
     """Errors of network designs on clean images and under noise, white-box and transferred SUPs.
 
-    Mean, deviation and Student interval are over networks of one design that differ in their training seed, because
-    these vary more than images do.
+    The mean, standard deviation and t interval are computed over the networks of one design, which differ in their
+    training seed. Variation between training seeds is larger than variation between images.
     """
 
     def derive(self, tables: Mapping[str, pd.DataFrame]) -> pd.DataFrame:
-        """Mean, population deviation and 95 % Student interval over ``n_networks``; one network has no interval."""
+        """Compute the mean, population standard deviation and 95 % t interval (NaN for one network) over networks."""
         networks = by_network(tables["transfer"], self.settings["designs"], self.settings.get("control"))
         designs = networks.groupby(_CONDITION, sort=False)
         table = designs.agg(n_networks=("target", "size"), n_images=("n_images", "min"))
@@ -52,7 +52,7 @@ class RobustDesign(RobustDesignPlan, DerivedStudy):
         return [*_CONDITION, "n_networks", "n_images", *reporting.summary.statistics()]
 
     def matrices(self, shown: pd.DataFrame) -> Iterator[reporting.Matrix]:
-        """D1 by design and attack, one printed table per data set, reference, size and epsilon."""
+        """Yield one table of D1 by design and attack for each dataset, reference, size and epsilon."""
         layout = reporting.TableLayout(
             "design", "attack", ("design", "attack"), reporting.LOWEST_IN_COLUMN, units="training seeds"
         )
@@ -66,7 +66,7 @@ class RobustDesign(RobustDesignPlan, DerivedStudy):
             yield reporting.arrange(rows, layout, f"designs-{size}-{bound}", caption)
 
     def figure(self, shown: pd.DataFrame, tables: Mapping[str, pd.DataFrame]) -> Figure:
-        """D1 by attack and design: one panel per size and epsilon, with a ring for every network."""
+        """Plot D1 by attack and design, with one panel per size and epsilon and a ring marker for each network."""
         networks = by_network(tables["transfer"], self.settings["designs"], self.settings.get("control"))
         networks = reporting.by_best_reference(networks[networks["dataset"] == shown["dataset"].iloc[0]])
 
@@ -87,10 +87,11 @@ class RobustDesign(RobustDesignPlan, DerivedStudy):
 def by_network(
     transfer: pd.DataFrame, designs: Mapping[str, Sequence[str]], control: str | None = None
 ) -> pd.DataFrame:
-    """Mean errors of each network: under its own SUP (``white_box``), and under those of other designs (``transfer``).
+    """Return each network's mean errors under its ``white_box`` SUPs and under other designs' SUPs (``transfer``).
 
-    With the name of a design as ``control``, also under the SUPs of that design, without a network's own. Any new
-    training resists the SUPs of another one in part, and the rows of that design itself say by how much.
+    If ``control`` is the name of a design, also return the errors under that design's SUPs, excluding white-box SUPs.
+    Any retrained network partly resists the SUPs of another training run, and the control design's rows show by how
+    much.
     """
     design_of = {}
     for design, networks in designs.items():
@@ -102,7 +103,7 @@ def by_network(
     design_of_source = rows["source"].map(design_of)
 
     # Clean images and noise keep their names. SUPs of other networks of the same design are neither white-box nor
-    # transferred; their rows stay without an attack, and are dropped.
+    # transferred; their rows receive no attack label and are dropped.
     is_white_box = rows["source"] == rows["target"]
     is_transferred = design_of_source.notna() & (design_of_source != own_design)
     attack = rows["source"].where(~reporting.is_attack(rows))
@@ -118,5 +119,5 @@ def by_network(
 
 
 def _means(table: pd.DataFrame) -> list[str]:
-    """The columns with the mean of a metric."""
+    """Return the names of the columns that contain the mean of a metric."""
     return [column for column in map(str, table) if column.endswith("_mean")]

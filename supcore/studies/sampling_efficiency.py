@@ -7,10 +7,10 @@ from supcore.studies._reports.sampling_efficiency import SamplingEfficiencyRepor
 
 
 class SamplingEfficiency(SamplingEfficiencyReport):
-    """Errors under a SUP against the number of its training samples."""
+    """Errors under a SUP as a function of the number of training samples used to optimize it."""
 
     def conditions(self, job: StudyJob) -> list[Condition]:
-        """Every snapshot, labeled with the number of samples that the optimization had seen."""
+        """Return one condition per SUP snapshot, labeled with the number of training samples used up to that step."""
         conditions = []
         for sup in job.sups:
             for step, snapshot in load_snapshots(sup.file).items():

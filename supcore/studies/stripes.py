@@ -1,4 +1,4 @@
-"""The evaluation of the study of stripes: does a network follow the disparity that they pretend?"""
+"""Measure whether a network's prediction follows the apparent disparity of stripes."""
 
 from collections.abc import Sequence
 
@@ -15,14 +15,14 @@ from supcore.studies._reports.stripes import StripesReport
 from supcore.studies.plans.stripes import STEPS
 from supcore.sup_names import epsilon_text, tile_size
 
-STRIPES = "stripes"  # in the column `source`
+STRIPES = "stripes"  # value of the column `source`
 
 
 class StripesStudy(StripesReport):
-    """Errors under plain stripes against their apparent disparity."""
+    """Errors under plain stripes as a function of the apparent disparity of the stripes."""
 
     def conditions(self, job: StudyJob) -> list[Condition]:
-        """Stripes at every disparity and epsilon."""
+        """Return one stripe condition per apparent disparity and epsilon."""
         conditions = []
         for step in range(STEPS):
             labels = {"pretended": f"{step * self.settings['width'] / STEPS:g}"}
@@ -33,24 +33,24 @@ class StripesStudy(StripesReport):
         return conditions
 
     def _tiles(self, shift: float, epsilon: float, job: StudyJob) -> StereoPerturbation:
-        """Tiles with one period of the stripes. In the right view, they are moved by the share ``shift`` of it."""
+        """Create tiles with one stripe period. The right tile is shifted by the fraction ``shift`` of a period."""
         size = tile_size(self.size, job.image_size)
         left, right = draw_stripes([Stripes(rows=-1, columns=1, shift=shift, phase=0.0)], size, epsilon)
         return StereoPerturbation.from_tiles(left, right, job.image_size, epsilon)
 
     def measure(self, target: Target, conditions: Sequence[Condition]) -> pd.DataFrame:
-        """Errors against the clean prediction.
+        """Compute the per-image errors against the clean prediction.
 
-        ``followed`` is the percentage of pixels that are wrong and within 3 px of the disparity that the stripes
-        pretend.
+        ``followed`` is the percentage of pixels that are D1 outliers with respect to the clean prediction and lie
+        within 3 px of the apparent disparity of the stripes.
         """
         metrics = metrics_of(target)
         rows = []
         for prediction in predict_attacked(target, conditions):
             clean = prediction.references["clean"]
             pretended = float(prediction.condition.labels["pretended"])
-            # Stripes look the same if they are moved by a whole period. So they pretend several disparities, and the
-            # one nearest to the prediction counts.
+            # Stripes are periodic, so their apparent disparity is ambiguous by whole periods. Use the candidate that is
+            # closest to the prediction.
             width = self.settings["width"]
             distance = (prediction.disparity - pretended + width / 2) % width - width / 2
             followed = wrong_pixels(prediction.disparity, clean) & (distance.abs() <= 3)

@@ -13,14 +13,14 @@ from supcore.studies._reports.targeted import TargetedReport
 
 
 class Targeted(TargetedReport):
-    """Share of pixels at which targeted SUPs reach their target disparity."""
+    """Percentage of pixels at which targeted SUPs reach their target disparity."""
 
     def goals(self) -> dict[str, Goal]:
-        """The disparity that the SUPs of each source lead to."""
+        """Return the target disparity of each targeted source."""
         return {source: Goal(**target) for source, target in self.settings["targets"].items()}
 
     def conditions(self, job: StudyJob) -> list[Condition]:
-        """For each target, clean images, noise and the SUPs that lead to it."""
+        """Return, for each target disparity, the conditions for clean images, noise and the SUPs with that target."""
         goal_of = self.goals()
         conditions = []
         for goal in dict.fromkeys(goal_of.values()):
@@ -30,7 +30,7 @@ class Targeted(TargetedReport):
         return conditions
 
     def measure(self, target: Target, conditions: Sequence[Condition]) -> pd.DataFrame:
-        """Errors against the target disparity only."""
+        """Compute the per-image errors against the target disparity only."""
         records = super().measure(target, conditions)
         order = ["goal", "source", "size", "epsilon", "seed", "image"]
         return records[records["reference"] == "goal"].sort_values(order, kind="stable", ignore_index=True)

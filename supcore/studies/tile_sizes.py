@@ -23,7 +23,7 @@ class TileSizes(TileSizesPlan, DerivedStudy):
     """Errors under SUPs of small tiles, compared with full-image SUPs."""
 
     def derive(self, tables: Mapping[str, pd.DataFrame]) -> pd.DataFrame:
-        """The rows of the transfer table that have a source with several sizes, and those of clean images."""
+        """Select the transfer table rows of clean images and of sources with SUPs of several sizes."""
         transfer = tables["transfer"]
         has_several_sizes = transfer.groupby("source")["size"].transform("nunique") > 1
         is_compared = has_several_sizes & reporting.is_attack(transfer)
@@ -36,22 +36,22 @@ class TileSizes(TileSizesPlan, DerivedStudy):
     def shown(
         self, table: pd.DataFrame, tables: Mapping[str, pd.DataFrame], published: PublishedResults
     ) -> pd.DataFrame:
-        """The table, averaged over seeds. The paper's numbers are already in it, as in the transfer table."""
+        """Average the table over seeds. It already contains the published values from the transfer table."""
         return reporting.average_seeds(table)
 
     def matrices(self, shown: pd.DataFrame) -> Iterator[reporting.Matrix]:
-        """D1 by size and network, one printed table per data set, source, epsilon and reference."""
+        """Yield one table of D1 by SUP size and network for each dataset, source, epsilon and reference."""
         layout = reporting.TableLayout("size", "target", ("size", "attacked network"), reporting.HIGHEST_IN_COLUMN)
         attacks = shown[reporting.is_attack(shown)]
         for (_, source, epsilon, _), rows in reporting.groups(attacks, ["dataset", "source", "epsilon", "reference"]):
             if rows["size"].nunique() > 1:
                 bound = epsilon_text(epsilon)
                 caption = f"SUPs from {label(source)} in several sizes, epsilon {bound}"
-                # `arrange` adds the data set and the reference to this name.
+                # `arrange` adds the dataset and the reference to this name.
                 yield reporting.arrange(rows, layout, f"sizes-{source}-{bound}", caption)
 
     def figure(self, shown: pd.DataFrame, tables: Mapping[str, pd.DataFrame]) -> Figure:
-        """D1 against epsilon on one data set: one panel per source and attacked network, one line per size."""
+        """Plot D1 against epsilon on one dataset: one panel per source and attacked network, one line per size."""
         attacks = shown[reporting.is_attack(shown)]
         panels = {}
         for source in ordered(attacks["source"]):
@@ -59,7 +59,7 @@ class TileSizes(TileSizesPlan, DerivedStudy):
             for target in ordered(shown["target"]):
                 is_shown = (shown["source"] == source) | (shown["source"] == CLEAN)
                 rows = shown[is_shown & (shown["target"] == target)]
-                # Clean images have no size. They are where every line begins.
+                # Clean rows have an empty size, and provide the first point of every line.
                 lines = {label(size): rows[rows["size"].isin(["", size])] for size in sizes}
                 panels[f"{label(source)} → {label(target)}"] = lines
 

@@ -11,7 +11,7 @@ from typing import Any, cast
 from supcore.imports import import_from
 from supcore.studies import STUDIES, Study, make_study, study_path
 
-# The classes in this package, by the import paths of the studies that inherit them.
+# The report class of each study, keyed by the study's import path.
 _REPORTS = {
     STUDIES["corruptions"]: "corruptions:CorruptionsReport",
     STUDIES["classes"]: "classes:ClassesReport",
@@ -32,7 +32,7 @@ def make_report(name: str, settings: Mapping[str, Any]) -> Study:
         SupError: there is no such study.
     """
     path = study_path(name, settings)
-    if path not in _REPORTS:  # a user's study, or one that is not split
+    if path not in _REPORTS:  # a user-defined study, or a study without a separate report class
         return make_study(name, settings)
     report = cast(type[Study], import_from(f"{__name__}.{_REPORTS[path]}"))
     return report(name, settings)

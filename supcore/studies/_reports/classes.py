@@ -18,7 +18,7 @@ from supcore.studies.plans.classes import ClassesPlan
 if TYPE_CHECKING:  # tables need no Matplotlib
     from matplotlib.figure import Figure
 
-# The figure of the paper lacks this many classes.
+# The paper's figure omits this many classes, those with the lowest D1.
 _CLASSES_LEFT_OUT = 5
 
 
@@ -31,7 +31,7 @@ class ClassesReport(ClassesPlan, Study):
         """Leave out rare classes.
 
         Raises:
-            SupError: all classes of a data set are rare.
+            SupError: all classes of a dataset are rare.
         """
         if self.settings["as_published"]:
             return table
@@ -45,7 +45,7 @@ class ClassesReport(ClassesPlan, Study):
         return frequent
 
     def matrices(self, shown: pd.DataFrame) -> Iterator[reporting.Matrix]:
-        """D1 by class and network, one printed table per data set, reference and attack."""
+        """Yield one table of D1 by class and network for each dataset, reference and attack."""
         layout = reporting.TableLayout("class", "target", ("class", "network"), reporting.LOWEST_IN_ROW)
         shown = shown.sort_values("class_id", kind="stable")
         for (_, _, source, size, epsilon), rows in reporting.groups(shown, SETTING):
@@ -53,7 +53,7 @@ class ClassesReport(ClassesPlan, Study):
             yield reporting.arrange(rows, layout, f"classes-{name}", caption)
 
     def figure(self, shown: pd.DataFrame, tables: Mapping[str, pd.DataFrame]) -> Figure:
-        """D1 by class and network, one panel per attack; the class with the largest mean error is on top."""
+        """Plot D1 by class and network, one panel per attack, with the class with the largest mean error on top."""
         absent = ""
         if self.settings.get("as_published"):
             absent = "omitted, as in the paper"
@@ -70,7 +70,7 @@ class ClassesReport(ClassesPlan, Study):
     def _without_last_classes(self, shown: pd.DataFrame) -> pd.DataFrame:
         """Leave out the classes with the lowest D1, for each network and attack.
 
-        A class in few images has a D1 of 0 here.
+        For this ranking, a class that occurs in too few images is assigned a D1 of 0.
         """
         is_frequent = shown["n_images"] >= self.settings["min_images"]
         ranked = shown.assign(ranked_d1=shown["d1_mean"].where(is_frequent, 0.0))
@@ -81,8 +81,8 @@ class ClassesReport(ClassesPlan, Study):
         return pd.concat(parts)
 
     def paper_rows(self, table: pd.DataFrame) -> pd.DataFrame:
-        """Networks under their own SUP, against the clean prediction: the most likely reading of the paper's table."""
+        """Return white-box errors against the clean prediction, the most likely setting of the paper's class table."""
         white_box = table[(table["source"] == table["target"]) & (table["reference"] == "clean")]
         conditions = [f"class {name}" for name in white_box["class"]]
-        # The paper does not say which SUP it is.
+        # The paper does not specify which SUP it used, so leave the SUP columns empty.
         return white_box.assign(condition=conditions, source="", size="", epsilon=math.nan)

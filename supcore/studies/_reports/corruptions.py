@@ -22,7 +22,7 @@ if TYPE_CHECKING:  # tables need no Matplotlib
 ERRORS = ["d1", "epe"]
 CLEAN_ERRORS = ["d1_clean", "epe_clean"]
 
-# Columns of the table: the change of an error from clean images in percent, with the ends of its 95 % interval.
+# Table columns with the percent change of each error relative to clean images, and its 95 % interval limits.
 CHANGES = [
     "d1_change",
     "epe_change",
@@ -42,7 +42,7 @@ class CorruptionsReport(CorruptionsPlan, Study):
     def table(
         self, records: Sequence[str], tables: Mapping[str, pd.DataFrame], published: PublishedResults, seed: int
     ) -> pd.DataFrame:
-        """The errors, and their changes from clean images."""
+        """Compute the errors and their percent changes relative to clean images."""
         errors = super().table(records, tables, published, seed)
         return with_changes(errors, reporting.read_records(records, self.labels))
 
@@ -50,7 +50,7 @@ class CorruptionsReport(CorruptionsPlan, Study):
         return [*super().columns(), *CHANGES]
 
     def matrices(self, shown: pd.DataFrame) -> Iterator[reporting.Matrix]:
-        """D1 and the changes of D1 and EPE by corruption and network: printed tables for each attack."""
+        """Yield tables of D1 and of the changes in D1 and EPE, by corruption and network, for each attack."""
         layout = reporting.TableLayout("corruption", "target", ("corruption", "network"), reporting.LOWEST_IN_ROW)
         for (_, _, source, size, epsilon), rows in reporting.groups(named_corruptions(shown), SETTING):
             name, description = attack_words(source, size, epsilon)
@@ -60,11 +60,11 @@ class CorruptionsReport(CorruptionsPlan, Study):
                     yield reporting.arrange(rows, layout, f"corruptions-{name}", caption, metric)
 
     def figure(self, shown: pd.DataFrame, tables: Mapping[str, pd.DataFrame]) -> Figure:
-        """Bars by corruption and network: two panels for clean images, then one panel for each attack.
+        """Draw bars by corruption and network: two panels for unattacked images, then one panel per attack.
 
-        The first two have the changes of D1 and EPE, or without ground truth the errors themselves.
+        The first two panels show the changes in D1 and EPE, or the errors themselves if there is no ground truth.
         """
-        # With one list of severities, all corruptions have the same ones, and their mean says enough.
+        # If all corruptions share one list of severities, show only the mean over severities.
         if not isinstance(self.settings.get("severities"), dict):
             shown = _average_severities(shown)
         shown = named_corruptions(shown)
@@ -86,7 +86,7 @@ class CorruptionsReport(CorruptionsPlan, Study):
         )
 
     def paper_rows(self, table: pd.DataFrame) -> pd.DataFrame:
-        """Clean images under the paper's corruptions."""
+        """Return the rows of unattacked images under the corruptions that the paper uses."""
         published = published_conditions()
         conditions = []
         for corruption, severity in zip(table["corruption"], table["severity"], strict=True):
@@ -96,13 +96,13 @@ class CorruptionsReport(CorruptionsPlan, Study):
 
 
 def _average_severities(table: pd.DataFrame) -> pd.DataFrame:
-    """The mean over the severities of each corruption, which then have the severity 0."""
+    """Average over the severities of each corruption, and set ``severity`` to 0 in the result."""
     key = ["dataset", *ATTACK, "target", "corruption"]
     return table.groupby(key, sort=False).mean(numeric_only=True).reset_index().assign(severity=0)
 
 
 def named_corruptions(table: pd.DataFrame) -> pd.DataFrame:
-    """The table with printed names of the corruptions, and their severity if there are several.
+    """Replace corruption names with display names, appending the severity if a corruption has several.
 
     The rows without a corruption come first.
     """
@@ -116,17 +116,17 @@ def named_corruptions(table: pd.DataFrame) -> pd.DataFrame:
 
 # ---- changes from clean images ---------------------------------------------------------------------------------------
 def with_changes(table: pd.DataFrame, records: pd.DataFrame, *, seed: int = 0) -> pd.DataFrame:
-    """Add the :data:`CHANGES`: percent of the network's error on clean images without corruption, with 95 % intervals.
+    """Add the :data:`CHANGES` columns: percent changes relative to the clean error, with 95 % intervals.
 
-    Only rows against ground truth have changes, and only of networks with an error on clean images.
+    Changes are computed only for rows measured against ground truth, and only if the clean error is nonzero.
 
     Args:
-        table: the summarized records.
+        table: the summary table of the per-image errors.
         records: the errors of every image, from :func:`~supcore.reporting.tabular.stored_tables.read_records`.
-        seed: has no effect, since nothing here is random.
+        seed: ignored, because the computation is deterministic.
 
     Raises:
-        SupError: the records lack the clean images of a network.
+        SupError: ``records`` lacks the clean errors of a network.
     """
     del seed
     condition = reporting.key_columns(CorruptionsReport.labels)
@@ -140,7 +140,7 @@ def with_changes(table: pd.DataFrame, records: pd.DataFrame, *, seed: int = 0) -
 
 
 def _beside_clean_errors(records: pd.DataFrame) -> pd.DataFrame:
-    """The errors against ground truth, each beside the network's error on the same image as it is."""
+    """Select the errors against ground truth, and add the network's clean error on the same image to each row."""
     against_truth = records[(records["reference"] == "ground_truth") & (records["n_valid"] > 0)]
     against_truth = against_truth.astype({"epsilon": "float64", "seed": "Int64"}).sort_values("image")
 
@@ -155,7 +155,7 @@ def _beside_clean_errors(records: pd.DataFrame) -> pd.DataFrame:
 
 
 def _changes(images: pd.DataFrame) -> np.ndarray:
-    """The :data:`CHANGES` of one condition; NaN where the clean error is 0."""
+    """Compute the percent changes and their interval limits for one condition; NaN where the clean error is 0."""
     errors = images[ERRORS].to_numpy(np.float64)
     clean_errors = images[CLEAN_ERRORS].to_numpy(np.float64)
     error = errors.mean(axis=0)
@@ -163,8 +163,8 @@ def _changes(images: pd.DataFrame) -> np.ndarray:
 
     with np.errstate(divide="ignore", invalid="ignore"):
         ratio = error / clean_error
-        # An interval needs one value per image, which a ratio of two means does not have. The delta method makes such
-        # values: their mean is the ratio, and their spread says how much the ratio would vary over other images.
+        # An interval requires per-image values, which a ratio of two means does not have. The delta method yields
+        # values whose mean is the ratio and whose spread estimates the sampling variation of the ratio.
         by_image = ratio * (1 + errors / error - clean_errors / clean_error)
         limits = reporting.intervals.mean_interval(ratio, by_image.std(axis=0), len(images))
 

@@ -1,4 +1,4 @@
-"""The table and figure of the study of features."""
+"""The table and figure of the study of encoder feature correlations."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ class FeaturesReport(FeaturesPlan, Study):
     measures = tuple(_TITLES)
 
     def finish(self, table: pd.DataFrame) -> pd.DataFrame:
-        """Keep the intervals within the range of a correlation."""
+        """Clip the interval limits to [-1, 1], the range of a correlation."""
         ends = [column for column in table.columns if column.endswith(("_ci_low", "_ci_high"))]
         table[ends] = table[ends].clip(-1, 1)
         return table
@@ -36,15 +36,15 @@ class FeaturesReport(FeaturesPlan, Study):
     def shown(
         self, table: pd.DataFrame, tables: Mapping[str, pd.DataFrame], published: PublishedResults
     ) -> pd.DataFrame:
-        """The table as it is, since it has one seed of each source, and rows without images for its reasons."""
+        """Return the table unchanged: each source has one seed, and rows without images explain missing results."""
         return table
 
     def numbers(self, table: pd.DataFrame) -> pd.DataFrame:
-        """We have none of the paper's numbers for this."""
+        """Return an empty table, because there are no published numbers to compare with."""
         return pd.DataFrame()
 
     def matrices(self, shown: pd.DataFrame) -> Iterator[reporting.Matrix]:
-        """Both correlations by condition and stage, one printed table per data set and network."""
+        """Yield one table of both correlations by condition and encoder stage, for each dataset and network."""
         for (dataset, network), rows in reporting.groups(shown, ["dataset", "target"]):
             caption = f"Feature correlation of {label(network)} on {label(dataset)}"
             if rows["n_images"].any():
@@ -69,12 +69,12 @@ class FeaturesReport(FeaturesPlan, Study):
             )
 
     def draw(self, shown: pd.DataFrame, tables: Mapping[str, pd.DataFrame], **options: Any) -> Figure:
-        """The figure of a data set, also if no network could be examined."""
+        """Draw the figure of one dataset, even if no network could be measured."""
         with reporting.style.figure_style():
             return self.figure(shown[shown["dataset"] == options["dataset"]], tables)
 
     def figure(self, shown: pd.DataFrame, tables: Mapping[str, pd.DataFrame]) -> Figure:
-        """A panel for each correlation and network, with a line for each condition."""
+        """Draw one panel per correlation and network, with one line per condition."""
         examined = shown[shown["n_images"] > 0]
         panels = {}
         for measure, title in _TITLES.items():

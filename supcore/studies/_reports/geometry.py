@@ -1,4 +1,4 @@
-"""The tables and figure of the study of geometry."""
+"""The tables and figure of the geometry study, which measures whether SUPs make scenes appear nearer or farther."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ class GeometryReport(GeometryPlan, Study):
     measures = ("true", "predicted", *_WAYS)
 
     def finish(self, table: pd.DataFrame) -> pd.DataFrame:
-        """Add the distances in meters, if they are known, and the percentages of a range's own pixels that move."""
+        """Add distances in meters, if known, and the percentage of pixels per range that appear nearer or farther."""
         at_one_meter = self.settings.get("disparity_at_one_meter", math.nan)
         table["distance_from"] = at_one_meter / table["disparity_to"]
         table["distance_to"] = at_one_meter / table["disparity_from"].astype(float)
@@ -40,11 +40,11 @@ class GeometryReport(GeometryPlan, Study):
         return [*super().columns(), "distance_from", "distance_to", "nearer_in_range", "farther_in_range"]
 
     def numbers(self, table: pd.DataFrame) -> pd.DataFrame:
-        """We have none of the paper's numbers for this."""
+        """Return an empty table, because there are no published numbers to compare with."""
         return pd.DataFrame()
 
     def matrices(self, shown: pd.DataFrame) -> Iterator[reporting.Matrix]:
-        """Two printed tables per data set and network: the pixels that move, and the distribution."""
+        """Yield two tables per dataset and network: pixels that appear nearer or farther, and a disparity histogram."""
         for (dataset, network), rows in reporting.groups(shown, ["dataset", "target"]):
             rows = rows.assign(condition=condition_names(rows), range=rows.apply(_range_in_words, axis=1))
             place = f"{label(network)} on {label(dataset)}. n = {rows['n_images'].min()} images."
@@ -64,7 +64,7 @@ class GeometryReport(GeometryPlan, Study):
             yield _matrix(ranges.assign(text=ranges["predicted_mean"].map("{:.1f}".format)), f"ranges-{name}", caption)
 
     def figure(self, shown: pd.DataFrame, tables: Mapping[str, pd.DataFrame]) -> Figure:
-        """Three panels for each network: the pixels that come nearer, the others that move, and the distribution."""
+        """Draw three panels per network: pixels that appear nearer, pixels that appear farther, and the histogram."""
         ranges = shown[~_is_whole(shown)]
         ranges = ranges.assign(**{f"{way}_in_range_mean": ranges[f"{way}_in_range"] for way in _WAYS})
         titles = {"nearer_in_range": "nearer", "farther_in_range": "farther", "predicted": "distribution"}
@@ -82,7 +82,7 @@ def _is_whole(rows: pd.DataFrame) -> pd.Series[bool]:
 
 
 def _range_in_words(row: pd.Series[float]) -> str:
-    """Such as ``8 to 16 px (13 to 25 m)``."""
+    """Describe the disparity range of a row, such as ``8 to 16 px (13 to 25 m)``."""
     if row["disparity_from"] == 0 and row["disparity_to"] == math.inf:
         return "all"
     words = _span(row["disparity_from"], row["disparity_to"], "px")
@@ -96,7 +96,7 @@ def _span(low: float, high: float, unit: str) -> str:
 
 
 def _matrix(rows: pd.DataFrame, name: str, caption: str) -> reporting.Matrix:
-    """The column ``text`` by range and condition."""
+    """Arrange the column ``text`` as a matrix of disparity ranges by conditions."""
     order = rows.sort_values(["disparity_to", "disparity_from"], ascending=[True, False])["range"].unique()
     cells = rows.pivot(index="range", columns="condition", values="text").loc[order, rows["condition"].unique()]
     bold = pd.DataFrame(False, index=cells.index, columns=cells.columns)

@@ -1,4 +1,4 @@
-"""The conditions of a study under a network's own SUP, as the rows of a printed table and as the lines of a figure."""
+"""Name and group the conditions of the feature and geometry studies, for table rows and figure lines."""
 
 import pandas as pd
 
@@ -8,7 +8,7 @@ from supcore.sup_names import epsilon_text
 
 
 def condition_names(rows: pd.DataFrame) -> "pd.Series[str]":
-    """The printed source of each row of a table. Sizes and epsilons are named only if there are several."""
+    """Return the display name of each row's source. Sizes and epsilons are included only if there are several."""
     names = rows["source"].map(label).mask(rows["source"] == rows["target"], "white-box SUP")
     is_perturbed = rows["source"] != CLEAN
     if len(rows.loc[is_perturbed, ["size", "epsilon"]].drop_duplicates()) > 1:
@@ -20,6 +20,6 @@ def condition_names(rows: pd.DataFrame) -> "pd.Series[str]":
 
 
 def lines_of(rows: pd.DataFrame, measure: str) -> dict[str, pd.DataFrame]:
-    """The rows of each condition, with a measure in the columns of D1, from which figures take their lines."""
+    """Group the rows by condition, and copy ``measure`` into the D1 columns, which the line plots read."""
     columns = {f"d1_{part}": rows.get(f"{measure}_{part}", float("nan")) for part in ("mean", "ci_low", "ci_high")}
     return {str(name): line for name, line in rows.assign(**columns).groupby(condition_names(rows), sort=False)}

@@ -1,4 +1,4 @@
-"""The table and figure of the study of offsets."""
+"""The table and figure of the study of sampling offsets in deformable convolutions."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from supcore.studies.plans.offsets import OffsetsPlan
 if TYPE_CHECKING:  # tables need no Matplotlib
     from matplotlib.figure import Figure
 
-ALL_LAYERS = 0  # in the column `layer`, whose other values count from 1
+ALL_LAYERS = 0  # value of the column `layer` for the mean over all layers; actual layers are numbered from 1
 
 
 class OffsetsReport(OffsetsPlan, Study):
@@ -23,14 +23,14 @@ class OffsetsReport(OffsetsPlan, Study):
 
     labels = ("layer",)
     measures = ("offset",)
-    reference = "clean"  # which every data set has, with ground truth or without
+    reference = "clean"  # available for every dataset, even without ground truth
 
     def numbers(self, table: pd.DataFrame) -> pd.DataFrame:
-        """The paper has no offsets."""
+        """Return an empty table, because the paper reports no offsets."""
         return pd.DataFrame()
 
     def matrices(self, shown: pd.DataFrame) -> Iterator[reporting.Matrix]:
-        """Offsets by layer and network, one printed table per data set."""
+        """Yield one table of mean offset lengths by layer and network for each dataset."""
         for (dataset,), rows in reporting.groups(shown, ["dataset"]):
             lengths = rows.pivot(index="layer", columns="target", values="offset_mean")[ordered(rows["target"])]
             cells = lengths.map(lambda length: "-" if pd.isna(length) else f"{length:.2f}")
@@ -47,11 +47,11 @@ class OffsetsReport(OffsetsPlan, Study):
             )
 
     def figure(self, shown: pd.DataFrame, tables: Mapping[str, pd.DataFrame]) -> Figure:
-        """The offsets against the number of the layer, one line per network with deformable convolutions."""
+        """Plot the offset length against the layer number, one line per network with deformable convolutions."""
         layers = shown[shown["layer"] != ALL_LAYERS]
         if layers.empty:
             layers = shown
-        # The figure takes its lines from the columns of D1.
+        # The line plot reads the D1 columns, so copy the offsets into them.
         layers = layers.assign(**{f"d1_{part}": layers[f"offset_{part}"] for part in ("mean", "ci_low", "ci_high")})
         lines = {label(network): layers[layers["target"] == network] for network in ordered(layers["target"])}
         title = label(shown["dataset"].iloc[0])

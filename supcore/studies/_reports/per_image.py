@@ -44,9 +44,9 @@ class PerImageReport(PerImagePlan, Study):
     def shown(
         self, table: pd.DataFrame, tables: Mapping[str, pd.DataFrame], published: PublishedResults
     ) -> pd.DataFrame:
-        """The ends of the attacks beside universal ones or, with a target, beside clean images.
+        """Combine the final per-image errors with the SUP errors or, for targeted attacks, with the clean errors.
 
-        With snapshots, the errors over the steps follow. Only these rows have a number of ``steps``.
+        With snapshots, the errors at each measured step are appended. Only these rows have a value in ``steps``.
         """
         averaged = super().shown(table, tables, published)
         is_clean = averaged["attack"] == CLEAN
@@ -59,9 +59,9 @@ class PerImageReport(PerImagePlan, Study):
         return pd.concat([ends, attacks], ignore_index=True)
 
     def matrices(self, shown: pd.DataFrame) -> Iterator[reporting.Matrix]:
-        """Errors by attack and network, one printed table per data set, reference, attacked network and epsilon.
+        """Yield one table of errors by attack and network for each dataset, reference, attacked network and epsilon.
 
-        With snapshots also by step and attack, on the attacked network itself.
+        With snapshots, also yield tables of the attacked network's errors by step and attack.
         """
         compared = "per-image and universal attacks" if self.goal is None else f"attacks targeting {self.goal}"
         layout = reporting.TableLayout("attack", "target", ("attack", "network"), reporting.HIGHEST_IN_COLUMN)
@@ -80,13 +80,13 @@ class PerImageReport(PerImagePlan, Study):
     # ---- figures -----------------------------------------------------------------------------------------------------
 
     def draw(self, shown: pd.DataFrame, tables: Mapping[str, pd.DataFrame], **options: Any) -> Figure:
-        """Draw the ends of the attacks, or the errors ``over_steps``."""
+        """Plot the final errors of the attacks, or the error at each step if the option ``over_steps`` is set."""
         over_steps = options.pop("over_steps", False)
         rows = _over_steps(shown) if over_steps else _ends(shown)
         return super().draw(rows, tables, **options)
 
     def figure(self, shown: pd.DataFrame, tables: Mapping[str, pd.DataFrame]) -> Figure:
-        """One panel per attacked network and epsilon: bars by attack and network, or lines over the steps."""
+        """Draw one panel per attacked network and epsilon: bars by attack and network, or curves over the steps."""
         norm = " (L2)" if self._is_l2 else ""
         panels = {}
         for (source, epsilon), rows in reporting.groups(shown, ["source", "epsilon"]):
@@ -98,13 +98,13 @@ class PerImageReport(PerImagePlan, Study):
         return reporting.bars.grouped_bars(panels, ("attack", attacks), ("target", networks), metric=self._metric)
 
     def _curves(self, panels: Mapping[str, pd.DataFrame], attacks: Sequence[str], title: str) -> Figure:
-        """One line per attack over its steps."""
+        """Plot the error against the number of steps, with one line per attack."""
         lines = {}
         for name, rows in panels.items():
             lines[name] = {label(attack): rows[rows["attack"] == attack] for attack in attacks}
         return reporting.curves.line_panels(lines, map(label, attacks), title, x="steps", metric=self._metric)
 
-    # ---- words -------------------------------------------------------------------------------------------------------
+    # ---- caption text ------------------------------------------------------------------------------------------------
 
     @property
     def _metric(self) -> str:
@@ -117,7 +117,7 @@ class PerImageReport(PerImagePlan, Study):
         return self.settings.get("norm") == "l2"
 
     def _bound(self, epsilon: float) -> str:
-        """The bound of an attack, for captions."""
+        """Describe the perturbation bound of an attack for a caption."""
         bound = f"epsilon {epsilon_text(epsilon)}"
         if self._is_l2:
             return f"{bound}, which bounds the root mean square of a per-image attack"
@@ -126,34 +126,34 @@ class PerImageReport(PerImagePlan, Study):
     # ---- published numbers -------------------------------------------------------------------------------------------
 
     def paper_rows(self, table: pd.DataFrame) -> pd.DataFrame:
-        """The attack that the paper most likely used."""
+        """Return the rows of the per-image attack that the paper most likely used."""
         is_published = (table["attack"] == PUBLISHED_ATTACK) & self.is_published
         return table[is_published].assign(condition="per_image", size="")
 
 
 def _ends(shown: pd.DataFrame) -> pd.DataFrame:
-    """The rows with the ends of the attacks, see :meth:`PerImageReport.shown`."""
+    """Select the rows with the final errors of the attacks, see :meth:`PerImageReport.shown`."""
     if "steps" not in shown:
         return shown
     return shown[shown["steps"].isna()].drop(columns="steps")
 
 
 def _over_steps(shown: pd.DataFrame) -> pd.DataFrame:
-    """The rows with the errors over the steps, of every attacked network under the attacks on itself."""
+    """Select the rows with the white-box errors at each measured attack step."""
     if "steps" not in shown:
         return shown.iloc[:0]
     return shown[shown["steps"].notna() & (shown["source"] == shown["target"])]
 
 
 def beside_universal(table: pd.DataFrame, transfer: pd.DataFrame) -> pd.DataFrame:
-    """Per-image attacks together with clean images and with the SUPs of the same sources and epsilons.
+    """Combine the rows of per-image attacks with those of clean images and of SUPs with equal source and epsilon.
 
     Args:
         table: the rows of the per-image attacks.
         transfer: the transfer table, or other rows with clean images.
 
     Returns:
-        The rows of both. The column ``attack`` says in words what was done to the images.
+        The combined rows. The column ``attack`` describes the perturbation that was applied to the images.
     """
     transfer = reporting.average_seeds(transfer)
     parts = []
@@ -166,7 +166,7 @@ def beside_universal(table: pd.DataFrame, transfer: pd.DataFrame) -> pd.DataFram
         clean = comparable[comparable["source"] == CLEAN]
         sups = comparable[(comparable["source"] == source) & (comparable["epsilon"] == epsilon)]
 
-        # Clean images get the source and epsilon of the attacks, because these choose the table and the panel.
+        # Give the clean rows the attacks' source and epsilon, because tables and panels are grouped by both.
         parts.append(clean.assign(attack=CLEAN, source=source, epsilon=epsilon))
         parts.append(sups.assign(attack="SUP, " + sups["size"].map(label)))
         parts.append(rows.assign(attack="per image, " + rows["attack"].map(label)))

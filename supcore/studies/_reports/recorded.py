@@ -1,6 +1,6 @@
-"""Collect the facts about a run that the configuration does not tell, from the metadata that its jobs recorded.
+"""Read facts about a run that are not in the configuration from the metadata files of its jobs.
 
-Tables state these facts in their notes and in the protocol. The metadata files are no inputs of the table's job:
+Tables state these facts in their notes and in the protocol. The metadata files are not inputs of the table's job:
 otherwise, deleting a SUP would force its optimization to run again just to print a table.
 """
 
@@ -22,7 +22,7 @@ _UNREADABLE = (OSError, ValueError, TypeError, KeyError, SafetensorError)
 def recorded_facts(
     table: pd.DataFrame, methods: Mapping[str, Any], records: Iterable[str], folders: Sequence[str | Path]
 ) -> dict[str, Any]:
-    """Read what the evaluations and optimizations behind a transfer table have recorded.
+    """Read the metadata of the evaluations and SUP optimizations that a transfer table is based on.
 
     Args:
         table: the transfer table.
@@ -32,8 +32,8 @@ def recorded_facts(
 
     Returns:
         A mapping with three entries. ``networks`` contains the fixed input ``size``, ``is_gray`` and the ``precision``
-        of each network, as far as they are recorded. ``precisions`` lists the sources by each precision other than
-        float32. ``starts`` lists the SUPs with two initializations, each with the ``start`` that was kept.
+        of each network, as far as they are recorded. ``precisions`` maps each precision other than float32 to the
+        sources that use it. ``starts`` lists the SUPs with two initializations, each with the ``start`` that was kept.
     """
     networks: dict[str, dict[str, Any]] = {}
     for file in map(Path, records):
@@ -75,7 +75,7 @@ def _start(sup: Path) -> str:
 
 
 def settings_of_table(table: str | Path) -> dict[str, Any]:
-    """Return the ``settings`` in the metadata file of a finished table, or nothing if that file is unreadable."""
+    """Return the ``settings`` in the metadata file of a finished table, or {} if that file is unreadable."""
     with suppress(*_UNREADABLE):
         return dict(read_json(Path(table).with_suffix(".json"))["settings"])
     return {}

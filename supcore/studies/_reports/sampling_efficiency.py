@@ -24,7 +24,7 @@ class SamplingEfficiencyReport(SamplingEfficiencyPlan, Study):
     labels = ("samples",)
 
     def matrices(self, shown: pd.DataFrame) -> Iterator[reporting.Matrix]:
-        """D1 by training samples and attacked network, one printed table per data set, reference, size and epsilon."""
+        """Yield one table of D1 by training samples and network for each dataset, reference, size and epsilon."""
         layout = reporting.TableLayout(
             "samples", "source", ("training samples", "attacked network"), reporting.HIGHEST_IN_COLUMN
         )
@@ -37,7 +37,7 @@ class SamplingEfficiencyReport(SamplingEfficiencyPlan, Study):
             yield reporting.arrange(rows.astype({"samples": str}), layout, f"samples-{size}-{bound}", caption)
 
     def figure(self, shown: pd.DataFrame, tables: Mapping[str, pd.DataFrame]) -> Figure:
-        """D1 against training samples: one panel per size and epsilon, one line per source."""
+        """Plot D1 against the number of training samples, one panel per size and epsilon and one line per source."""
         if "networks" in self.settings:
             return _by_network(shown)
         panels = {}
@@ -48,12 +48,12 @@ class SamplingEfficiencyReport(SamplingEfficiencyPlan, Study):
         return reporting.curves.line_panels(panels, entries, label(shown["dataset"].iloc[0]), x="samples")
 
     def paper_rows(self, table: pd.DataFrame) -> pd.DataFrame:
-        """All rows."""
+        """Return all rows, with the number of training samples as their ``condition``."""
         return table.assign(condition=[f"{samples} training samples" for samples in table["samples"]])
 
 
 def _with_transfer(shown: pd.DataFrame) -> Iterator[reporting.Matrix]:
-    """D1 by training samples and measured network, one printed table per source."""
+    """Yield one table of D1 by training samples and evaluated network for each source."""
     layout = reporting.TableLayout("samples", "target", ("training samples", "network"), reporting.HIGHEST_IN_COLUMN)
     for (*_, source), rows in reporting.groups(shown.sort_values("samples", kind="stable"), [*GRID, "source"]):
         caption = f"SUPs from {label(source)} during optimization"
@@ -61,7 +61,7 @@ def _with_transfer(shown: pd.DataFrame) -> Iterator[reporting.Matrix]:
 
 
 def _by_network(shown: pd.DataFrame) -> Figure:
-    """D1 against gradients on a logarithmic axis: one panel per measured network, one line per source."""
+    """Plot D1 against training samples on a log axis, one panel per evaluated network and one line per source."""
     sources = ordered(shown["source"])
     panels = {}
     for target in ordered(shown["target"]):

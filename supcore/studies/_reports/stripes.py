@@ -25,7 +25,7 @@ class StripesReport(StripesPlan, Study):
     reference = "clean"
 
     def matrices(self, shown: pd.DataFrame) -> Iterator[reporting.Matrix]:
-        """D1 by pretended disparity and network, one printed table per data set and epsilon."""
+        """Yield one table of D1 by apparent stripe disparity and network for each dataset and epsilon."""
         layout = reporting.TableLayout(
             "pretended", "target", ("apparent disparity (px)", "network"), reporting.HIGHEST_IN_COLUMN
         )
@@ -35,7 +35,7 @@ class StripesReport(StripesPlan, Study):
             yield reporting.arrange(rows, layout, f"stripes-{bound}", f"plain stripes, epsilon {bound}")
 
     def figure(self, shown: pd.DataFrame, tables: Mapping[str, pd.DataFrame]) -> Figure:
-        """One panel per network, for the largest epsilon: the share of pixels that move, and of those that follow."""
+        """Plot the percentages of pixels that change and that adopt the stripes' disparity, at the largest epsilon."""
         strongest = shown[shown["epsilon"] == shown["epsilon"].max()]
         moved = "moved"
         followed = "moved to the apparent disparity of the stripes"
@@ -48,6 +48,6 @@ class StripesReport(StripesPlan, Study):
 
 
 def _followed_as_d1(rows: pd.DataFrame) -> pd.DataFrame:
-    """The rows with ``followed`` in the columns of D1, from which the figure takes its lines."""
+    """Copy the ``followed`` statistics into the D1 columns, which the line plot reads."""
     columns = {f"d1_{part}": rows[f"followed_{part}"] for part in ("mean", "ci_low", "ci_high")}
     return rows.assign(**columns)

@@ -26,7 +26,7 @@ class TargetedReport(TargetedPlan, Study):
     reference = "goal"
 
     def matrices(self, shown: pd.DataFrame) -> Iterator[reporting.Matrix]:
-        """Success by source and network, one printed table per data set, target, size and epsilon."""
+        """Yield one table of success rates by source and network per dataset, target disparity, size and epsilon."""
         layout = reporting.TableLayout("source", "target", ("source", "attacked network"), reporting.HIGHEST_IN_COLUMN)
         attacks = shown[reporting.is_attack(shown)]
         for (dataset, _, size, epsilon, goal), _ in reporting.groups(attacks, [*GRID, "goal"]):
@@ -38,7 +38,7 @@ class TargetedReport(TargetedPlan, Study):
             yield reporting.arrange(rows, layout, name, caption, "success")
 
     def figure(self, shown: pd.DataFrame, tables: Mapping[str, pd.DataFrame]) -> Figure:
-        """Success by network and source, one panel per target, size and epsilon."""
+        """Plot the success rate by network and source, one panel per target disparity, size and epsilon."""
         attacks = shown[reporting.is_attack(shown)]
         panels = {}
         for (goal, size, epsilon), _ in reporting.groups(attacks, ["goal", "size", "epsilon"]):

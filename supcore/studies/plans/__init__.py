@@ -1,6 +1,6 @@
 """The settings, jobs and figures of the library's studies: one file for each.
 
-Every start of Snakemake imports all of them. So nothing here imports PyTorch, pandas or Matplotlib, which take seconds.
+Snakemake imports all these modules at every start, so they must not import PyTorch, pandas or Matplotlib.
 """
 
 from supcore.studies.plans.across_datasets import AcrossDatasetsPlan
@@ -39,4 +39,4 @@ PLANS: dict[str, type[StudyPlan]] = {
     "tile_sizes": TileSizesPlan,
     "across_datasets": AcrossDatasetsPlan,
 }
-"""The classes in these files, by the names of their studies in a configuration."""
+"""The plan class of each study, keyed by the study's name in the configuration."""

@@ -1,4 +1,4 @@
-"""The frames of a split, as far as the configuration specifies them. No image file is needed."""
+"""Determine the frames of a split from the configuration alone, without reading image files."""
 
 import re
 import sys
@@ -11,12 +11,12 @@ from supcore.workflow.planning.plan import Plan
 # A caption lists at most this many ranges of frame numbers.
 _MOST_RANGES = 6
 
-# Frame numbers of KITTI, positions in the sorted list of another data set, or names.
+# A set of KITTI frame numbers, a range of positions in another dataset's sorted list of pairs, or a set of pair names.
 _Frames = set[int] | range | set[str]
 
 
 def split_frames(plan: Plan, dataset: str, split: str) -> _Frames:
-    """Return the frames of a split of a data set on disk."""
+    """Return the frames of a split of a dataset on disk."""
     return _frames(plan, dataset, plan.config["datasets"][dataset]["splits"][split])
 
 
@@ -36,7 +36,7 @@ def _frames(plan: Plan, dataset: str, selection: str | Sequence[str]) -> _Frames
 
 
 def share_frames(plan: Plan, dataset: str, split: str, selection: str | Sequence[str]) -> bool | None:
-    """Whether a split overlaps a slice or list of the same data set; None if only the files can tell."""
+    """Return whether a split overlaps a selection of the same dataset, or None if this requires reading the files."""
     if selection == ":":
         return True
     if dataset not in plan.datasets_on_disk:
@@ -68,14 +68,14 @@ def frames_in_words(plan: Plan, dataset: str, split: str) -> str:
 
 
 def _selection_in_words(frames: _Frames) -> str:
-    """Describe some of the frames of a data set."""
+    """Describe a selection of frames in words."""
     if isinstance(frames, range):
         end = "the last" if frames.stop == sys.maxsize else frames.stop
         return f"pairs {frames.start + 1} to {end}"
     numbers = sorted(frame for frame in frames if isinstance(frame, int))
     if not numbers:
         if any(str(name).endswith("/") for name in frames):
-            return "selected pairs"  # a folder has any number of them
+            return "selected pairs"  # a folder can contain any number of pairs
         return f"{len(frames)} selected pair{'s' if len(frames) != 1 else ''}"
     if len(numbers) == 1:
         return f"frame {numbers[0]}"

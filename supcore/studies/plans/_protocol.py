@@ -1,7 +1,7 @@
-"""The protocol of a run in words: its images, ground truth, optimization and trained networks.
+"""Derive a description of a run's protocol from the configuration: images, ground truth, optimization, training.
 
-Everything is a plain value, so that it is stored with the table, from where ``supcore table`` reads it. Networks,
-sources and data sets keep the names of the configuration; their printed names are only known when a table is printed.
+All results are plain values, so that they can be stored with the table and read by ``supcore table``. Networks, sources
+and datasets keep their configuration names, because display names are available only when a table is printed.
 """
 
 import re
@@ -25,17 +25,17 @@ _OPTIMIZERS = {
     "two_stage": "two-stage",
 }
 
-# How the paper evaluates: the image size, and the frames of the layouts of which it takes a part.
+# The paper's image size, and its test frames for the dataset layouts that it evaluates only in part.
 _PAPER_SIZE = [256, 640]
 _PAPER_FRAMES = {"kitti2015": range(160, 200), "kitti2012": range(160, 194)}
 
 
 def describe_images(plan: Plan, dataset: str) -> dict[str, Any]:
-    """Describe the test images of an evaluated data set.
+    """Describe the test images of an evaluated dataset.
 
     Returns:
-        ``frames``, ``size`` and ``truth`` as phrases; ``unlike_paper``, which lists those of the three that differ from
-        the paper's evaluation; and ``sides``, the height and width.
+        A mapping with the phrases ``frames``, ``size`` and ``truth``; ``unlike_paper``, which lists the aspects that
+        differ from the paper's evaluation; and ``sides``, the image height and width.
     """
     entry = plan.config["datasets"][dataset]
     split = plan.config["evaluation"]["datasets"][dataset]["split"]
@@ -77,24 +77,24 @@ def _size_in_words(plan: Plan, dataset: str) -> str:
 
 
 def _layout_options(plan: Plan, dataset: str) -> dict[str, Any]:
-    """Return the options of a data set's layout, including the defaults."""
+    """Return the options of a dataset's layout, including the defaults."""
     if dataset not in plan.datasets_on_disk:
         return {}
     layout = find_layout(plan.config["datasets"][dataset]["layout"])
     options = {name: option.default for name, option in layout.options.items()}
     options |= plan.layout_options(dataset)
-    if not isinstance(options.get("subset"), str):  # a user's layout may mean anything by it
+    if not isinstance(options.get("subset"), str):  # a user-defined layout may give this option another meaning
         options.pop("subset", None)
     return options
 
 
 def describe_networks(plan: Plan) -> dict[str, Any]:
-    """List the networks for which the protocol may have to state an exception.
+    """List the networks whose evaluation may deviate from the common protocol.
 
     Returns:
-        The built-in networks that convert images to ``gray``. The ``external`` networks, whose input size is known only
-        once they are built. By dataset, the networks with ``unattacked_weights``: no SUP is made on the weights that
-        are evaluated there, but on other weights of the network.
+        A mapping with three entries. ``gray`` lists the built-in networks that convert images to grayscale.
+        ``external`` lists the networks whose input size is known only after they are built. ``unattacked_weights``
+        lists, per dataset, the networks whose evaluated weights differ from the weights that their SUPs attack.
     """
     attacked: dict[str, set[str]] = {}
     for source in plan.sources:
@@ -118,9 +118,10 @@ def describe_source(plan: Plan, source: Source) -> dict[str, Any]:
     """Describe how the SUPs of a source are made.
 
     Returns:
-        ``made_by``, the folder of the ``weights``, and the ``method`` as a phrase. If the SUPs are made here, also the
-        ``dataset``, ``frames``, ``size`` and ``crops`` that they are made on, and ``tested``, the evaluated datasets
-        whose test frames are known to be among these frames. If they are optimized, also how the result is selected.
+        A mapping with ``made_by``, the ``weights`` folder, and the ``method`` as a phrase. For SUPs generated in this
+        run, it also describes the training ``dataset``, ``frames``, ``size`` and ``crops``, and ``tested`` lists the
+        evaluated datasets whose test frames are known to overlap the training frames. For gradient-based SUPs, it also
+        describes how the result is selected.
     """
     facts: dict[str, Any] = {"made_by": source.made_by, "weights": source.folder}
     if source.made_by == "release":
@@ -132,7 +133,7 @@ def describe_source(plan: Plan, source: Source) -> dict[str, Any]:
     pairs = source.training
     facts["dataset"] = pairs["dataset"]
     facts["frames"] = frames_in_words(plan, pairs["dataset"], pairs["split"])
-    if pairs["dataset"] not in plan.transfer_datasets:  # otherwise, the protocol has already stated the size
+    if pairs["dataset"] not in plan.transfer_datasets:  # the size of evaluated datasets is stated elsewhere
         facts["size"] = _size_in_words(plan, pairs["dataset"])
     facts["crops"] = _describe_crops(source, plan.image_size(pairs["dataset"]))
     facts["tested"] = [name for name in sorted(plan.transfer_datasets) if _includes_test_frames(plan, pairs, name)]
@@ -167,7 +168,7 @@ def _describe_crops(source: Source, image_size: list[int]) -> str:
 
 
 def _describe_optimization(source: Source) -> str:
-    """Describe the optimizer and the steps of a source that follows gradients."""
+    """Describe the optimizer and the steps of a gradient-based source."""
     first_epsilon, *other_epsilons = source.settings["epsilons"]
     options = source.options(first_epsilon)
     rule = options["step_rule"]
@@ -186,10 +187,11 @@ def _describe_optimization(source: Source) -> str:
 
 
 def describe_training(plan: Plan, dataset: str) -> dict[str, list[str]]:
-    """List the networks that are evaluated on a data set by what is known about their training data.
+    """Classify the networks evaluated on a dataset by whether their training data includes the test frames.
 
     Returns:
-        ``trained`` on any of the test frames, ``taught`` by a network that was, and those whose data is ``unknown``.
+        Three lists of networks: ``trained`` on at least one test frame, ``taught`` (distilled from a teacher that was
+        trained on a test frame), and ``unknown`` (the training data is unknown).
     """
     networks: dict[str, list[str]] = {"trained": [], "taught": [], "unknown": []}
     for network in plan.targets(dataset):
@@ -202,21 +204,21 @@ def describe_training(plan: Plan, dataset: str) -> dict[str, list[str]]:
 
 
 def _findings(plan: Plan, dataset: str, network: str, weights: str) -> Iterator[str]:
-    """Yield the keys of :func:`describe_training` that apply to some weights, or to those that they are made from."""
+    """Yield the :func:`describe_training` categories of the given weights and of the weights they derive from."""
     entry = plan.config["networks"][network]["weights"][weights]
     if "registry" in entry:
         released = plan.released_weights(network, weights)
         layout = plan.config["datasets"][dataset]["layout"]
         split = plan.config["evaluation"]["datasets"][dataset]["split"]
         if layout in released.trained_on and share_frames(plan, dataset, split, released.trained_on[layout]):
-            # The registry lists the KITTI 2015 frames of a student because its teacher was trained on them.
+            # The registry lists the KITTI 2015 frames for a distilled network because its teacher was trained on them.
             yield "taught" if released.student and layout == "kitti2015" else "trained"
     elif plan.is_trained(network, weights):
         for pairs in plan.recipe(network, weights)["datasets"]:
             overlaps = _includes_test_frames(plan, pairs, dataset)
             if overlaps is not False:
                 yield "trained" if overlaps else "unknown"
-    elif "untrained" not in entry or not plan._architecture(network).is_built_in:  # which may load its own weights
+    elif "untrained" not in entry or not plan._architecture(network).is_built_in:  # user code may load weights
         yield "unknown"
 
     for role, origin in origins(plan.config, network, weights).items():
@@ -225,7 +227,7 @@ def _findings(plan: Plan, dataset: str, network: str, weights: str) -> Iterator[
 
 
 def _includes_test_frames(plan: Plan, pairs: Mapping[str, str], dataset: str) -> bool | None:
-    """Whether a split has a frame in common with the test split of a data set; None if only the files can tell."""
+    """Return whether a split overlaps a dataset's test split, or None if this requires reading the files."""
     split = plan.config["evaluation"]["datasets"][dataset]["split"]
     if (pairs["dataset"], pairs["split"]) == (dataset, split):
         return True
@@ -235,7 +237,8 @@ def _includes_test_frames(plan: Plan, pairs: Mapping[str, str], dataset: str) ->
         return False
     if dataset not in plan.datasets_on_disk:
         return None
-    # KITTI's frame numbers mean the same in every copy; other names and positions only within one list of pairs.
+    # KITTI frame numbers are the same in every copy. Other names and positions are comparable only if the root folder
+    # and the layout options are equal.
     if not find_layout(tested["layout"]).numbered:
         for key in ("root", "layout_options"):
             if used.get(key) != tested.get(key):

@@ -1,4 +1,4 @@
-"""The base of the studies that ask why a network fails, under its own SUP and beside controls."""
+"""The base class of the diagnostic studies, which evaluate each network under its white-box SUP and under controls."""
 
 from typing import Any
 
@@ -13,7 +13,7 @@ SOURCES = COMMON_KEYS["sources"] | {
 
 
 class UnderOwnSups(StudyPlan):
-    """A study of each network under the strongest SUP of the source with its name, and those of further ``sources``."""
+    """A study that evaluates each network under its strongest white-box SUP and the SUPs of additional ``sources``."""
 
     def attacks(self, plan: Plan, network: str) -> list[tuple[str, SupName]]:
         own = [network] if network in plan.sources else []
@@ -21,7 +21,7 @@ class UnderOwnSups(StudyPlan):
         return [(source, plan.strongest(source)) for source in sources]
 
     def job_settings(self, network: str) -> dict[str, Any]:
-        """The settings without those of other jobs, so that a further network makes no finished job stale."""
+        """Return only the settings that affect this job, so that adding a network does not invalidate finished jobs."""
         settings = {key: value for key, value in self.settings.items() if key not in COMMON_KEYS}
         if network in settings.pop("stages", {}):
             settings["stages"] = {network: self.settings["stages"][network]}

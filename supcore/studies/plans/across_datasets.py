@@ -1,4 +1,4 @@
-"""The settings and the figure of the study of transfer across data sets."""
+"""The settings and the figure of the study of transfer across datasets."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -10,7 +10,7 @@ from supcore.workflow.planning.plan import Plan
 class AcrossDatasetsPlan(StudyPlan):
     """Errors of each network on each dataset under white-box SUPs, by the dataset used to optimize the SUPs.
 
-    The study is made from the transfer table.
+    The study is computed from the transfer table.
     """
 
     keys = {
@@ -30,9 +30,9 @@ class AcrossDatasetsPlan(StudyPlan):
 
     @classmethod
     def settings_in(cls, name: str, plan: Plan) -> Mapping[str, Any] | None:
-        """Network and data set of each compared source; None if the configuration does not ask for the study.
+        """Return the settings, plus each compared source's network and training dataset; None if not configured.
 
-        Of the sources that follow the gradients of one network on one data set, the first is compared.
+        If several gradient-based sources share a network and a training dataset, only the first source is used.
         """
         settings = super().settings_in(name, plan)
         if settings is None:
@@ -47,5 +47,5 @@ class AcrossDatasetsPlan(StudyPlan):
         return {**settings, "made_on": made_on}
 
     def figures(self, plan: Plan) -> dict[str, Drawing]:
-        """One heat map of all data sets."""
+        """Declare a single figure with the heat maps of all datasets."""
         return {self.name: Drawing(self.caption, labels={"study": self.name, "shown": "all datasets"})}

@@ -1,4 +1,4 @@
-"""The base class of what the workflow knows of a study before any job runs: its settings, jobs, SUPs and figures."""
+"""The base class of study plans, which declare a study's settings, jobs, SUPs and figures before any job runs."""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -35,10 +35,10 @@ class Drawing:
     """One figure of a study.
 
     Attributes:
-        caption: its caption in the report.
-        labels: its entry in the report's list of results.
+        caption: the figure's caption in the report.
+        labels: the figure's labels in the report's list of results.
         options: the arguments of :meth:`Study.draw`.
-        resists: whether it shows what resists SUPs; such figures are on the landing page.
+        resists: whether the figure is about robustness to SUPs. These figures appear on the overview page.
     """
 
     caption: str
@@ -48,23 +48,23 @@ class Drawing:
 
 
 class StudyPlan:
-    """What the plan of a run asks a study.
+    """The part of a study that is needed to plan the workflow: its settings, jobs, SUPs and figures.
 
-    A subclass overrides what differs from the defaults. Every method that takes ``plan`` gets the configuration as a
-    :class:`~supcore.workflow.planning.plan.Plan`.
+    Subclasses override the attributes and methods that differ from the defaults. The argument ``plan`` of the methods
+    is the configuration, as a :class:`~supcore.workflow.planning.plan.Plan`.
 
     Attributes:
         name: the name of the study in the configuration.
-        settings: its section of the configuration.
+        settings: the study's section of the configuration.
         keys: JSON schema of the keys of ``studies.<name>``, each with a ``description``.
         required: keys that must be given.
-        attack_file: file that it reads from the folder of each SUP.
-        evaluates: whether it evaluates networks; if not, its table is made from the tables that it ``reads``.
-        reads: names of studies whose tables it needs.
-        caption: the caption of its figures.
-        resists: whether its figures show what resists SUPs.
-        category: the category of its results in the report.
-        table_labels: entry of its table in the report's list of results; by default the study's name.
+        attack_file: the file that the study reads from the folder of each SUP.
+        evaluates: whether the study evaluates networks. If not, its table is derived from the studies in ``reads``.
+        reads: the names of the studies whose tables this study needs.
+        caption: the caption of the study's figures.
+        resists: whether the study's figures are about robustness to SUPs, and so appear on the overview page.
+        category: the category of the study's results in the report.
+        table_labels: the labels of the study's table in the report's list of results; by default the study's name.
 
     Examples:
         >>> from supcore.studies.plans import PLANS
@@ -91,7 +91,7 @@ class StudyPlan:
 
     @classmethod
     def schema(cls) -> dict[str, Any]:
-        """JSON schema of the study's section of the configuration. The first line of its docstring describes it."""
+        """Return the JSON schema of the study's settings. Its description is the first line of the class docstring."""
         description = cls.__doc__ or cls.__name__
         return {
             "description": description.strip().splitlines()[0].rstrip("."),
@@ -103,7 +103,7 @@ class StudyPlan:
 
     @classmethod
     def settings_in(cls, name: str, plan: Plan) -> Mapping[str, Any] | None:
-        """The study's settings in a configuration; None if it is not asked for, or needs SUPs and has none."""
+        """Return the study's settings, or None if the study is not configured or its required ``sources`` are empty."""
         settings: Mapping[str, Any] | None = plan.config.get("studies", {}).get(name)
         if settings is None:
             return None
@@ -112,10 +112,10 @@ class StudyPlan:
         return settings
 
     def check(self, plan: Plan) -> None:
-        """Check that the data sets, networks and sources in the settings exist.
+        """Check that the datasets, networks and sources in the settings exist.
 
         Raises:
-            SupError: the message names the key.
+            SupError: a name is unknown. The message includes the configuration key.
         """
         key = f"studies.{self.name}"
         check_names(f"{key}.datasets", "name", self.settings.get("datasets", []), plan.evaluated)
@@ -123,50 +123,50 @@ class StudyPlan:
         check_names(f"{key}.sources", "name", self.settings.get("sources", []), plan.sources)
 
     def modules(self) -> list[str]:
-        """Import paths of the user's code in the settings, which the evaluations run."""
+        """Return the import paths of user code that the settings refer to and that the evaluations run."""
         return []
 
     # ---- evaluation jobs ---------------------------------------------------------------------------------------------
 
     def datasets(self, plan: Plan) -> list[str]:
-        """Data sets that the study is evaluated on."""
+        """Return the datasets that the study is evaluated on."""
         return list(self.settings.get("datasets", plan.transfer_datasets))
 
     def networks(self, plan: Plan, dataset: str) -> list[str]:
-        """Networks that the study evaluates on a data set."""
+        """Return the networks that the study evaluates on a dataset."""
         chosen = self.settings.get("networks", plan.networks)
         return [network for network in plan.targets(dataset) if network in chosen]
 
     def jobs(self, plan: Plan, dataset: str) -> list[str]:
-        """Networks that have an evaluation job; by default all that the study evaluates."""
+        """Return the networks that each get an evaluation job; by default all networks that the study evaluates."""
         return self.networks(plan, dataset)
 
     def job_settings(self, network: str) -> dict[str, Any]:
-        """The settings that the job of a network gets, and that decide its result; by default all."""
+        """Return the settings that are passed to a network's job and determine its result; by default all settings."""
         return dict(self.settings)
 
     def evaluated_by(self, plan: Plan, dataset: str, network: str) -> list[str]:
-        """Networks that the job of a network evaluates."""
+        """Return the networks that are evaluated in the job of ``network``."""
         return [network]
 
     def attacks(self, plan: Plan, network: str) -> list[tuple[str, SupName]]:
-        """Source and name of each SUP that the job of a network needs."""
+        """Return the source and name of each SUP that the job of ``network`` needs."""
         return [(source, plan.strongest(source)) for source in self.settings.get("sources", [])]
 
     def looks(self, plan: Plan, network: str) -> int:
-        """How many predictions each network in a job makes for a pair, besides the clean one."""
+        """Return the number of predictions per pair and network in a job, excluding the clean prediction."""
         attacks = self.attacks(plan, network)
         noises = {name for _, name in attacks}  # SUPs of the same size, epsilon and seed share their noise
         return len(attacks) + len(noises)
 
     def gradients(self, plan: Plan) -> int:
-        """How many gradient steps a job takes for a pair."""
+        """Return the number of gradient steps per pair in a job."""
         return 0
 
     # ---- figures -----------------------------------------------------------------------------------------------------
 
     def figures(self, plan: Plan) -> dict[str, Drawing]:
-        """The study's figures by file name; by default one per data set."""
+        """Return the study's figures, keyed by file name; by default one figure per dataset."""
         figures = {}
         for dataset in self.drawn(plan):
             figures[f"{self.name}_{dataset}"] = Drawing(
@@ -178,17 +178,17 @@ class StudyPlan:
         return figures
 
     def drawn(self, plan: Plan) -> list[str]:
-        """Data sets that have a figure: those with an evaluation job."""
+        """Return the datasets that get a figure; by default all datasets with an evaluation job."""
         return [dataset for dataset in self.datasets(plan) if self.jobs(plan, dataset)]
 
     # ---- published numbers -------------------------------------------------------------------------------------------
 
     def asked(self, plan: Plan) -> Iterator[PaperCell]:
-        """The paper's numbers that the study measures. The comparison with the paper says why others are missing."""
+        """Yield the keys of the published numbers that the study measures, used to explain missing comparisons."""
         for dataset in self.datasets(plan):
             for network in self.networks(plan, dataset):
                 yield from self.paper_cells(plan, dataset, network)
 
     def paper_cells(self, plan: Plan, dataset: str, network: str) -> Iterable[PaperCell]:
-        """The paper's numbers that the study measures on one data set and network; by default none."""
+        """Return the keys of the published numbers that are measured on one dataset and network; by default none."""
         return ()

@@ -46,7 +46,7 @@ class ClassesPlan(StudyPlan):
     )
 
     def check(self, plan: Plan) -> None:
-        """Check that its data sets have class maps."""
+        """Check that the study's datasets provide semantic class maps."""
         super().check(plan)
         for dataset in self.settings.get("datasets", []):
             entry = plan.config["datasets"][dataset]
@@ -57,7 +57,7 @@ class ClassesPlan(StudyPlan):
                 )
 
     def paper_cells(self, plan: Plan, dataset: str, network: str) -> Iterable[PaperCell]:
-        """The paper has errors by class under one SUP, and does not say which. We take the network's own."""
+        """Yield one cell per class. The paper does not specify its SUP, so the white-box SUP is assumed."""
         if network in self.settings.get("sources", []):
             for name in CLASSES:
                 yield PaperCell(f"class {name}", dataset, network, source="", size="", epsilon="")

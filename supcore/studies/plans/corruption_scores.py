@@ -1,4 +1,4 @@
-"""The settings, jobs and figures of the scores of networks over all corruptions."""
+"""The settings of the study that summarizes each network's robustness over all image corruptions."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -11,7 +11,7 @@ from supcore.workflow.planning.plan import Plan
 class CorruptionScoresPlan(StudyPlan):
     """One number per network for all corruptions: mCE, relative mCE and mean resilience.
 
-    Made from the table of the corruption study, and comes with it.
+    The scores are computed from the table of the corruption study, and are enabled together with that study.
     """
 
     keys = {}
@@ -21,12 +21,12 @@ class CorruptionScoresPlan(StudyPlan):
 
     @classmethod
     def settings_in(cls, name: str, plan: Plan) -> Mapping[str, Any] | None:
-        """The settings of the corruption study, with which it comes."""
+        """Return the settings of the corruption study, which also enable this study."""
         return CorruptionsPlan.settings_in("corruptions", plan)
 
     def check(self, plan: Plan) -> None:
         """Check nothing: the corruption study has checked the settings."""
 
     def figures(self, plan: Plan) -> dict[str, Drawing]:
-        """It has no figure."""
+        """Return {}, because this study has no figure."""
         return {}

@@ -11,7 +11,7 @@ from supcore.workflow.planning.plan import Plan
 
 # supcore.corruptions is imported where it is needed: it loads SciPy, and most runs have no study of corruptions.
 
-# The word `registry` in the keys below is our own: a value must be a name that the library has there.
+# `registry` is a custom schema keyword: the value must be a name in the specified registry of the library.
 _SEVERITIES = {"type": "array", "uniqueItems": True, "items": {"type": "integer", "minimum": 1}}
 
 
@@ -69,7 +69,7 @@ class CorruptionsPlan(StudyPlan):
     resists = True
 
     def chosen(self) -> list[tuple[str, int]]:
-        """Every chosen corruption with each of its severities; before them, no corruption with severity 0."""
+        """Return each selected (corruption, severity) pair, preceded by the uncorrupted case with severity 0."""
         from supcore.corruptions import chosen_corruptions, find_corruption
 
         chosen = [(NO_CORRUPTION, 0)]
@@ -85,7 +85,7 @@ class CorruptionsPlan(StudyPlan):
         return chosen
 
     def check(self, plan: Plan) -> None:
-        """Check that the corruptions exist, and that the baseline is evaluated on every data set."""
+        """Check that the corruptions exist, and that the baseline is evaluated on every dataset."""
         from supcore.corruptions import chosen_corruptions
 
         super().check(plan)
@@ -100,17 +100,17 @@ class CorruptionsPlan(StudyPlan):
 
     def modules(self) -> list[str]:
         names = self.settings["corruptions"]
-        if isinstance(names, str):  # a group of the library's corruptions
+        if isinstance(names, str):  # a group name refers only to built-in corruptions
             return []
         return [name for name in names if is_import_path(name)]
 
     def looks(self, plan: Plan, network: str) -> int:
-        """One prediction for clean images and one for every attack, each with every corruption and without."""
+        """Count the predictions per pair: clean and attacked images, with and without each corruption, in all draws."""
         conditions = 1 + super().looks(plan, network)
         noises = super().looks(plan, network) - len(self.attacks(plan, network))
         redrawn = (conditions if is_random(name) else noises for name, _ in self.chosen())
         further_draws = int(self.settings.get("draws", 1)) - 1
-        first_draw = conditions * len(self.chosen()) - 1  # the clean predictions are read from their file
+        first_draw = conditions * len(self.chosen()) - 1  # minus the clean prediction, which is cached
         return first_draw + (further_draws and further_draws * sum(redrawn))
 
     def paper_cells(self, plan: Plan, dataset: str, network: str) -> Iterable[PaperCell]:
@@ -121,14 +121,14 @@ class CorruptionsPlan(StudyPlan):
 
 
 def is_random(corruption: str) -> bool:
-    """Whether another draw gives other images."""
+    """Return whether a corruption uses random numbers."""
     from supcore.corruptions import find_corruption
 
     return corruption != NO_CORRUPTION and find_corruption(corruption).random
 
 
 def published_conditions() -> dict[tuple[str, int], str]:
-    """What the paper's numbers are called, by corruption and severity."""
+    """Return the condition name of each published result, keyed by corruption and severity."""
     from supcore.corruptions import CORRUPTIONS, GROUPS
 
     conditions = {}

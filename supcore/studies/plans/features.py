@@ -1,4 +1,4 @@
-"""The settings, jobs and figures of the study of features."""
+"""The settings, jobs and figures of the study of encoder feature correlations."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -8,9 +8,9 @@ from supcore.studies.plans._under_own_sups import SOURCES, UnderOwnSups
 from supcore.studies.plans.base import COMMON_KEYS
 from supcore.workflow.planning.plan import Plan
 
-# Raise this number if the features of users' modules are measured differently. Only their jobs then run again.
+# Increase this version if the feature measurement of user-defined networks changes. Only their jobs are then rerun.
 _VERSION_FOR_MODULES = 2
-_MODULES = "_modules"  # the entry of the settings that lists these networks; not a key of the configuration
+_MODULES = "_modules"  # internal settings entry that lists the user-defined networks; not a configuration key
 
 
 class FeaturesPlan(UnderOwnSups):
@@ -34,7 +34,7 @@ class FeaturesPlan(UnderOwnSups):
 
     @classmethod
     def settings_in(cls, name: str, plan: Plan) -> Mapping[str, Any] | None:
-        """The study's settings, and the names of the networks that are a user's code, if there are any."""
+        """Return the study's settings, plus the names of any networks that are implemented in user code."""
         settings = super().settings_in(name, plan)
         if settings is None:
             return None
@@ -45,13 +45,13 @@ class FeaturesPlan(UnderOwnSups):
         return {**settings, _MODULES: modules}
 
     def job_settings(self, network: str) -> dict[str, Any]:
-        """The settings of one job. That of a user's module includes the version of the measurement."""
+        """Return the settings of one job. For a user-defined network, they include the version of the measurement."""
         settings = super().job_settings(network)
         if network in settings.pop(_MODULES, []):
             settings["version"] = _VERSION_FOR_MODULES
         return settings
 
     def check(self, plan: Plan) -> None:
-        """Check that the networks with stages exist."""
+        """Check that the networks listed in ``stages`` exist."""
         super().check(plan)
         check_names(f"studies.{self.name}.stages", "name", list(self.settings.get("stages", {})), plan.networks)

@@ -12,7 +12,7 @@ from supcore.workflow.planning.plan import Plan
 class FinetuningPlan(StudyPlan):
     """Errors of networks before and after adversarial fine-tuning, under original and new SUPs.
 
-    Made from the transfer table, in which both versions of a network are targets and sources.
+    The study is computed from the transfer table, in which both versions of a network are targets and sources.
     """
 
     keys = {
@@ -38,19 +38,19 @@ class FinetuningPlan(StudyPlan):
             check_names(f"studies.{self.name}.finetuned", "name", [original, finetuned], plan.networks)
 
     def drawn(self, plan: Plan) -> list[str]:
-        """Data sets on which one of the original networks is evaluated."""
+        """Return the datasets on which at least one original network is evaluated."""
         originals = set(self.settings["finetuned"])
         return [dataset for dataset in plan.transfer_datasets if originals & set(plan.targets(dataset))]
 
     def asked(self, plan: Plan) -> Iterator[PaperCell]:
-        """Fine-tuned networks as the transfer study measures them, under the names of the original ones."""
+        """Yield the transfer study's cells for the fine-tuned networks, renamed to the original networks."""
         original_of = {finetuned: original for original, finetuned in self.settings["finetuned"].items()}
         originals = set(original_of.values())
         for transfer_cell in TransferPlan("transfer", {}).asked(plan):
             if transfer_cell.target not in original_of:
                 continue
             cell = transfer_cell._replace(target=original_of[transfer_cell.target])
-            if cell.source == CLEAN:  # clean images belong to both conditions
+            if cell.source == CLEAN:  # clean errors are needed for both fine-tuned conditions
                 yield cell._replace(condition="finetuned_original")
                 yield cell._replace(condition="finetuned_new")
             if cell.source in originals:

@@ -12,11 +12,11 @@ from supcore.studies.plans.base import COMMON_KEYS, Drawing, StudyPlan
 from supcore.sup_names import SupName, epsilon_text
 from supcore.workflow.planning.plan import Plan
 
-# The paper does not name its predecessor's attack; the errors of this one fit best.
+# The paper does not name the per-image attack of the prior work that it cites. FGSM matches the reported errors best.
 PUBLISHED_ATTACK = "fgsm"
-# Settings that say how to follow gradients, which stripes do not.
+# Settings that apply only to gradient-based attacks, and not to stripes.
 GRADIENT_KEYS = ("steps", "draws", "norm")
-# A gradient step takes as long as so many predictions.
+# The run time of one gradient step, in forward passes.
 PREDICTIONS_OF_A_STEP = 3
 
 _STEPS = (
@@ -93,10 +93,10 @@ class PerImagePlan(StudyPlan):
 
     @classmethod
     def settings_in(cls, name: str, plan: Plan) -> Mapping[str, Any] | None:
-        """Its section, with the names of the attacked networks that have no gradients, if there are any.
+        """Return the study's settings, plus the names of any attacked networks that provide no gradients.
 
-        Snakemake compares the settings, and evaluates a study again if they differ. So finished results stay
-        where nothing is added.
+        Snakemake reruns a study if its settings change. Derived entries are therefore added only where needed, so that
+        other finished results remain valid.
         """
         section = super().settings_in(name, plan)
         if section is None or section.get("sources") == []:
@@ -110,33 +110,33 @@ class PerImagePlan(StudyPlan):
         if without_gradients:
             settings["without_gradients"] = without_gradients
         if "steps" in settings and settings["steps"] <= 40:
-            # Stored results without this entry took steps that were too short, so it makes their jobs run again.
+            # Stored results without this entry used too small a step size. Adding the entry forces their jobs to rerun.
             settings["step_length"] = "by number"
         return settings
 
     @property
     def goal(self) -> Goal | None:
-        """The disparity that the attacks lead to; None if they only move predictions away."""
+        """The target disparity of the attacks, or None for untargeted attacks."""
         target = self.settings.get("target")
         return Goal.of(target) if isinstance(target, Mapping) else None
 
     def options(self, attack: str) -> PerImageOptions:
-        """The options of an attack, with the changes that the settings ask for."""
+        """Return the options of an attack, with the overrides from the study's settings."""
         return per_image_options(
             attack, self.settings.get("steps"), self.settings.get("draws"), self.settings.get("norm")
         )
 
     def attacks_on(self, network: str) -> list[str]:
-        """The names of the attacks on a network: those by gradients only if it has some."""
+        """Return the attacks to run on a network. Gradient-based attacks are skipped if it provides no gradients."""
         names = list(self.settings["attacks"])
         if network in self.settings.get("without_gradients", ()):
             return [name for name in names if PER_IMAGE_ATTACKS[name].stripes]
         return names
 
     def measured_steps(self, attack: str) -> list[int]:
-        """The numbers of steps after which an attack is measured; the last one is its end.
+        """Return the step counts at which an attack is evaluated, ending with its final step.
 
-        With snapshots, attacks are also measured where others end, so that they can be compared there.
+        With snapshots, each attack is also evaluated at the final steps of shorter attacks, to allow a comparison.
         """
         last = self.options(attack).steps
         if "snapshots" not in self.settings:
@@ -147,7 +147,7 @@ class PerImagePlan(StudyPlan):
     # ---- checks ------------------------------------------------------------------------------------------------------
 
     def check(self, plan: Plan) -> None:
-        """Check that the attacked networks exist and have weights for every data set, and refuse settings of no use."""
+        """Check that the attacked networks exist and have weights for every dataset, and reject unused settings."""
         key = f"studies.{self.name}"
         sources = self.settings["sources"]
         if not sources:
@@ -160,7 +160,7 @@ class PerImagePlan(StudyPlan):
         check_names(f"{key}.sources", "network", sources, plan.networks)
         for dataset in self.datasets(plan):
             for network in sources:
-                plan.evaluation_weights(dataset, network)  # raises an error if there are none
+                plan.evaluation_weights(dataset, network)  # raises if the network has no weights for the dataset
 
         for network in sources:
             if not self.attacks_on(network):
@@ -172,7 +172,7 @@ class PerImagePlan(StudyPlan):
         self._check_snapshots(key)
 
     def _check_stripes(self, key: str) -> None:
-        """Stripes follow no gradient and lead to no target."""
+        """Reject a target disparity for stripe attacks, and gradient settings if all attacks are stripe attacks."""
         striped = [name for name in self.settings["attacks"] if PER_IMAGE_ATTACKS[name].stripes]
         if not striped:
             return
@@ -185,7 +185,7 @@ class PerImagePlan(StudyPlan):
                 raise SupError(f"config key {key}.{name}: applies only to gradient attacks; remove it or add one")
 
     def _check_snapshots(self, key: str) -> None:
-        """Every snapshot is a step of an attack."""
+        """Check that no snapshot step exceeds the length of the longest attack."""
         most_steps = max(self.options(name).steps for name in self.settings["attacks"])
         for step in self.settings.get("snapshots", ()):
             if step > most_steps:
@@ -194,7 +194,7 @@ class PerImagePlan(StudyPlan):
     # ---- evaluation jobs ---------------------------------------------------------------------------------------------
 
     def jobs(self, plan: Plan, dataset: str) -> list[str]:
-        """The attacked networks, because an attack costs more than evaluating all networks under it."""
+        """Return one job per attacked network, because an attack costs more than evaluating all networks under it."""
         if not self.networks(plan, dataset):
             return []
         return list(self.settings["sources"])
@@ -203,7 +203,7 @@ class PerImagePlan(StudyPlan):
         return self.networks(plan, dataset)
 
     def attacks(self, plan: Plan, network: str) -> list[tuple[str, SupName]]:
-        """No SUPs: the jobs make their perturbations themselves."""
+        """Return no SUPs, because the jobs compute their own per-image perturbations."""
         return []
 
     def looks(self, plan: Plan, network: str) -> int:
@@ -213,7 +213,7 @@ class PerImagePlan(StudyPlan):
         return looks * len(self._epsilons(plan))
 
     def gradients(self, plan: Plan) -> int:
-        """Gradient steps per pair on a network with gradients; stripes count as the steps that take as long."""
+        """Return the gradient steps per pair. Stripe searches are converted to gradient steps of equal run time."""
         steps = 0
         for name in self.settings["attacks"]:
             attack = self.options(name)
@@ -226,7 +226,7 @@ class PerImagePlan(StudyPlan):
     # ---- figures -----------------------------------------------------------------------------------------------------
 
     def figures(self, plan: Plan) -> dict[str, Drawing]:
-        """Bars for each data set; with snapshots also lines over the steps, where an attacked network is evaluated."""
+        """Declare a bar plot per dataset and, with snapshots, a plot of the white-box error against the steps."""
         figures = super().figures(plan)
         if "snapshots" not in self.settings:
             return figures
@@ -243,7 +243,7 @@ class PerImagePlan(StudyPlan):
 
     @property
     def is_published(self) -> bool:
-        """Whether the settings are those of the paper's predecessor, except for the attack."""
+        """Whether the settings match the published per-image results: untargeted attacks with an L∞ bound."""
         return self.settings.get("norm", "linf") == "linf" and self.goal is None
 
     def paper_cells(self, plan: Plan, dataset: str, network: str) -> Iterable[PaperCell]:
@@ -254,5 +254,5 @@ class PerImagePlan(StudyPlan):
                 yield PaperCell("per_image", dataset, network, source, size="", epsilon=epsilon_text(epsilon))
 
     def _epsilons(self, plan: Plan) -> list[float]:
-        """Bounds of the attacks."""
+        """Return the epsilons of the attacks; by default those of the SUPs."""
         return list(self.settings.get("epsilons", plan.config["sups"]["epsilons"]))

@@ -9,7 +9,7 @@ from supcore.workflow.planning.plan import Plan
 class RobustDesignPlan(StudyPlan):
     """Errors of network designs on clean images and under noise, white-box and transferred SUPs.
 
-    Made from the transfer table.
+    The study is computed from the transfer table.
     """
 
     keys = {
@@ -53,7 +53,7 @@ class RobustDesignPlan(StudyPlan):
             check_names(f"studies.{self.name}.control", "design", [self.settings["control"]], self.settings["designs"])
 
     def drawn(self, plan: Plan) -> list[str]:
-        """Data sets on which a network of a design is evaluated."""
+        """Return the datasets on which at least one network of the compared designs is evaluated."""
         networks: set[str] = set()
         networks.update(*self.settings["designs"].values())
         return [dataset for dataset in plan.transfer_datasets if networks & set(plan.targets(dataset))]

@@ -41,11 +41,11 @@ class SamplingEfficiencyPlan(StudyPlan):
                 raise SupError(f"config key {key}: {source} saves no snapshots; list their steps in sups.snapshots")
 
     def jobs(self, plan: Plan, dataset: str) -> list[str]:
-        """Networks that have a SUP to be measured under."""
+        """Return the networks that are evaluated under at least one SUP."""
         return [network for network in self.networks(plan, dataset) if self.attacks(plan, network)]
 
     def attacks(self, plan: Plan, network: str) -> list[tuple[str, SupName]]:
-        """SUPs that attack this network alone; those of all sources if the study lists its networks."""
+        """Return the SUPs optimized on this network alone, or the SUPs of all sources if ``networks`` is set."""
         attacks = []
         for source, strongest in super().attacks(plan, network):
             if "networks" not in self.settings and plan.source(source).networks != (network,):
@@ -57,7 +57,7 @@ class SamplingEfficiencyPlan(StudyPlan):
         return attacks
 
     def looks(self, plan: Plan, network: str) -> int:
-        """Every snapshot of every SUP."""
+        """Return the number of predictions per pair: one for each snapshot of each SUP."""
         return sum(len(plan.source(source).snapshots) for source, _ in self.attacks(plan, network))
 
     def paper_cells(self, plan: Plan, dataset: str, network: str) -> Iterable[PaperCell]:

@@ -4,8 +4,8 @@ from supcore.studies.plans.base import COMMON_KEYS, StudyPlan
 from supcore.sup_names import check_tile
 from supcore.workflow.planning.plan import Plan
 
-# Stripes that are shifted between the two views look like a disparity. This many shifts are tried, from 0 to the
-# distance between two stripes.
+# A shift of the stripes between the two views acts as an apparent disparity. This many shifts are tested, evenly spaced
+# over one period.
 STEPS = 16
 
 
@@ -42,7 +42,7 @@ class StripesPlan(StudyPlan):
 
     @property
     def size(self) -> str:
-        """The size of a tile with one period of the stripes, as it is called in tables."""
+        """The size name of a tile that contains one period of the stripes, such as ``tile8x32``."""
         return f"tile{self.settings['height']}x{self.settings['width']}"
 
     def check(self, plan: Plan) -> None:

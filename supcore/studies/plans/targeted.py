@@ -9,9 +9,9 @@ from supcore.workflow.planning.plan import Plan
 
 
 class TargetedPlan(StudyPlan):
-    """Share of pixels at which targeted SUPs reach their target disparity.
+    """Percentage of pixels at which targeted SUPs reach their target disparity.
 
-    A source of SUPs is targeted if it has the key ``target``. The study comes with such sources, and has no keys.
+    A SUP source is targeted if it has the key ``target``. The study runs if such a source exists, and has no keys.
     """
 
     keys = {}
@@ -23,7 +23,7 @@ class TargetedPlan(StudyPlan):
 
     @classmethod
     def settings_in(cls, name: str, plan: Plan) -> Mapping[str, Any] | None:
-        """The targets of all targeted sources; None, and so no study, if no source is targeted."""
+        """Return the target disparity of each targeted source, or None to skip the study if there is no such source."""
         targets = {}
         for source in plan.sources:
             goal = plan.source(source).goal
@@ -34,7 +34,7 @@ class TargetedPlan(StudyPlan):
         return {"targets": targets}
 
     def attacks(self, plan: Plan, network: str) -> list[tuple[str, SupName]]:
-        """All SUPs of the targeted sources. Every network is evaluated under them."""
+        """Return all SUPs of the targeted sources. Every network is evaluated under all of them."""
         attacks = []
         for source in self.settings["targets"]:
             for name in plan.sup_names(source):

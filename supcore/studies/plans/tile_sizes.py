@@ -10,7 +10,7 @@ from supcore.workflow.planning.plan import Plan
 class TileSizesPlan(StudyPlan):
     """Errors under SUPs of small tiles, compared with full-image SUPs.
 
-    The study is made from the transfer table. It comes with sources that have SUPs of several sizes, and has no keys.
+    The study is computed from the transfer table. It runs whenever a source has SUPs of several sizes, and has no keys.
 
     """
 
@@ -24,18 +24,18 @@ class TileSizesPlan(StudyPlan):
 
     @classmethod
     def settings_in(cls, name: str, plan: Plan) -> Mapping[str, Any] | None:
-        """An empty section if a source has SUPs of several sizes; None, and so no study, if there is no such source."""
+        """Return empty settings if any source has SUPs of several sizes, or None to skip the study."""
         if not _have_several_sizes(plan, plan.sources):
             return None
         return {}
 
     def drawn(self, plan: Plan) -> list[str]:
-        """Data sets on which a network is attacked by SUPs of several sizes."""
+        """Return the datasets on which a network is attacked with SUPs of several sizes."""
         return [dataset for dataset in plan.transfer_datasets if _have_several_sizes(plan, plan.attacking(dataset))]
 
 
 def _have_several_sizes(plan: Plan, sources: Iterable[str]) -> bool:
-    """Whether one of the sources has SUPs of several sizes."""
+    """Return whether one of the sources has SUPs of several sizes."""
     for source in sources:
         sizes = {name.size for name in plan.sup_names(source)}
         if len(sizes) > 1:

@@ -32,7 +32,7 @@ _NO_BASELINES = (
 class TransferPlan(StudyPlan):
     """Errors of every network under the SUPs of every source: the transfer table.
 
-    It has no evaluation jobs. The workflow evaluates all networks under all SUPs anyway, with rules of their own.
+    The study has no evaluation jobs, because separate workflow rules evaluate all networks under all SUPs.
     """
 
     keys = {}
@@ -42,13 +42,13 @@ class TransferPlan(StudyPlan):
 
     @classmethod
     def settings_in(cls, name: str, plan: Plan) -> Mapping[str, Any] | None:
-        """Every configuration has it. Its settings are what the names in its table do not tell.
+        """Return the facts needed to interpret the transfer table. The study is part of every configuration.
 
-        - ``other_attacks``: the sources that are no white-box attack, since they have a target or search among stripes.
-        - ``searches``: the networks of each source that searches among stripes.
-        - ``merged``: those of these sources that share the row "searched stripes".
+        - ``other_attacks``: the targeted and stripe-search sources, which are not treated as white-box attacks.
+        - ``searches``: the networks of each stripe-search source.
+        - ``merged``: the stripe-search sources that share the table row "searched stripes".
         - ``multistarts``: the networks whose white-box SUPs come from the optimizer ``multistart``.
-        - ``stand_ins``: the paper's network for each distilled network that takes its place.
+        - ``stand_ins``: maps each distilled substitute to the paper's network that it replaces.
 
         The remaining settings describe the protocol, see ``_protocol.py``.
         """
@@ -64,7 +64,7 @@ class TransferPlan(StudyPlan):
         settings |= cls._evaluation(plan) | describe_networks(plan)
         settings["training"] = {name: describe_training(plan, name) for name in sorted(plan.transfer_datasets)}
         settings["methods"] = {source.name: describe_source(plan, source) for source in sources}
-        # Without the first two keys, searches would be identified by their names.
+        # Keep `searches` and `merged` even if empty. Otherwise, stripe searches would be guessed from the source names.
         return {key: value for key, value in settings.items() if value or key in ("searches", "merged")}
 
     @staticmethod
@@ -75,7 +75,7 @@ class TransferPlan(StudyPlan):
 
     @staticmethod
     def _caveat(plan: Plan) -> str:
-        """Return a warning for tables and pages if the run uses distilled weights from the registry; else nothing."""
+        """Return a warning for tables and pages if the run uses distilled weights from the registry, or ""."""
         for network, weights in plan.used_weights:
             is_listed = "registry" in plan.config["networks"][network]["weights"][weights]
             if is_listed and plan.released_weights(network, weights).student:
@@ -83,7 +83,7 @@ class TransferPlan(StudyPlan):
         return ""
 
     def figures(self, plan: Plan) -> dict[str, Drawing]:
-        """Bars, a heat map against each reference, and error against epsilon if there are several."""
+        """Declare a bar plot, a heat map per reference and, with several epsilons, plots of error against epsilon."""
         figures = {"transfer_bars": Drawing(_BARS, labels={"figure": "bars"}, options={"kind": "bars"})}
 
         for reference in ("ground_truth", "clean"):
