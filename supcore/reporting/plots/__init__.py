@@ -1,1 +1,1 @@
-"""Figures: ``bars`` and ``curves`` of errors, and ``pictures`` of SUPs and scenes, all in one ``style``."""
+"""Plotting: ``bars`` and ``curves`` draw errors, ``pictures`` draws SUPs and scenes, and ``style`` defines the look."""

@@ -20,7 +20,7 @@ from supcore.reporting.tabular.selection import attack_rows, only_named
 
 _MARK: dict[str, Any] = {"linestyle": "none", "markersize": 3, "markeredgewidth": 0.7, "markeredgecolor": "0.1"}
 PUBLISHED_MARK = _MARK | {"marker": "D", "markerfacecolor": "white", "clip_on": False}
-ABSENT_MARK = _MARK | {"marker": "x", "markeredgecolor": "0.4"}  # without it, a missing bar would look like 0
+ABSENT_MARK = _MARK | {"marker": "x", "markeredgecolor": "0.4"}  # distinguishes a missing bar from a value of 0
 SINGLE_MARK = _MARK | {"marker": "o", "markerfacecolor": "none"}
 
 
@@ -35,21 +35,21 @@ def transfer_bars(
     epsilon: float | None = None,
     metric: str = "d1",
 ) -> Figure:
-    """Errors on clean images, under noise and under universal perturbations (SUPs).
+    """Draw bars of the errors on clean images, under noise and under universal perturbations (SUPs).
 
-    There is one panel per data set, and one group of bars per network.
+    There is one panel per dataset, and one group of bars per network.
 
     Args:
         table: transfer table.
-        dataset: one data set or several; by default all.
+        dataset: one dataset or several; by default all.
         targets: attacked networks; by default all.
         reference: "ground_truth", or "clean" for errors against the clean prediction.
-        size: the size of the perturbations, such as "tile64"; by default the one that most sources have.
+        size: the size of the perturbations, such as "tile64"; by default the size that most sources have.
         epsilon: bound of the perturbations; by default the largest one at this size.
         metric: a metric of the table.
 
     Raises:
-        SupError: the table has no such errors under SUPs.
+        SupError: the table contains no errors under SUPs for the given selection.
     """
     chosen = only_named(table, "dataset", dataset)
     chosen = only_named(chosen, "target", targets)
@@ -75,25 +75,25 @@ def grouped_bars(
     absent: str = "",
     first: Sequence[str] = (),
 ) -> Figure:
-    """Groups of horizontal bars with 95 % intervals, in panels with a common scale.
+    """Draw groups of horizontal bars with 95 % confidence intervals, in panels with a common scale.
 
     Args:
-        panels: the title of each panel, and its rows of a table, with at most one for each group and series.
-        groups: column of the groups, and its values from top to bottom.
-        series: column of the bars in a group, and its values, perhaps with their colors.
+        panels: the title and the table rows of each panel, with at most one row per group and series.
+        groups: the column that defines the groups, and its values from top to bottom.
+        series: the column that defines the bars within a group, and its values, optionally mapped to colors.
         metric: a metric of the table.
-        numbers: print each bar's number at its end.
-        rings: if the bars are means over networks: the rows of each network by panel, drawn as rings on the bars.
-        absent: legend entry for missing bars; if given, their places are marked.
-        first: the metrics of the first panels, such as ``d1_change``, if these show others than ``metric``. Each of
-            them has a scale of its own.
+        numbers: whether to print each bar's value at its end.
+        rings: for bars that are means over networks, the per-network rows of each panel, which are drawn as rings.
+        absent: the legend entry for missing bars. If it is given, missing bars are marked with a cross.
+        first: metrics that replace ``metric`` in the first panels, such as ``d1_change``. Each of these panels has its
+            own scale.
     """
     shown = list(panels.items()) if isinstance(panels, Mapping) else list(panels)
     other_panels = len(shown) - len(first)
-    metrics = [*first, *[metric] * other_panels]  # one for each panel
+    metrics = [*first, *[metric] * other_panels]
     series_column, names = series
     colors = names if isinstance(names, Mapping) else series_colors(names)
-    marks = {}  # what else the legend explains, with its look
+    marks = {}  # additional legend entries and their marker styles
     if rings is not None:
         marks["one network"] = SINGLE_MARK
     if absent:
@@ -104,7 +104,7 @@ def grouped_bars(
     _, first_rows = shown[0]
     legend_entries = len(colors) + len(marks)
     if any(f"published_{name}" in first_rows for name in metrics):
-        legend_entries += 1  # for the paper's numbers, if there turn out to be any
+        legend_entries += 1  # reserve a legend entry for published values
     legend_height = 0.16 * math.ceil(legend_entries / (2 * columns))
     _, group_names = groups
     panel_height = 0.6 + len(group_names) * (0.08 + 0.08 * len(colors))
@@ -121,7 +121,7 @@ def grouped_bars(
     for axes in grid[len(shown) :]:
         axes.remove()
 
-    # One scale for the panels with the same metric.
+    # Panels that show the same metric share one axis limit.
     alike = grid[len(first) : len(shown)]
     limit = max((axes.get_xlim()[1] for axes in alike), default=0)
     for axes in alike:
@@ -150,12 +150,12 @@ def draw_bars(
     Args:
         axes: the panel to draw in.
         shown: the rows of the table for this panel.
-        groups: column of the groups, and its values from top to bottom.
-        series: column of the bars in a group, and its values with their colors.
+        groups: the column that defines the groups, and its values from top to bottom.
+        series: the column that defines the bars within a group, and its values mapped to colors.
         metric: a metric of the table, or its change.
-        numbers: print each bar's number at its end.
+        numbers: whether to print each bar's value at its end.
         single: rows of single networks, drawn as rings on the bars.
-        absent: if not empty, the places of missing bars are marked.
+        absent: if not empty, missing bars are marked with a cross.
     """
     group_column, names = groups
     series_column, colors = series
@@ -178,7 +178,7 @@ def draw_bars(
     axes.set_xlabel(metric_label(metric))
     axes.axvline(0, color="0.15", linewidth=0.6)
 
-    # Room for the numbers at the ends of the bars.
+    # Leave room for the numeric labels at the ends of the bars.
     if not numbers:
         axes.margins(x=0.05)
     elif _has_published(shown, metric):
@@ -188,19 +188,19 @@ def draw_bars(
 
 
 def _has_published(rows: pd.DataFrame, metric: str) -> bool:
-    """Whether the paper has a number for any of the rows."""
+    """Return whether any of the rows has a published value."""
     return f"published_{metric}" in rows and bool(rows[f"published_{metric}"].notna().any())
 
 
 def _draw_series(
     axes: Axes, rows: pd.DataFrame, positions: "pd.Series[float]", metric: str, numbers: bool, **look: Any
 ) -> None:
-    """Draw one bar of each group, with its interval, the paper's number and perhaps its own number in print."""
+    """Draw one bar per group, with its interval, the published value and, optionally, a numeric label."""
     mean = rows[f"{metric}_mean"] if f"{metric}_mean" in rows else rows[metric]
     axes.barh(positions, mean, **look)
     right_end = mean
     if f"{metric}_ci_low" in rows and rows[f"{metric}_ci_low"].notna().any():
-        # Rounding may put a limit beyond the mean.
+        # Rounding can move an interval limit past the mean, so clip the error bar lengths at 0.
         below = (mean - rows[f"{metric}_ci_low"]).clip(lower=0)
         above = (rows[f"{metric}_ci_high"] - mean).clip(lower=0)
         axes.errorbar(mean, positions, xerr=[below, above], fmt="none", ecolor="0.15", elinewidth=0.7)
@@ -217,16 +217,16 @@ def _draw_series(
 
 
 def _print_number(axes: Axes, value: float, published: float, place: tuple[float, float]) -> None:
-    """Print a number to the right of a place, and behind it the paper's in brackets."""
+    """Print a value to the right of ``place``, followed by the published value in parentheses."""
     text = f"{value:z.1f}"
     distance = 2  # points
     if not np.isnan(published):
         text += f" ({published:z.1f})"
-        distance = 4  # beyond the paper's mark
+        distance = 4  # leave room for the marker of the published value
     axes.annotate(text, place, (distance, 0), textcoords="offset points", va="center", fontsize=5.5)
 
 
-# The outline of white-box attacks in heat maps, unlike any color of their scale.
+# Outline color of white-box attacks in heat maps. It does not occur in the color scale.
 _OWN_COLOR = "#56B4E9"
 
 
@@ -239,7 +239,7 @@ def transfer_heatmap(
     epsilon: float | None = None,
     metric: str = "d1",
 ) -> Figure:
-    """Heat maps of the error, source against attacked network, one panel per data set, averaged over seeds.
+    """Draw one heat map per dataset of the error by source and attacked network, averaged over seeds.
 
     White-box attacks are outlined. Below the mean are its standard deviation over seeds, if there are several, and the
     published value in parentheses. A note below the panels explains these marks.
@@ -247,19 +247,19 @@ def transfer_heatmap(
     Args:
         table: transfer table.
         reference: "ground_truth", or "clean" for errors against the clean prediction.
-        size: the size of the perturbations, such as "tile64"; by default the one that most sources have.
+        size: the size of the perturbations, such as "tile64"; by default the size that most sources have.
         epsilon: bound of the perturbations; by default the largest one at this size.
         metric: a metric of the table.
 
     Raises:
-        SupError: the table has no such errors under SUPs.
+        SupError: the table contains no errors under SUPs for the given selection.
     """
     shown, title = attack_rows(table, reference, size, epsilon)
     mean_column = f"{metric}_mean"
     shown = shown.assign(text=_cell_texts(shown, metric))
     panels = {name: shown[shown["dataset"] == name] for name in ordered(shown["dataset"])}
 
-    # Labels need their length and cells about half an inch to be legible.
+    # To stay legible, reserve the full length of the labels and about half an inch per cell.
     longest_label = max(len(label(source)) for source in ordered(shown["source"]))
     most_targets = max(rows["target"].nunique() for rows in panels.values())
     most_sources = max(rows["source"].nunique() for rows in panels.values())
@@ -267,8 +267,8 @@ def transfer_heatmap(
     columns = max(1, min(len(panels), int(PAGE_WIDTH // panel_width)))
     lines = math.ceil(len(panels) / columns)
     width = COLUMN_WIDTH if columns == 1 and panel_width < COLUMN_WIDTH else PAGE_WIDTH
-    row_height = 0.44 if shown["text"].str.count("\n").max() > 1 else 0.32  # for three lines of text, or two
-    note = wrap(_heatmap_note(shown, metric), int(18 * width))  # characters of 6.5 points
+    row_height = 0.44 if shown["text"].str.count("\n").max() > 1 else 0.32  # inches, for three or two text lines
+    note = wrap(_heatmap_note(shown, metric), int(18 * width))  # about 18 characters per inch in 6.5 pt type
     height = 0.25 + lines * (0.85 + row_height * most_sources) + 0.12 * len(note)
     figure = Figure(figsize=(width, height), layout="constrained")
     grid = figure.subplots(lines, columns, squeeze=False).ravel()
@@ -303,7 +303,7 @@ def _heatmap_note(rows: pd.DataFrame, metric: str) -> str:
 
 
 def _cell_texts(rows: pd.DataFrame, metric: str) -> "pd.Series[str]":
-    """The mean of each row, and below it what is known of its spread over seeds and of the published value."""
+    """Format each row's mean, followed by its standard deviation over seeds and published value, where available."""
     texts = rows[f"{metric}_mean"].map("{:.1f}".format)
     further_lines = {f"{metric}_seed_std": "\n±{:.1f}", f"published_{metric}": "\n({:.1f})"}
     for column, line in further_lines.items():
@@ -313,7 +313,7 @@ def _cell_texts(rows: pd.DataFrame, metric: str) -> "pd.Series[str]":
 
 
 def _draw_heatmap(axes: Axes, rows: pd.DataFrame, column: str, limit: float) -> None:
-    """Draw a column of the rows, with their ``text``, on a color scale that ends at the limit."""
+    """Draw ``column`` as a heat map, annotated with the ``text`` column, on a color scale from 0 to ``limit``."""
     sources = ordered(rows["source"])
     targets = ordered(rows["target"])
     means = rows.pivot(index="source", columns="target", values=column).loc[sources, targets]

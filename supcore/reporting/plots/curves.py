@@ -1,4 +1,4 @@
-"""Line plots: errors in panels with the published values, and the progress of optimizations and trainings."""
+"""Line plots of measured and published errors, and of the progress of SUP optimization and network training."""
 
 import math
 from collections.abc import Iterable, Mapping, Sequence
@@ -24,14 +24,14 @@ from supcore.reporting.tabular.selection import (
     with_attacked_targets,
 )
 
-# The paper's numbers look the same in every figure: thin and dashed, with open markers.
+# Published values have the same style in every figure: thin dashed lines with open markers.
 PUBLISHED: dict[str, Any] = {"linestyle": "--", "linewidth": 0.8, "markerfacecolor": "white"}
 
-# The SUP that an optimization has kept: a step of its curve, or the result of its second start.
+# Markers for the selected SUP: a step on the optimization curve, or the result of the second initialization.
 _KEPT_STEP: dict[str, Any] = {"linestyle": "none", "marker": "o", "markersize": 8, "markerfacecolor": "none"}
 _KEPT_START: dict[str, Any] = {"linestyle": "none", "marker": "*", "markersize": 7}
 
-# What stands along the horizontal axis, by its column.
+# Labels of the horizontal axis, keyed by table column.
 X_LABELS = {
     "epsilon": "ε",
     "samples": "training samples",
@@ -52,33 +52,33 @@ def error_against_epsilon(
     size: str | None = None,
     metric: str = "d1",
 ) -> Figure:
-    """Error against epsilon, one panel per attacked network and one line per source, averaged over seeds.
+    """Plot error against epsilon, with one panel per attacked network and one line per source, averaged over seeds.
 
-    Bands are 95 % intervals over images. The dotted line is random noise; dashed lines with open markers are
-    the published values. If some sources have SUPs of several epsilons, the others are left out.
+    Bands are 95 % intervals over images. The dotted line is random noise; dashed lines with open markers are the
+    published values. Sources with a single epsilon are omitted if any source has several epsilons.
 
     Args:
         table: transfer table.
-        dataset: data set to show.
+        dataset: dataset to show.
         reference: "ground_truth", or "clean" for errors against the clean prediction.
-        size: the size of the perturbations, such as "tile64"; by default the one that most sources have.
+        size: the size of the perturbations, such as "tile64"; by default the size that most sources have.
         metric: a metric of the table.
 
     Raises:
-        SupError: the table has no such errors under SUPs on this data set.
+        SupError: the table contains no errors under SUPs for the given selection.
     """
     shown = average_seeds(usable_rows(table, reference, dataset))
     size = choose_size(shown, size)
     shown = with_attacked_targets(shown[(shown["size"] == size) | (shown["source"] == CLEAN)])
 
-    # A source with SUPs of a single epsilon would be a point, unless all have only one.
+    # Omit sources with a single epsilon, which would give no curve, unless no source has several epsilons.
     epsilon_counts = shown[shown["source"] != CLEAN].groupby("source")["epsilon"].nunique()
     sources = ordered(epsilon_counts.index[(epsilon_counts > 1) | (epsilon_counts.max() == 1)])
 
     panels = {}
     for target in ordered(shown["target"]):
         rows = shown[shown["target"] == target]
-        # Clean images have epsilon 0, where every line begins.
+        # Clean images have epsilon 0, and provide the first point of every line.
         panels[label(target)] = {source_label(name): rows[rows["source"].isin([CLEAN, name])] for name in sources}
     title = f"{label(dataset)}, {size_in_words(size)}"
     note = reference_note(shown)
@@ -98,20 +98,20 @@ def line_panels(
     y: str | None = None,
     logarithmic: bool = False,
 ) -> Figure:
-    """Lines of the mean error in panels with common axes, and a common legend below.
+    """Plot lines of the mean error in panels with shared axes and a common legend below.
 
-    Bands are 95 % intervals over images, dashed lines with open markers the published values. A line has a
-    gap where its series lacks a value that another one has.
+    Bands are 95 % intervals over images, and dashed lines with open markers are the published values. A line has a gap
+    at each x value that is present only in other lines.
 
     Args:
-        panels: the title of each panel, and its lines. A line has an entry in the legend, and rows of a table that are
+        panels: the lines of each panel, keyed by panel title. Each line maps a legend entry to table rows that are
             averaged over seeds.
-        entries: the entries of the legend, in its order; a mapping also gives each line its style.
+        entries: the legend entries in order, or a mapping from each entry to its line style.
         title: the title above all panels.
         x: column along the horizontal axis, usually one of :data:`X_LABELS`.
         metric: a metric of the table.
         y: label of the vertical axis; by default the metric.
-        logarithmic: whether the horizontal axis is. Each line then has its own places on it, and no gaps.
+        logarithmic: whether the horizontal axis is logarithmic. If so, lines are drawn without gaps.
     """
     looks = entries if isinstance(entries, Mapping) else series_looks(entries)
     rows, columns, width = panel_grid(len(panels))
@@ -119,7 +119,7 @@ def line_panels(
     figure = Figure(figsize=(width, 0.5 + 0.16 * legend_rows + 1.8 * rows), layout="constrained")
     grid = figure.subplots(rows, columns, squeeze=False, sharex=True, sharey=True).ravel()
 
-    places: set[float] = set()  # on the horizontal axis
+    places: set[float] = set()  # the x values of all lines
     for series in panels.values():
         for line in series.values():
             places.update(line[x])
@@ -134,10 +134,10 @@ def line_panels(
         axes.xaxis.set_major_locator(MaxNLocator(4, steps=[1, 2, 5, 10]))
         if logarithmic:
             axes.set_xscale("log")
-            axes.xaxis.set_major_formatter(LogFormatter())  # plain numbers, since formulas may be switched off
+            axes.xaxis.set_major_formatter(LogFormatter())  # plain numbers, because math text may be disabled
             axes.xaxis.set_minor_formatter(LogFormatter())
         axes.tick_params(labelbottom=True, labelleft=True)
-    grid[0].set_ylim(bottom=0)  # after all lines: a limit ends the scaling of the axis that the panels share
+    grid[0].set_ylim(bottom=0)  # set last, because a limit turns off autoscaling of the shared axis
     for axes in grid[::columns]:
         axes.set_ylabel(y or metric_label(metric))
     for axes in grid[len(panels) :]:
@@ -154,18 +154,18 @@ def line_panels(
 
 
 def published_handle() -> Line2D:
-    """Legend entry of the published values."""
+    """Return the legend entry for published values."""
     return Line2D([], [], label="published", color="0.2", marker="o", **PUBLISHED)
 
 
 def _draw_errors(axes: Axes, line: pd.DataFrame, look: LineStyle, metric: str) -> bool:
-    """Draw one series over its index; returns whether it has published values."""
+    """Plot one series against its index, and return whether it has published values."""
     axes.plot(line.index, line[f"{metric}_mean"], **look)
     low = line[f"{metric}_ci_low"]
     high = line[f"{metric}_ci_high"]
     axes.fill_between(line.index, low, high, color=look["color"], alpha=0.15, linewidth=0)
     published = line.get(f"published_{metric}", pd.Series(dtype=float))
-    if not published[published.index > 0].notna().any():  # the clean value alone is no series
+    if not published[published.index > 0].notna().any():  # do not draw a line for the clean value alone
         return False
     axes.plot(published.index, published, **look | PUBLISHED)
     return True
@@ -173,16 +173,16 @@ def _draw_errors(axes: Axes, line: pd.DataFrame, look: LineStyle, metric: str) -
 
 @styled
 def sup_curves(histories: Mapping[str, pd.DataFrame]) -> Figure:
-    """The optimization of SUPs: their error on validation images, and the share of gradient elements that were clipped.
+    """Plot the validation error and the percentage of clipped gradient elements during SUP optimization.
 
-    The error is measured against ground truth if every history has it, because that error selects the best step.
-    The second panel is left out if nothing was clipped, as with the step rule ``spectral``.
+    The error is measured against ground truth if every history contains that error, because it selects the best step.
+    The second panel is omitted if nothing was clipped, as with the ``spectral`` optimizer.
 
     Args:
-        histories: the history of each optimization by its legend entry, with the columns ``step``, ``d1_clean`` and
+        histories: the history of each optimization, keyed by legend entry, with the columns ``step``, ``d1_clean`` and
             ``clipped_fraction``, and optionally ``d1_ground_truth``. The optional column ``kept`` marks the row of the
-            SUP that was kept. If that SUP comes from the second start, the row has no ``step``. If a history has the
-            column ``start``, each start gets its own line.
+            selected SUP. If that SUP comes from the second initialization, the row has no ``step``. If a history has
+            the column ``start``, each initialization is drawn as a separate line.
     """
     column, title = "d1_clean", "D1 against clean (%)"
     if all(history.filter(["d1_ground_truth"]).notna().any(axis=None) for history in histories.values()):
@@ -200,7 +200,7 @@ def sup_curves(histories: Mapping[str, pd.DataFrame]) -> Figure:
 
 
 def _mark_kept(axes: Axes, histories: Mapping[str, pd.DataFrame], column: str) -> None:
-    """Circle the kept step of each history, or draw a star to the right of the curves if its second start won."""
+    """Circle each history's selected step, or draw a star at the right if the second initialization was selected."""
     looks = series_looks(histories)
     last_step = max(history["step"].max() for history in histories.values())
     marks: dict[str, dict[str, Any]] = {}
@@ -220,11 +220,11 @@ def _mark_kept(axes: Axes, histories: Mapping[str, pd.DataFrame], column: str) -
 
 @styled
 def training_curves(histories: Mapping[str, pd.DataFrame]) -> Figure:
-    """The training of networks: their loss and, for adversarial fine-tuning, the error on validation images.
+    """Plot the training loss of networks and, for adversarial fine-tuning, the error on validation images.
 
     Args:
-        histories: the history of each training by its legend entry, with the columns ``step`` and ``loss``, and for
-            fine-tuning ``d1_clean`` and ``d1_perturbed``.
+        histories: the history of each training run, keyed by legend entry, with the columns ``step`` and ``loss``, and
+            for fine-tuning ``d1_clean`` and ``d1_perturbed``.
     """
     panels = {"training loss": ["loss"]}
     if any("d1_clean" in history for history in histories.values()):
@@ -233,7 +233,7 @@ def training_curves(histories: Mapping[str, pd.DataFrame]) -> Figure:
 
     loss.set_yscale("log")
     for set_formatter in (loss.yaxis.set_major_formatter, loss.yaxis.set_minor_formatter):
-        # Label numbers between powers of ten, too: some on an axis of up to a decade, all on one of up to 0.4.
+        # Also label minor ticks: some if the axis spans at most one decade, and all if it spans at most 0.4 decades.
         set_formatter(LogFormatter(minor_thresholds=(1.0, 0.4)))
     for axes in errors:
         axes.set_ylim(bottom=0)
@@ -247,17 +247,17 @@ def training_curves(histories: Mapping[str, pd.DataFrame]) -> Figure:
 def _history_panels(
     histories: Mapping[str, pd.DataFrame], panels: Mapping[str, Sequence[str]]
 ) -> tuple[Figure, list[Axes]]:
-    """A figure of histories, with one line for each history and column in a panel.
+    """Plot histories against their steps, with one line per history and column, and return the figure and its axes.
 
     Args:
         histories: the histories by their legend entries, each with the column ``step``.
-        panels: the columns in each panel by the label of its vertical axis. The first column has solid lines, the
-            second dashed ones.
+        panels: the columns to plot in each panel, keyed by the label of its vertical axis. The first column is drawn
+            with solid lines, and the second with dashed lines.
     """
     looks = series_looks(histories)
     legend_columns = min(3, len(histories))
     legend_rows = math.ceil(len(histories) / legend_columns)
-    is_wide = len(panels) > 1 or legend_rows > 1  # a narrow figure has no room for several panels or a high legend
+    is_wide = len(panels) > 1 or legend_rows > 1  # several panels or legend rows need the full page width
     width = PAGE_WIDTH if is_wide else COLUMN_WIDTH
     figure = Figure(figsize=(width, 2.3 + 0.16 * legend_rows), layout="constrained")
     grid = list(figure.subplots(1, len(panels), squeeze=False).ravel())
@@ -272,7 +272,7 @@ def _history_panels(
                 if len(lines) > 1:
                     look["linewidth"] = 0.6
                 for rows in lines:
-                    every = math.ceil(len(rows) / 12)  # at most a dozen markers a line
+                    every = math.ceil(len(rows) / 12)  # at most 12 markers per line
                     axes.plot(rows["step"], rows[column], **look, markevery=every)
         axes.set(xlabel="step", ylabel=title)
         axes.xaxis.set_major_locator(MaxNLocator(6, integer=True))

@@ -27,12 +27,12 @@ Image = NDArray[np.floating]
 
 # The darkest color of a spectrum, in decibels below its largest amplitude.
 _SPECTRUM_FLOOR = -60.0
-# The look of text inside a picture, legible on any.
+# Style of text inside a picture, legible on any background.
 _INSIDE: dict[str, Any] = {"color": "white", "bbox": {"facecolor": "0.1", "alpha": 0.8, "pad": 1.5, "linewidth": 0}}
 
 
 def scene_name(files: Sequence[str | Path], image: int) -> str:
-    """What tells one of some image files from the others: its name, or its folder if all are called alike.
+    """Return the file name of image number ``image``, or its folder name if the file name is not unique.
 
     Examples:
         >>> scene_name(["a/7.png", "a/8.png"], 1), scene_name(["forest/im0.png", "facade/im0.png"], 0)
@@ -54,14 +54,14 @@ def sup_preview(
     right_image: ArrayLike | None = None,
     image_size: tuple[int, int] = (256, 640),
 ) -> Figure:
-    """A SUP: its two tiles centered on gray, the tiled image, and the amplitude spectra of the tiles.
+    """Draw a SUP: its two tiles centered on gray, the tiled images, and the amplitude spectra of the tiles.
 
     Args:
         left_tile: 3×h×w perturbation of the left image, values in [-epsilon, epsilon].
-        right_tile: the same for the right image.
+        right_tile: 3×h×w perturbation of the right image.
         epsilon: bound of the perturbation; gray levels span [-epsilon, epsilon].
         left_image: 3×H×W image in [0, 1] to perturb; without it, the tiles are repeated on gray.
-        right_image: the same for the right tile.
+        right_image: like ``left_image``, for the right view.
         image_size: height and width of the tiled image, if no image is given.
     """
     tiles = {"left": left_tile, "right": right_tile}
@@ -78,7 +78,7 @@ def sup_preview(
         tile = np.asarray(tiles[side], dtype=float)
         tile_height, tile_width = tile.shape[-2:]
 
-        # The whole tile if it is square, else a square part of it.
+        # Show the whole tile if it is square, and otherwise a square crop.
         edge = min(tile_height, tile_width)
         name = f"{side} tile" if tile_height == tile_width else f"{side}, detail"
         _show(tile_axes, _on_gray(tile[:, :edge, :edge], epsilon), name)
@@ -98,7 +98,7 @@ def sup_preview(
 
 @styled
 def attack_picture(network: StereoNetwork, sup: StereoPerturbation, left: Tensor, right: Tensor) -> Figure:
-    """A photograph and its disparity, the amplified SUP, and the perturbed photograph and its disparity.
+    """Draw the clean image and its disparity, the amplified SUP, and the perturbed image and its disparity.
 
     Args:
         network: the network, in evaluation mode.
@@ -115,7 +115,7 @@ def attack_picture(network: StereoNetwork, sup: StereoPerturbation, left: Tensor
     moved = float(d1_error(attacked, clean))
 
     aspect = left.shape[-1] / left.shape[-2]
-    if aspect > 2:  # four wide pictures in one row would be small
+    if aspect > 2:  # use two rows, because four wide pictures in one row would be too small
         figure, grid = _mosaic(2, [aspect, aspect, 1])
         photograph, disparity, left_tile, perturbed_photograph, attacked_disparity, right_tile = grid.ravel().tolist()
         tiles = [(left_tile, "SUP, left", sup.left), (right_tile, "SUP, right", sup.right)]
@@ -129,7 +129,7 @@ def attack_picture(network: StereoNetwork, sup: StereoPerturbation, left: Tensor
     for axes, title, tile in tiles:
         _show(axes, _on_gray(tile[:, :edge, :edge].cpu().numpy(), sup.epsilon), title)
 
-    # An attack may multiply the disparities. On a scale of square roots, both maps keep their details.
+    # An attack can increase the disparities severalfold. A square-root color scale keeps details visible in both maps.
     clean_map = clean[0, 0].cpu().numpy()
     attacked_map = attacked[0, 0].cpu().numpy()
     maps = [(disparity, "disparity", clean_map), (attacked_disparity, f"{moved:.0f} % moved", attacked_map)]
@@ -151,9 +151,9 @@ def qualitative_panel(
     *,
     limit: float | None = None,
 ) -> Figure:
-    """One stereo pair, its perturbation, the disparities with and without it, and their errors.
+    """Draw the left view of a pair, its perturbation, the clean and attacked disparities, and their errors.
 
-    Without ground truth, the change of the disparity replaces ground truth and errors.
+    Without ground truth, the disparity change is shown instead of the ground truth and the error maps.
 
     Args:
         photograph: 3×H×W clean left image in [0, 1].
@@ -163,8 +163,8 @@ def qualitative_panel(
         attacked_disparity: H×W disparity of the perturbed pair in px.
         ground_truth: H×W disparity in px; 0 or NaN where unknown, shown gray.
         title: the title above the panel.
-        limit: upper end of the color scale of disparities in px; by default the largest one of the ground truth, or
-            without it of the clean pair.
+        limit: upper end of the disparity color scale in px. The default is the largest ground-truth disparity, or the
+            largest clean disparity if there is no ground truth.
     """
     clean = np.squeeze(np.asarray(clean_disparity, dtype=float))
     attacked = np.squeeze(np.asarray(attacked_disparity, dtype=float))
@@ -203,7 +203,7 @@ def qualitative_panel(
 
 
 def _mosaic(rows: int, widths: Sequence[float], title: str = "") -> tuple[Figure, NDArray[np.object_]]:
-    """An empty figure with places for pictures, and the grid of its axes. It is legible on black and on white pages.
+    """Create a figure and a grid of axes for pictures. The figure is legible on both black and white backgrounds.
 
     Args:
         rows: number of rows.
@@ -219,12 +219,12 @@ def _mosaic(rows: int, widths: Sequence[float], title: str = "") -> tuple[Figure
 
 
 def _on_gray(perturbation: Image, bound: float) -> Image:
-    """Values from -bound to bound as gray levels from 0 to 1."""
+    """Map values in [-bound, bound] to gray levels in [0, 1]."""
     return 0.5 + perturbation / (2 * bound)
 
 
 def _spectrum(tile: Image) -> Image:
-    """The amplitude spectrum of a tile, averaged over the colors, in decibels relative to its largest amplitude."""
+    """Compute a tile's amplitude spectrum, averaged over color channels, in decibels relative to its maximum."""
     amplitude = np.abs(np.fft.fftshift(np.fft.fft2(tile), axes=(-2, -1))).mean(axis=0)
     relative = amplitude / (amplitude.max() or 1.0)
     return 20 * np.log10(np.maximum(relative, 10 ** (_SPECTRUM_FLOOR / 20)))
@@ -241,7 +241,7 @@ def _show_maps(
 ) -> None:
     """Show H×W maps with a common color scale, which is drawn in the last one; NaN is gray.
 
-    A ``power`` below 1 gives more of the colors to low values.
+    A ``power`` below 1 assigns a larger part of the color scale to low values.
     """
     low, high = limits
     norm = PowerNorm(power, low, high, clip=True)

@@ -1,4 +1,4 @@
-"""The common style of all figures, and saving them reproducibly."""
+"""Define the common style of all figures, and save figures reproducibly."""
 
 import math
 from collections.abc import Iterable, Iterator, Sequence
@@ -19,7 +19,7 @@ from supcore.files import atomic_path
 COLUMN_WIDTH = 3.5
 PAGE_WIDTH = 7.16
 
-# What differs from Matplotlib's own style. Notebooks may change it, such as STYLE["font.family"] = "Times New Roman".
+# Overrides of Matplotlib's default style. Notebooks may edit them, as in STYLE["font.family"] = "Times New Roman".
 STYLE: dict[Any, Any] = {
     "font.family": "DejaVu Sans",  # comes with matplotlib, so figures are the same everywhere
     "font.size": 8,
@@ -43,36 +43,36 @@ STYLE: dict[Any, Any] = {
     "svg.hashsalt": "supcore",
 }
 
-# Ordered such that the least difference between the first ones is large, also for color-blind people.
+# Ordered so that the first colors are easy to distinguish, also for color-blind readers.
 _COLORS = [
     "#0173b2", "#56b4e9", "#e7b800", "#332288", "#d55e00", "#8b1a1a", "#cc78bc", "#117733", "#222222", "#eb9b81",
     "#8c4d8c", "#00a37a", "#8c5823", "#5d8c4d", "#bf3054", "#008c8c", "#999933", "#59314f", "#164959", "#bf7f69",
 ]  # fmt: skip
 _MARKERS = "os^DvPX"
-# Controls are gray, under their names in tables and in legends.
+# Clean images and noise are drawn in gray. Both their table names and their legend labels are keys.
 _CONTROLS = {CLEAN: "0.75", source_label(CLEAN): "0.75", NOISE: "0.45", source_label(NOISE): "0.45"}
 
 
 @contextmanager
 def figure_style() -> Iterator[None]:
-    """Draw in the style of this file, without a change of global settings.
+    """Apply ``STYLE`` within a context, without changing Matplotlib's global settings.
 
-    A ``matplotlibrc`` of the user does not count, nor what a notebook has set. Some of their settings break figures:
-    ``text.usetex`` needs LaTeX and reads % as a comment, ``image.origin`` turns pictures upside down, and margins or
-    larger type move what was placed with care.
+    The user's ``matplotlibrc`` and any notebook settings are ignored, because some settings break the figures:
+    ``text.usetex`` requires LaTeX and treats % as a comment, ``image.origin`` flips images, and different margins or
+    font sizes disturb the layout.
     """
     with matplotlib.rc_context():
         matplotlib.rcdefaults()
         matplotlib.rcParams.update(STYLE)
-        if any("$" in name for name in run_labels()):  # a user's name is text, and may be no valid formula
+        if any("$" in name for name in run_labels()):  # user-defined names are not math text
             matplotlib.rcParams["text.parse_math"] = False
         yield
 
 
-# Decorator: draws the figure of a function in this style.
+# Decorator that runs a plotting function inside `figure_style`.
 styled = figure_style()
 
-# What Matplotlib shall leave out of the files, because it differs from one day or version to the next.
+# Metadata that is omitted from saved figures, because it changes with the date or the Matplotlib version.
 _METADATA: dict[str, dict[str, Any]] = {
     ".pdf": {"CreationDate": None},
     ".png": {"Software": None},
@@ -81,7 +81,7 @@ _METADATA: dict[str, dict[str, Any]] = {
 
 
 def panel_grid(panels: int, at_most: int = 3) -> tuple[int, int, float]:
-    """Rows and columns for a number of panels, and the width of the figure in inches."""
+    """Return the numbers of rows and columns of a grid for ``panels`` panels, and the figure width in inches."""
     rows = math.ceil(panels / at_most)
     columns = math.ceil(panels / rows)
     width = COLUMN_WIDTH if columns == 1 else PAGE_WIDTH
@@ -89,7 +89,7 @@ def panel_grid(panels: int, at_most: int = 3) -> tuple[int, int, float]:
 
 
 def legend_below(figure: Figure, handles: Sequence[Artist], at_most: int) -> None:
-    """Draw one legend below all panels, with at most so many columns, and fewer if its entries are long."""
+    """Draw one legend below all panels, with up to ``at_most`` columns, or fewer if the entries are long."""
     longest = max(len(str(handle.get_label())) for handle in handles)
     entry_width = 0.47 + 0.055 * longest  # in inches, for text of 7 points
     columns = max(1, min(at_most, len(handles), int(figure.get_figwidth() / entry_width)))
@@ -97,9 +97,9 @@ def legend_below(figure: Figure, handles: Sequence[Artist], at_most: int) -> Non
 
 
 def series_looks(names: Iterable[str]) -> dict[str, dict[str, Any]]:
-    """Color and marker of each series: for networks and sources the same in all figures, gray and dotted for controls.
+    """Return each series' color and marker. Networks keep their style across figures; controls are gray and dotted.
 
-    Color-blind people can tell the first six colors apart; the markers do without color.
+    Color-blind readers can distinguish the first six colors, and the markers identify a series without color.
     """
     names = list(names)
     numbers = _series_numbers(names)
@@ -115,15 +115,15 @@ def series_looks(names: Iterable[str]) -> dict[str, dict[str, Any]]:
 
 
 def _series_numbers(names: Sequence[str]) -> dict[str, int]:
-    """The place of each series in the lists of colors and markers; controls have none."""
+    """Return each series' index into the lists of colors and markers. Clean images and noise have no index."""
     in_run = run_labels()
     numbers = {}
     for name in names:
-        printed = label(name.removeprefix("SUP from "))  # the legend entry of a source
+        printed = label(name.removeprefix("SUP from "))  # legend entries of sources have this prefix
         if printed in in_run:
             numbers[name] = in_run.index(printed)
 
-    # Other series, such as sizes of SUPs, have the first places that are left.
+    # Other series, such as SUP sizes, receive the lowest unused indices.
     taken = set(numbers.values())
     next_free = 0
     for name in names:
@@ -137,7 +137,7 @@ def _series_numbers(names: Sequence[str]) -> dict[str, int]:
 
 
 def series_colors(names: Iterable[str]) -> dict[str, str]:
-    """The colors of :func:`series_looks`."""
+    """Return the color that :func:`series_looks` assigns to each series."""
     return {name: look["color"] for name, look in series_looks(names).items()}
 
 
@@ -145,10 +145,10 @@ def series_colors(names: Iterable[str]) -> dict[str, str]:
 def save_figure(figure: Figure, paths: Iterable[str | Path]) -> None:
     """Write a figure to each path, in the format of its suffix (.pdf, .png or .svg).
 
-    The files have no date, so the same figure always gives the same bytes.
+    The files contain no date, so saving the same figure always produces the same bytes.
 
     Raises:
-        SupError: another suffix, or the file cannot be written.
+        SupError: the suffix is not supported, or the file cannot be written.
     """
     for path in map(Path, paths):
         if path.suffix not in _METADATA:

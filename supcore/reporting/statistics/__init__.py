@@ -1,4 +1,5 @@
-"""From the errors of single images to means and their 95 % intervals.
+"""Compute means and 95 % confidence intervals from per-image errors.
 
-``summary`` makes the table, ``intervals`` says how certain its means are, and ``resampling`` does so for contrasts.
+``summary`` builds the table, ``intervals`` computes the intervals of its means, and ``resampling`` computes the
+intervals of paired comparisons.
 """

@@ -1,4 +1,4 @@
-"""How certain a mean over images is: the 95 % intervals of all tables, and which means have none.
+"""Compute the 95 % confidence intervals of means over images, as reported in all tables.
 
 ``tests/benchmarks/intervals.py`` measures how often these intervals contain the true mean.
 """
@@ -10,17 +10,17 @@ import pandas as pd
 from numpy.typing import ArrayLike
 from scipy.special import stdtrit
 
-# Means over fewer images have no interval, no rank of their own, and no verdict.
+# Minimum number of images for a confidence interval, a distinct rank, or a verdict on one of the paper's claims.
 FEWEST_IMAGES = 10
 
 
 def student_margin(standard_error: ArrayLike, freedom: ArrayLike, level: float = 0.95) -> np.ndarray:
-    """Half the width of Student's two-sided interval, in the unit of the standard error.
+    """Return the half-width of the two-sided Student's t interval, in the unit of the standard error.
 
     Args:
-        standard_error: of one estimate or of several, from 0 up.
-        freedom: their degrees of freedom. The margin is NaN for 0, as for the mean of a single value.
-        level: how often the interval contains the true value, between 0 and 1.
+        standard_error: the non-negative standard error of one or more estimates.
+        freedom: the degrees of freedom. For 0, as for the mean of a single value, the result is NaN.
+        level: the confidence level, between 0 and 1.
 
     Examples:
         >>> student_margin(1.0, [0, 2, 1000]).round(2)
@@ -31,7 +31,7 @@ def student_margin(standard_error: ArrayLike, freedom: ArrayLike, level: float =
 
 
 def margin_of_sum(variances: Iterable[tuple[float, float]], level: float = 0.95) -> float:
-    """The :func:`student_margin` of a sum of independent estimates, with Satterthwaite's degrees of freedom.
+    """Return the interval half-width of a sum of independent estimates, using Satterthwaite's degrees of freedom.
 
     Args:
         variances: the squared standard error of each estimate, with its degrees of freedom.
@@ -52,17 +52,17 @@ def margin_of_sum(variances: Iterable[tuple[float, float]], level: float = 0.95)
 def ratio_interval(
     numerator: float, denominator: float, margin: Callable[[float, float], float]
 ) -> tuple[float, float]:
-    """Fieller's interval of a ratio: every r for which ``numerator - r * denominator`` may be 0.
+    """Compute Fieller's interval of a ratio: all r for which ``numerator - r * denominator`` is compatible with 0.
 
-    A symmetric interval would be far too certain whenever the denominator is large by chance.
+    A symmetric interval would be far too narrow whenever the denominator is large by chance.
 
     Args:
-        numerator: an estimate.
-        denominator: another one, in the same unit.
-        margin: for two factors a and b, half of the interval of ``a * numerator - b * denominator``.
+        numerator: the estimate of the numerator.
+        denominator: the estimate of the denominator, in the same unit.
+        margin: a function of a and b that returns the interval half-width of ``a * numerator - b * denominator``.
 
     Returns:
-        Both ends; NaN unless the denominator's own interval lies above 0, since the ratio then has no bounds.
+        Both limits; NaN if the denominator's interval does not lie above 0, because the ratio is then unbounded.
 
     Examples:
         >>> [round(end, 3) for end in ratio_interval(6, 4, lambda a, b: 2 * abs(b))]
@@ -82,7 +82,7 @@ def ratio_interval(
             step *= 2
         return float(brentq(excess, center, center + step))
 
-    if excess(center) >= 0:  # nothing varies
+    if excess(center) >= 0:  # the variance is zero
         return center, center
     return end(-1), end(1)
 
@@ -90,17 +90,17 @@ def ratio_interval(
 def mean_interval(
     mean: np.ndarray, std: np.ndarray, count: int, highest: float | Sequence[float] = np.inf
 ) -> np.ndarray:
-    """95 % intervals of means over images.
+    """Compute 95 % confidence intervals of means over images.
 
-    Errors are skewed: few images have large ones. So this is Student's interval of the logarithm of
-    ``mean / (highest - mean)``, whose upper limit is further from the mean than the lower one. The limits stay between
-    0 and ``highest``.
+    Per-image errors are skewed: a few images have large errors. The Student's t interval is therefore computed for the
+    logarithm of ``mean / (highest - mean)`` and transformed back. For small means, the upper limit is then farther from
+    the mean than the lower limit. Both limits stay between 0 and ``highest``.
 
     Args:
-        mean: k means over the same images, from 0 up.
-        std: k standard deviations over these images (ddof 0), as tables have them.
+        mean: k non-negative means over the same images.
+        std: k standard deviations over these images (ddof 0), as stored in the tables.
         count: number of images.
-        highest: largest possible value, of all metrics or of each of the k.
+        highest: the largest possible value, either one for all k means or one per mean.
 
     Returns:
         2×k, lower and upper limits; NaN for fewer than :data:`FEWEST_IMAGES` images.
@@ -115,14 +115,14 @@ def mean_interval(
 
     error = std / (count - 1) ** 0.5
     share = mean / highest
-    with np.errstate(divide="ignore", invalid="ignore"):  # where all images have the value 0 or the highest one
+    with np.errstate(divide="ignore", invalid="ignore"):  # occurs if all images have the value 0 or `highest`
         factor = np.exp(student_margin(error, count - 1) / (mean * (1 - share)))
         limits = mean / (share + (1 - share) * np.stack([factor, 1 / factor]))
     return np.where(error == 0, mean, limits)
 
 
 def without_few_images(table: pd.DataFrame) -> pd.DataFrame:
-    """The table without the intervals over fewer than :data:`FEWEST_IMAGES` images, which a file may have."""
+    """Return the table with NaN intervals in rows that have fewer than :data:`FEWEST_IMAGES` images."""
     has_enough = table["n_images"] >= FEWEST_IMAGES
     limits = [column for column in map(str, table) if "_ci_" in column]
     return table.assign(**{column: table[column].where(has_enough) for column in limits})

@@ -1,8 +1,8 @@
-"""95 % intervals of paired contrasts of errors, over images, seeds, trainings and networks.
+"""Compute 95 % intervals of paired error contrasts, over images, seeds, training runs and networks.
 
-Each of these gives a variance by the jackknife, which leaves out one unit at a time. That takes no random numbers, so
-anyone can compute it again, and for a plain mean it is the usual squared standard error. The variances are joined to
-Student's interval by Satterthwaite's rule.
+The variance due to each factor is estimated with the leave-one-out jackknife. The jackknife is deterministic, and for a
+plain mean it equals the usual squared standard error. The variances are combined into a Student's t interval with
+Satterthwaite's degrees of freedom.
 """
 
 from collections import defaultdict
@@ -15,25 +15,25 @@ import numpy as np
 
 from supcore.reporting.statistics.intervals import margin_of_sum, ratio_interval
 
-FEWEST_NETWORKS = 5  # that are resampled
-FEWEST_TRAININGS = 3  # behind a verdict on a way to train
+FEWEST_NETWORKS = 5  # minimum number of networks for an interval over networks
+FEWEST_TRAININGS = 3  # minimum number of training runs for a verdict on a training method
 
 Measure = Literal["difference", "reduction", "reduction of the mean"]
-# What is resampled: its kind, such as `seeds`, whose they are, and their number.
+# A resampled factor: its kind (such as `seeds`), the network or dataset that it belongs to, and its number of units.
 Factor = tuple[str, str, int]
 _NETWORKS = "networks"
 
 
 @dataclass(frozen=True)
 class Comparison:
-    """Two errors of one network on the same images.
+    """Two paired sets of per-image errors, measured on the same images.
 
     Attributes:
-        more: seeds×images or trainings×seeds×images, which are larger if the claim holds.
-        less: likewise. With as many seeds or trainings, these are paired, too.
-        dataset: comparisons with the same one share their images.
-        network: the measured one. Comparisons with the same one share their trainings.
-        source: the network of the SUPs. Comparisons with the same one share their seeds.
+        more: the errors that are larger if the claim holds, with shape seeds×images or training runs×seeds×images.
+        less: the errors that ``more`` is compared with. Seeds and training runs are paired if their numbers match.
+        dataset: the evaluated dataset. Comparisons on the same dataset share their images.
+        network: the evaluated network. Comparisons of the same network share their training runs.
+        source: the network that the SUPs were optimized on. Comparisons with the same source share their seeds.
     """
 
     more: np.ndarray
@@ -44,7 +44,7 @@ class Comparison:
 
 
 class Estimate(NamedTuple):
-    """A contrast in points or in percent, and its 95 % interval."""
+    """An error difference in percentage points, or a relative reduction in percent, with its 95 % interval."""
 
     value: float
     low: float
@@ -55,10 +55,11 @@ class Estimate(NamedTuple):
 
 
 def estimate(comparisons: Sequence[Comparison], measure: Measure) -> tuple[Estimate, dict[str, Estimate]]:
-    """The contrast over all comparisons, and that of each network.
+    """Estimate the error difference or reduction over all comparisons, and separately for each network.
 
-    With fewer than :data:`FEWEST_NETWORKS`, the first interval spans those of all networks, and holds for no others.
-    The reduction of a mean that is not clearly above 0 has no interval, and its ends are NaN.
+    With fewer than :data:`FEWEST_NETWORKS` networks, the overall interval is the envelope of the per-network intervals,
+    and does not generalize to other networks. The interval of a "reduction of the mean" is NaN unless the baseline mean
+    is clearly above 0.
     """
     each = {network: contrast.estimate() for network, contrast in _by_network(comparisons, measure).items()}
     if len(each) >= FEWEST_NETWORKS:
@@ -68,12 +69,12 @@ def estimate(comparisons: Sequence[Comparison], measure: Measure) -> tuple[Estim
 
 
 def limiting_factor(comparisons: Sequence[Comparison], measure: Measure) -> str:
-    """Of what more would narrow the interval of :func:`estimate` most: networks, trainings, seeds or images."""
+    """Return the factor that most limits the precision of :func:`estimate`: networks, trainings, seeds or images."""
     contrasts = _by_network(comparisons, measure)
     if len(contrasts) >= FEWEST_NETWORKS:
         return _Contrast(comparisons, measure, over_networks=True).limiting_factor()
 
-    # The interval spans those of all networks, so it is never narrower than the distance of their values.
+    # The overall interval encloses all per-network intervals, so it is at least as wide as the range of their values.
     widths = {}
     for contrast in contrasts.values():
         _, low, high = contrast.estimate()
@@ -84,9 +85,10 @@ def limiting_factor(comparisons: Sequence[Comparison], measure: Measure) -> str:
 
 
 def verdict_on(ours: Estimate, published: float) -> tuple[str, str]:
-    """The verdict on a claim, and a remark if a seen effect is smaller than the paper's, ``published``.
+    """Return the verdict on a claim, and a remark if the effect is reproduced but smaller than ``published``.
 
-    The sign alone decides: ``seen`` for an interval above 0, ``not seen`` for one below 0, else ``inconclusive``.
+    The verdict depends only on the sign: ``seen`` if the interval lies above 0, ``not seen`` if it lies below 0, and
+    ``inconclusive`` otherwise.
     """
     if ours.low > 0 and ours.high < published:
         return "seen", f"{'less than half of' if ours.value < published / 2 else 'smaller than'} the paper's effect"
@@ -98,7 +100,7 @@ def verdict_on(ours: Estimate, published: float) -> tuple[str, str]:
 
 
 def _by_network(comparisons: Sequence[Comparison], measure: Measure) -> dict[str, "_Contrast"]:
-    """The contrast of each measured network."""
+    """Group the comparisons by evaluated network, and return one contrast per network."""
     grouped = defaultdict(list)
     for comparison in comparisons:
         grouped[comparison.network].append(comparison)
@@ -106,13 +108,13 @@ def _by_network(comparisons: Sequence[Comparison], measure: Measure) -> dict[str
 
 
 class _Contrast:
-    """A contrast as a function of the weights of the units of one factor, such as the images of a data set."""
+    """An error difference or reduction that can be recomputed with reweighted images, seeds, runs or networks."""
 
     def __init__(self, comparisons: Sequence[Comparison], measure: Measure, over_networks: bool = False) -> None:
         self._comparisons = comparisons
         self._measure = measure
         self._over_networks = over_networks
-        # A network that is part of every comparison, such as the only source, cannot be left out.
+        # The jackknife cannot leave out a network that occurs in every comparison, such as the only SUP source.
         involved = [{each.network, each.source} for each in comparisons]
         in_all = set.intersection(*involved)
         self._networks = sorted(set.union(*involved) - in_all)
@@ -132,7 +134,7 @@ class _Contrast:
         return Estimate(self.value(), low, high)
 
     def _by_fieller(self) -> Estimate:
-        """The reduction of a mean that may lie near 0, as the rise of an error does."""
+        """Estimate the relative reduction with Fieller's interval, which allows for a baseline mean near 0."""
 
         def margin(of_less: float, of_more: float) -> float:
             scaled = [replace(each, more=of_more * each.more, less=of_less * each.less) for each in self._comparisons]
@@ -144,7 +146,7 @@ class _Contrast:
         return Estimate(self.value(), 100 * (1 - largest), 100 * (1 - smallest))
 
     def limiting_factor(self) -> str:
-        """The kind of factor without whose variance the interval would be narrowest."""
+        """Return the kind of factor, such as seeds, whose variance contributes most to the interval width."""
         margins = {}
         for kind, _, _ in self._variances:
             others = {factor: variance for factor, variance in self._variances.items() if factor[0] != kind}
@@ -162,14 +164,14 @@ class _Contrast:
 
     @np.errstate(divide="ignore", invalid="ignore")
     def _statistic(self, factor: Factor | None, weights: np.ndarray) -> np.ndarray:
-        """R values for R×n weights, whose rows add up to 1. A reduction is the logarithm of a ratio here."""
+        """Compute the contrast for each row of R×n weights that sum to 1. A "reduction" is returned as a log ratio."""
         more = np.array([_mean(each, each.more, factor, weights) for each in self._comparisons])
         less = np.array([_mean(each, each.less, factor, weights) for each in self._comparisons])
         shares = np.ones_like(more)
         if factor is not None and factor[0] == _NETWORKS:
             for row, each in zip(shares, self._comparisons, strict=True):
                 for network in {each.network, each.source}.intersection(self._networks):
-                    row *= weights[:, self._networks.index(network)] > 0  # own SUPs weigh no more than others
+                    row *= weights[:, self._networks.index(network)] > 0  # white-box SUPs get no extra weight
         shares /= shares.sum(axis=0)
         if self._measure == "difference":
             return np.asarray((shares * (more - less)).sum(axis=0))
@@ -182,13 +184,13 @@ class _Contrast:
 
 
 def _factors_of(comparison: Comparison, errors: np.ndarray) -> list[Factor]:
-    """What the axes of some errors are."""
+    """Return the factor (training runs, seeds or images) that corresponds to each axis of ``errors``."""
     axes = [("trainings", comparison.network), ("seeds", comparison.source), ("images", comparison.dataset)]
     return [(*axis, count) for axis, count in zip(axes[-errors.ndim :], errors.shape, strict=True)]
 
 
 def _mean(comparison: Comparison, errors: np.ndarray, factor: Factor | None, weights: np.ndarray) -> np.ndarray:
-    """R means of some errors, which differ if the factor is one of their axes."""
+    """Return one mean of ``errors`` per row of ``weights``, which are applied along the axis of ``factor``, if any."""
     factors = _factors_of(comparison, errors)
     if factor not in factors:
         return np.full(len(weights), errors.mean())
@@ -197,11 +199,11 @@ def _mean(comparison: Comparison, errors: np.ndarray, factor: Factor | None, wei
 
 
 def _margin(variances: Mapping[Factor, float]) -> float:
-    """Half of Student's 95 % interval for the sum of these variances, with Satterthwaite's degrees of freedom."""
+    """Return the half-width of the 95 % t interval for the summed variances (Satterthwaite's degrees of freedom)."""
     return margin_of_sum((variance, count - 1) for (_, _, count), variance in variances.items())
 
 
 def _variance(statistic: Callable[..., np.ndarray], count: int) -> float:
-    """The jackknife's variance of a statistic of the weights of some units."""
+    """Return the jackknife variance of ``statistic``, a function of the weights of ``count`` units."""
     values = statistic((1 - np.eye(count)) / (count - 1))
     return float(values[np.isfinite(values)].var() * (count - 1))

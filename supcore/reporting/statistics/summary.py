@@ -1,4 +1,4 @@
-"""How do the errors of single images become a table, and how is this table stored?"""
+"""Summarize per-image errors in a table, and read and write such tables."""
 
 import math
 from collections.abc import Sequence
@@ -20,14 +20,14 @@ from supcore.sup_names import epsilon_text
 
 METRICS = ["d1", "epe"]
 
-# The text columns of all records and tables. The others are numbers, and only an empty number is missing.
+# The text columns of all per-image and summary tables. All other columns are numeric, with empty cells read as NaN.
 TEXT_COLUMNS = ["dataset", "target", "source", "size", "reference", "image", "corruption", "attack", "class"]
 TEXT_COLUMNS += ["design", "goal", "condition", "network", "verdict", "reason", "claim", "formula", "unit"]
 TEXT_COLUMNS += ["number", "epsilons", "evidence", "stage"]
 
 
 def statistics(metrics: Sequence[str] = METRICS) -> list[str]:
-    """The columns that a table has for each metric of the records."""
+    """Return the names of the mean, standard deviation and interval columns of each metric."""
     columns = []
     for metric in metrics:
         columns += [f"{metric}_mean", f"{metric}_std", f"{metric}_ci_low", f"{metric}_ci_high"]
@@ -35,7 +35,7 @@ def statistics(metrics: Sequence[str] = METRICS) -> list[str]:
 
 
 def key_columns(labels: Sequence[str] = ()) -> list[str]:
-    """The columns that identify a row: the condition, the labels of the study and the reference."""
+    """Return the columns that identify a row: the condition, the study's label columns and the reference."""
     return [*CONDITION, *labels, "reference"]
 
 
@@ -50,18 +50,18 @@ def summarize(
     seed: int = 0,
     bootstrap_resamples: int = 0,
 ) -> pd.DataFrame:
-    """Summarize per-image records to one row per condition and reference.
+    """Summarize per-image errors in one row per condition and reference.
 
-    Every image has the same weight; images without valid pixels are left out, and ``n_images`` counts the others. The
-    standard deviation is the population's (ddof 0), the interval that of
-    :func:`~supcore.reporting.statistics.intervals.mean_interval`. Nothing depends on the order of the rows.
+    All images have the same weight. Images without valid pixels are excluded, and ``n_images`` counts the remaining
+    images. The standard deviation uses ddof 0, and the interval comes from
+    :func:`~supcore.reporting.statistics.intervals.mean_interval`. The result is independent of the row order.
 
     Args:
         records: the errors of every image, from :func:`~supcore.reporting.tabular.stored_tables.read_records`.
-        labels: further columns of the study.
-        metrics: columns to summarize; optional metrics are added if the records have them.
-        seed: has no effect, since nothing here is random.
-        bootstrap_resamples: the same.
+        labels: additional key columns of the study.
+        metrics: the columns to summarize. Optional metrics are added if ``records`` contains them.
+        seed: ignored, because the computation is deterministic.
+        bootstrap_resamples: ignored, because no bootstrap is used.
 
     Returns:
         Sorted table of the key columns, ``n_images`` and the :func:`statistics`.
@@ -94,7 +94,7 @@ def summarize(
 
 
 def _statistics_over_images(images: pd.DataFrame, metrics: Sequence[str]) -> dict[str, float]:
-    """The values of the columns :func:`statistics` for one condition, from the records of its images."""
+    """Compute the mean, standard deviation and interval of each metric over the images of one condition."""
     errors = images[list(metrics)].to_numpy(dtype=np.float64)
     mean = errors.mean(axis=0)
     std = errors.std(axis=0, ddof=0)
@@ -104,14 +104,14 @@ def _statistics_over_images(images: pd.DataFrame, metrics: Sequence[str]) -> dic
 
 
 def _highest(metric: str) -> float:
-    """The largest possible value of a metric; studies may measure others than the library."""
+    """Return the largest possible value of a metric, or infinity for a study-specific metric."""
     if metric in KNOWN_METRICS:
         return KNOWN_METRICS[metric].highest
     return math.inf
 
 
 def sort_table(table: pd.DataFrame, key: Sequence[str]) -> pd.DataFrame:
-    """Sort by the key columns, the first of them first. Names such as those of networks have their printing order."""
+    """Sort a table by the key columns. Columns with names, such as networks, are sorted in display order."""
 
     def ranks(column: "pd.Series[Any]") -> "pd.Series[Any]":
         if column.name not in SORT_KEYS:
@@ -131,10 +131,10 @@ def write_csv(table: pd.DataFrame, path: str | Path) -> None:
 
 
 def read_table(path: str | Path) -> pd.DataFrame:
-    """Read a transfer table, also one that a spreadsheet has saved.
+    """Read a transfer table, including one that was saved by a spreadsheet program.
 
     Raises:
-        SupError: the file is missing, lacks a column, or has a cell that is no number.
+        SupError: the file is missing, lacks a column, or has a cell that is not a number.
     """
     table = read_rows(path, TRANSFER_COLUMNS)
     rows = []

@@ -41,7 +41,7 @@ def latex_text(text: str) -> str:
     parts = re.split("(?<=-)(?=-)", line)  # two hyphens in a row would become a dash
     line = "{}".join("".join(map(_latex_character, part)) for part in parts)
     line = line.replace(r"L$\infty$", r"$L_\infty$")
-    return line.replace(" \\%", "\\,\\%")  # no line ends between a number and its unit
+    return line.replace(" \\%", "\\,\\%")  # prevent a line break between a number and its unit
 
 
 def _latex_character(character: str) -> str:

@@ -43,7 +43,7 @@ class Row:
     Attributes:
         section: the title of its section; empty in a table without sections.
         name: its printed name. A row of published numbers has the name of the measured row above it.
-        kind: what the cells contain.
+        kind: whether the cells contain measured values, published values or the worst value of each column.
         cells: one cell for each column of the matrix.
     """
 
@@ -88,7 +88,7 @@ def printed_rows(matrix: Matrix, *, verbatim: bool = False) -> list[Row]:
 
 
 def _measured_cells(matrix: Matrix, position: int, verbatim: bool) -> list[Cell]:
-    """Return our cells in one row of the matrix."""
+    """Return the cells with the measured values in one row of the matrix."""
     cells = []
     for column in range(matrix.cells.shape[1]):
         text = str(matrix.cells.iloc[position, column])

@@ -26,19 +26,19 @@ _TEXT_HEIGHT = 549
 # A table that would have to shrink more than this to fit on such a page is split instead.
 _SMALLEST_SCALE = 0.7
 
-_TYPE_SIZE = 8  # pt, of \footnotesize
-_LINE_HEIGHT = 9.5  # pt, likewise
+_TYPE_SIZE = 8  # font size of \footnotesize, in pt
+_LINE_HEIGHT = 9.5  # line height of \footnotesize, in pt
 _GAP = 8  # pt between columns
 _SHORT_CAPTION = 24  # pt, the height of a caption of one line
-# Characters of a name before it continues on the next line.
+# Maximum number of characters per line in row and column names.
 _ROW_NAME = 20
 _COLUMN_NAME = 10
 
 # A compact table fits a column of LaTeX's class `article`, which is narrower than that of CVPR, with a margin for the
 # error of `_text_width`.
 _COMPACT_WIDTH = 222  # pt
-_COMPACT_GAP = 5  # pt between columns, if the names need the room
-_COMPACT_LINES = 32  # in one float
+_COMPACT_GAP = 5  # pt between columns, used if the names are too wide for `_GAP`
+_COMPACT_LINES = 32  # maximum number of text lines per float
 
 Cell = list[str]
 """The text of a cell, line by line."""
@@ -49,7 +49,7 @@ class _Part:
     """The rows and columns of a matrix that share one float.
 
     Attributes:
-        titles: the headings of the columns with names: that of the sections, if there are any, and that of the rows.
+        titles: the headings of the label columns: the section column, if there is one, and the row name column.
         columns: the printed names of the columns with numbers.
         rows: the rows, each with one cell for each of ``columns``.
         intervals: whether intervals are printed.
@@ -77,7 +77,7 @@ class _Part:
         return cells
 
     def only(self, columns: slice) -> _Part:
-        """Return the part with some of its columns of numbers."""
+        """Return a copy that contains only the given slice of the numeric columns."""
         rows = [replace(row, cells=row.cells[columns]) for row in self.rows]
         return replace(self, columns=self.columns[columns], rows=rows)
 
@@ -98,17 +98,17 @@ class _Part:
 
 
 def to_latex(matrix: Matrix, *, intervals: bool = True, caption: str | None = None) -> str:
-    """The matrix as a LaTeX table, which requires the packages booktabs and graphicx.
+    """Format the matrix as a LaTeX table, which requires the packages booktabs and graphicx.
 
     In a paper with two columns, a narrow table occupies one column, and a wide table spans both. A table that is wider
-    than the line or higher than the page shrinks to fit. If it would become illegible, it continues in further tables.
-    Legends and warnings are printed in a note below the table.
+    than the line or higher than the page shrinks to fit. If it would become illegible, it continues in additional
+    tables. Legends and warnings are printed in a note below the table.
 
     Args:
         matrix: the table.
-        intervals: whether to print the intervals, below the means. A matrix with sections has one line for each row,
-            and so no intervals.
-        caption: replaces the caption that says what was measured.
+        intervals: whether to print the intervals below the means. A matrix with sections uses one line per row, so its
+            intervals are never printed.
+        caption: replaces the default caption, which describes the measurement.
     """
     titles = [matrix.corner.partition(" \\ ")[0]]
     if matrix.cells.index.nlevels > 1:
@@ -136,7 +136,7 @@ def to_latex(matrix: Matrix, *, intervals: bool = True, caption: str | None = No
 
 
 def _split_columns(whole: _Part) -> list[_Part]:
-    """Split a table into the fewest equal parts that fit the page, since shrinking it further would be illegible."""
+    """Split the columns into the fewest equal parts that fit the page without shrinking to an illegible size."""
     total = len(whole.columns)
     parts = [whole]
     for count in range(2, total + 1):
@@ -180,7 +180,7 @@ def _fitted(part: _Part, caption_height: int) -> list[str]:
     if part.height() + caption_height > _TEXT_HEIGHT:
         limit = f"\\dimexpr(\\textheight-{caption_height}pt)/2\\relax"  # half of a tabular is below the baseline
         boxes.insert(0, f"\\resizebox{{!}}{{\\ifdim\\height>{limit}{limit}\\else\\height\\fi}}{{%")
-    fallback = r"\providecommand{\resizebox}[3]{#3}%"  # a document without graphicx gets the natural size
+    fallback = r"\providecommand{\resizebox}[3]{#3}%"  # without graphicx, the table is not scaled
     return [_column_gap(_GAP), fallback, *boxes, *_tabular(part), "}" * len(boxes)]
 
 
@@ -212,7 +212,7 @@ def _compact_bodies(whole: _Part) -> list[list[str]]:
             cells.append([f"\\textbf{{{text}}}" if cell.is_bold else text])
         blocks[-1] += _lines(cells)
 
-    opening = [f"\\fontsize{{{_TYPE_SIZE}}}{{{_LINE_HEIGHT}}}\\selectfont", _column_gap(gap)]  # in any document
+    opening = [f"\\fontsize{{{_TYPE_SIZE}}}{{{_LINE_HEIGHT}}}\\selectfont", _column_gap(gap)]  # fixed type size
     opening += [f"\\begin{{tabular}}{{@{{}}l{'r' * len(whole.columns)}@{{}}}}", "\\toprule"]
     opening += [*_lines(_escaped(head), at_bottom=True), "\\midrule"]
     return [[*opening, *block, "\\bottomrule", "\\end{tabular}"] for block in blocks]
@@ -224,7 +224,7 @@ def _name_box(name: str, width: float) -> tuple[str, int]:
         return latex_text(name), 1
     words = []
     for word in name.split():
-        pieces = []  # between which a line may end
+        pieces = []  # a line break is allowed between pieces
         for part in re.split(r"(?<=[a-z])(?=[A-Z])|(?<=[_/])", word):
             pieces += [part] if _text_width(part) <= width - _TYPE_SIZE / 2 else list(part)
         words.append(r"\hspace{0pt}".join(map(latex_text, pieces)))
@@ -296,7 +296,7 @@ def _lines(cells: Sequence[Cell], *, at_bottom: bool = False) -> list[str]:
 
     lines = []
     for line in zip(*columns, strict=True):
-        # The line break or rule before this line would take these characters for its optional argument.
+        # The preceding line break or rule would parse these characters as its optional argument.
         guard = "{}" if line[0].startswith(("[", "*", "(")) else ""
         lines.append(f"{guard}{' & '.join(line)} \\\\")
     return lines
@@ -314,8 +314,8 @@ def _wrapped(text: str, width: int) -> Cell:
 
 
 def _text_width(text: str) -> float:
-    """About the width of a line in pt: half the type size for a character, less for narrow and more for wide ones."""
-    text = re.sub(r"[^\x00-\u03ff\u2000-\u22ff]", "[U+FFFF]", text)  # as `latex_text` prints most of them
+    """Estimate the text width in pt: half the font size per character, adjusted for narrow and wide characters."""
+    text = re.sub(r"[^\x00-\u03ff\u2000-\u22ff]", "[U+FFFF]", text)  # `latex_text` prints most as code points
     narrow = sum(character in " .,:;-()[]ijlt" for character in text)
     wide = sum(character.isupper() or character in "±+mw%&#@" for character in text)
     widest = sum(character in "MW" for character in text)

@@ -18,7 +18,7 @@ from supcore.reporting.tabular._escaping import latex_text, markdown_text
 from supcore.reporting.tabular._rows import Row, printed_rows
 from supcore.reporting.tabular.selection import is_attack
 
-# Which cells are emphasized, in words. OWN adds an asterisk, and the other rules use bold type.
+# Rules for emphasizing cells. OWN marks white-box attacks with an asterisk, and the other rules use bold type.
 OWN = "a network under its own perturbation"
 LOWEST_IN_ROW = "the lowest number of a row"
 HIGHEST_IN_ROW = "the highest number of a row"
@@ -43,7 +43,8 @@ _MINIATURES = {
     "narrow": "variants with fewer channels (narrow)",
     "modified": "variants with different layers (modified)",
 }
-# LaTeX stops with an error if more than 52 floats wait for a page. This leaves some for the surrounding document.
+# LaTeX stops with an error if more than 52 floats wait for a page. The lower limit leaves room for the floats of the
+# surrounding document.
 _WAITING_FLOATS = 30
 
 
@@ -58,8 +59,8 @@ class TableLayout:
         bold: the cells to emphasize. ``OWN`` marks white-box attacks with an asterisk. The other rules print the lowest
             or highest error of a row or column in bold, if its interval overlaps no other. They are reversed for
             metrics with ``higher_is_better``.
-        units: what the intervals are over: images or training seeds.
-        sections: a column with printed texts, each of which gets a section with its rows; None for no sections.
+        units: the sampling unit of the intervals: images or training seeds.
+        sections: a column of display texts, each of which starts a section of rows; None for no sections.
     """
 
     rows: str
@@ -74,15 +75,15 @@ class TableLayout:
 class Numbers:
     """The numbers in the cells of a :class:`Matrix`, and the sentences of its caption.
 
-    LaTeX tables are printed from these, because they have fewer decimals and another caption.
+    LaTeX tables are formatted from these numbers, because they use fewer decimals and a different caption.
 
     Attributes:
         values: ``ours``, ``low`` and ``high`` (the interval), ``spread`` (over seeds) and ``published``, each with the
             rows and columns of the matrix; NaN where missing.
         decimals: the number of decimals in a paper.
         title: what was measured. It is printed as the caption, and the other sentences as a note below the table.
-        bold_note: a sentence that says which cells are emphasized; empty if none is.
-        units: what the intervals are over: images or training seeds.
+        bold_note: a sentence that explains the emphasized cells; empty if no cell is emphasized.
+        units: the sampling unit of the intervals: images or training seeds.
         counts: a sentence with the numbers of images and seeds, and any notes after it.
     """
 
@@ -100,13 +101,13 @@ class Matrix:
 
     Attributes:
         label: identifier for cross references.
-        caption: the metric and the setting, followed by legends and notes. Writers print the latter below the table.
+        caption: the metric and the setting, followed by legends and notes, which are printed below the table.
         corner: text of the upper left cell.
-        cells: our numbers as text. Rows and columns are named by the values of the table; writers replace these by
-            names in print, and add rows for the published numbers. With sections, a row is named by its section and its
-            value.
+        cells: the measured values as text. Rows and columns are labeled with the raw table values. On output, the
+            labels are replaced by display names, and rows with published values are added. With sections, each row
+            label is a (section, value) pair.
         bold: True for each emphasized cell.
-        numbers: the numbers in the cells; without them, LaTeX tables have the cells as they are.
+        numbers: the numeric values of the cells. If None, LaTeX tables print ``cells`` unchanged.
     """
 
     label: str
@@ -115,12 +116,12 @@ class Matrix:
     cells: pd.DataFrame
     bold: pd.DataFrame
     numbers: Numbers | None = None
-    # The data set and the reference of the numbers, if they are known.
+    # The dataset and the reference of the numbers, if they are known.
     _dataset: str = field(default="", repr=False)
     _reference: str = field(default="", repr=False)
-    # The extreme of each column that a last row of the table, or of each section, repeats.
+    # Whether a final row of the table, or of each section, shows the highest or the lowest value of each column.
     _worst: Literal["highest", "lowest"] | None = field(default=None, repr=False)
-    # The beginning of ``caption`` that is printed as the caption; empty for all of it.
+    # The prefix of ``caption`` that is printed as the caption; the rest is the note. If empty, there is no note.
     _title: str = field(default="", repr=False)
     # Whether emphasized cells get an asterisk instead of bold type.
     _uses_asterisks: bool = field(default=False, repr=False)
@@ -130,7 +131,7 @@ class Matrix:
     _remarks: Mapping[str, str] = field(default_factory=dict, repr=False)
 
     def with_note(self, note: str) -> "Matrix":
-        """The matrix with a further sentence at the end of its note, if that sentence is not empty."""
+        """Return the matrix with ``note`` appended to the note below the table. An empty ``note`` changes nothing."""
         if not note:
             return self
         title, _ = self._split_caption()
@@ -144,11 +145,11 @@ class Matrix:
         return replace(self, caption=f"{title} {note}".strip(), numbers=numbers, _title=title)
 
     def _headings(self) -> list[str]:
-        """Return the printed names of the columns. Those of a compact table are fixed words, and not names."""
+        """Return the column headings. The headings of a compact table are used verbatim, without a name lookup."""
         return [str(name) if self._is_compact else label(name) for name in self.cells.columns]
 
     def _rows(self) -> list[Row]:
-        """Return the rows as a paper or a page shows them."""
+        """Return the rows formatted for a paper or an HTML page."""
         return printed_rows(self)
 
     def _split_caption(self) -> tuple[str, str]:
@@ -171,16 +172,16 @@ class Matrix:
 
 
 def arrange(shown: pd.DataFrame, layout: TableLayout, name: str, what: str, metric: str = "d1") -> Matrix:
-    """Print the rows of a table as a matrix.
+    """Arrange the rows of a results table as a printable matrix.
 
     Args:
-        shown: rows of one data set and reference, each cell once. It needs the columns ``<metric>_mean`` (or
+        shown: rows of one dataset and reference, with one row per cell. The required columns are ``<metric>_mean`` (or
             ``<metric>``) and ``n_images``. The interval (``<metric>_ci_low`` and ``<metric>_ci_high``), the number of
             seeds (``n_seeds``), the spread over them (``<metric>_seed_std``) and the paper's number
-            (``published_<metric>``) are printed if they are there.
+            (``published_<metric>``) are printed if these columns exist.
         layout: rows, columns and emphasis.
-        name: part of the label that distinguishes this matrix from others of its data set, reference and metric.
-        what: perturbation of the images, for the caption.
+        name: part of the label that distinguishes this matrix from others of its dataset, reference and metric.
+        what: a description of the perturbation, for the caption.
         metric: a metric of the table, or its change over clean images ("d1_change", "epe_change").
     """
     dataset, reference = shown[["dataset", "reference"]].iloc[0]
@@ -191,7 +192,7 @@ def arrange(shown: pd.DataFrame, layout: TableLayout, name: str, what: str, metr
     numbers = _numbers(shown, metric)
     texts = [_cell(*row) for row in numbers.drop(columns="published").itertuples(index=False)]
 
-    # A mean without an interval may be anywhere, so no other one is certainly lower or higher.
+    # A mean without an interval is treated as unbounded, so no other mean is significantly lower or higher.
     has_no_interval = numbers["ours"].notna() & numbers["low"].isna()
     bounds = {
         "at_least": numbers["low"].mask(has_no_interval, -np.inf),
@@ -230,7 +231,7 @@ def arrange(shown: pd.DataFrame, layout: TableLayout, name: str, what: str, metr
 
 
 def to_markdown(matrix: Matrix) -> str:
-    """The matrix as a Markdown table, with its caption above and its note below."""
+    """Format the matrix as a Markdown table, with its caption above and its note below."""
     has_sections = matrix.cells.index.nlevels > 1
     head = [*matrix.cells.index.names[:-1], matrix.corner]
     head += map(markdown_text, matrix._headings())
@@ -248,7 +249,7 @@ def to_markdown(matrix: Matrix) -> str:
 
 
 def document(matrices: Iterable[Matrix], write: Callable[[Matrix], str], *, _protocol: str = "") -> str:
-    """All matrices in one text. A long series of LaTeX tables contains page breaks, without which it would fail.
+    """Join all matrices into one text. Page breaks are inserted in LaTeX, which fails with too many pending floats.
 
     Args:
         matrices: the tables.
@@ -274,7 +275,7 @@ def document(matrices: Iterable[Matrix], write: Callable[[Matrix], str], *, _pro
 
 
 def distinct(shown: pd.DataFrame, column: str) -> list[str]:
-    """The distinct values of a column, in printing order if there is one, else in the order of the table."""
+    """Return the distinct values of a column, in display order if one is defined and otherwise in table order."""
     values = list(dict.fromkeys(shown[column]))
     if column in ("source", "target"):
         return ordered(values)
@@ -282,14 +283,14 @@ def distinct(shown: pd.DataFrame, column: str) -> list[str]:
 
 
 def count_range(counts: "pd.Series[int]") -> str:
-    """The smallest and the largest of some counts, or the one that they all are."""
+    """Format the range of the counts, such as "10 to 20", or a single number if all counts are equal."""
     lowest = counts.min()
     highest = counts.max()
     return str(lowest) if lowest == highest else f"{lowest} to {highest}"
 
 
 def _numbers(shown: pd.DataFrame, metric: str) -> pd.DataFrame:
-    """Mean, interval, spread over seeds and published number of each row, NaN where missing."""
+    """Return each row's mean, interval, standard deviation over seeds and published value; NaN where missing."""
     columns = {
         "ours": f"{metric}_mean" if f"{metric}_mean" in shown else metric,
         "low": f"{metric}_ci_low",
@@ -303,20 +304,20 @@ def _numbers(shown: pd.DataFrame, metric: str) -> pd.DataFrame:
 
 
 def _with_tiles_in_words(text: str) -> str:
-    """Replace the file names of sizes, such as ``tile64``, in a description of perturbations."""
+    """Replace size identifiers, such as ``tile64``, with display names in a description of perturbations."""
     text = re.sub(r"\b(tile\d+(?:x\d+)?) (SUPs|perturbations)", r"\2 as \1", text)
     text = re.sub(r"\bfull (SUPs|perturbations)", r"full-image \1", text)
     return re.sub(r"\btile\d+(?:x\d+)?\b", lambda size: label(size[0]), text)
 
 
 def _cell(ours: float, low: float, high: float, spread: float) -> str:
-    """The text of a Markdown cell, from the columns of :func:`_numbers`."""
+    """Format a mean, its standard deviation over seeds and its interval as a Markdown cell."""
     mean = f"{ours:.2f}" if pd.isna(spread) else f"{ours:.2f} ± {spread:.2f}"
     return mean if pd.isna(low) else f"{mean} [{low:.2f}, {high:.2f}]"
 
 
 def _pivot(shown: pd.DataFrame, layout: TableLayout, values: pd.DataFrame) -> dict[str, pd.DataFrame]:
-    """Each column of ``values``, which has the rows of ``shown``, arranged in the rows and columns of the layout."""
+    """Pivot each column of ``values``, which is aligned with ``shown``, into the rows and columns of the layout."""
     rows = distinct(shown, layout.rows)
     columns = distinct(shown, layout.columns)
     if layout.sections is not None:
@@ -338,13 +339,12 @@ def _pivot(shown: pd.DataFrame, layout: TableLayout, values: pd.DataFrame) -> di
 
 
 def _bold(low: pd.DataFrame, high: pd.DataFrame, rule: str) -> pd.DataFrame:
-    """Cells of networks under their own SUP, or whose interval lies beyond those of all others."""
+    """Return a mask of the cells to emphasize: white-box attacks, or extremes whose interval overlaps no other."""
     if rule == OWN:
         own = [low.columns.isin([row, *attacked_by(row)]) for row in low.index.get_level_values(-1)]
         return pd.DataFrame(own, index=low.index, columns=low.columns)
 
-    # Every other rule becomes "the lowest number of a column": the highest numbers are the lowest with the sign
-    # changed, and rows become columns.
+    # Reduce all other rules to LOWEST_IN_COLUMN: negate the values for "highest", and transpose the table for "row".
     if "highest" in rule:
         low, high = -high, -low
     if "row" in rule:
@@ -354,7 +354,7 @@ def _bold(low: pd.DataFrame, high: pd.DataFrame, rule: str) -> pd.DataFrame:
 
 
 def _cells_note(numbers: pd.DataFrame, units: str) -> str:
-    """A sentence that says what the cells of a Markdown table contain."""
+    """Return a sentence that explains the contents of the cells of a Markdown table."""
     has = numbers.notna().any()
     note = "Cells: mean"
     if has["spread"]:
@@ -365,7 +365,7 @@ def _cells_note(numbers: pd.DataFrame, units: str) -> str:
 
 
 def _miniatures_note(shown: pd.DataFrame) -> str:
-    """A further sentence for the note if a network in these rows is not the published one."""
+    """Return a sentence for the table note if any network differs from its published architecture, or ""."""
     names = shown.filter(["target", "source", "design"]).to_numpy().ravel()
     kinds = {miniature.kind for miniature in map(miniature_of, names) if miniature is not None}
     if not kinds:
@@ -374,7 +374,7 @@ def _miniatures_note(shown: pd.DataFrame) -> str:
 
 
 def _bold_note(numbers: pd.DataFrame, rule: str) -> str:
-    """A sentence that says which cells are emphasized; empty if none can be."""
+    """Return a sentence that explains the emphasized cells, or "" if no cell can be emphasized."""
     if rule == OWN:
         return "An asterisk marks a white-box attack, optimized on the same network."
     if numbers["low"].notna().any():
@@ -383,13 +383,13 @@ def _bold_note(numbers: pd.DataFrame, rule: str) -> str:
 
 
 def _counts(shown: pd.DataFrame) -> str:
-    """A sentence with the numbers of images and seeds."""
+    """Return a sentence with the numbers of images and seeds."""
     counted = shown
     if "source" in shown and is_attack(shown).any():
-        counted = shown[is_attack(shown)]  # clean images and noise have one seed, whatever the SUPs have
+        counted = shown[is_attack(shown)]  # clean images and noise always have one seed
     images = count_range(shown["n_images"])
     note = f"n = {images} image{'' if images == '1' else 's'}"
-    if "n_seeds" in shown:  # otherwise, the study lists its seeds by their values
+    if "n_seeds" in shown:  # without this column, the study lists the individual seeds
         seeds = count_range(counted["n_seeds"])
         note += f", {seeds} seed{'' if seeds == '1' else 's'}"
     return f"{note}."

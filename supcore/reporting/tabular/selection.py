@@ -1,4 +1,4 @@
-"""Which rows of a table does a figure or a printed table show, and which scenes? Seeds are averaged."""
+"""Select the table rows and example scenes that figures and printed tables show, and average over seeds."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -13,7 +13,7 @@ from supcore.evaluation.labels import label, ordered, size_key
 from supcore.reporting.statistics.intervals import without_few_images
 from supcore.sup_names import epsilon_text, tile_size
 
-# The names of the chosen scenes.
+# Keys of the example scenes that `chosen_scenes` returns.
 MEDIAN = "median"
 WORST = "worst"
 
@@ -21,12 +21,12 @@ WORST = "worst"
 def average_seeds(table: pd.DataFrame, labels: Sequence[str] = ()) -> pd.DataFrame:
     """Average errors over SUPs that differ only in their seed. Rows without a usable image are left out.
 
-    The ends of intervals are averaged, too: they still describe the uncertainty over images, not over seeds. Means over
-    few images have no interval, whatever the table says, see :mod:`supcore.reporting.statistics.intervals`.
+    The interval limits are averaged too, so they still describe the uncertainty over images, not over seeds. Intervals
+    over too few images are removed, see :mod:`supcore.reporting.statistics.intervals`.
 
     Args:
         table: transfer table, or the table of a study.
-        labels: further columns of the study.
+        labels: additional key columns of the study.
 
     Returns:
         The table without ``seed``, and with ``n_images`` (the fewest of any seed), ``n_seeds`` and the standard
@@ -47,12 +47,12 @@ def average_seeds(table: pd.DataFrame, labels: Sequence[str] = ()) -> pd.DataFra
 
 
 def groups(table: pd.DataFrame, columns: Sequence[str]) -> Iterator[tuple[Any, pd.DataFrame]]:
-    """The distinct values of the columns, each with its rows, in the order of the table."""
+    """Yield each distinct combination of values in ``columns`` with its rows, in table order."""
     yield from table.groupby(list(columns), sort=False)
 
 
 def is_attack(table: pd.DataFrame) -> "pd.Series[bool]":
-    """Which rows are of a SUP, rather than of clean images or random noise."""
+    """Return a mask of the rows measured under a SUP, rather than on clean images or under random noise."""
     return ~table["source"].isin([CLEAN, NOISE])
 
 
@@ -60,7 +60,7 @@ def stripe_searches(table: pd.DataFrame) -> dict[str, str]:
     """Identify the per-network stripe searches by their names, in a table whose configuration is unknown.
 
     Returns:
-        The searched network of each source that is named ``<network>_stripes`` and is evaluated only on that network.
+        The network of each source that is named ``<network>_stripes`` and is evaluated only on that network.
     """
     networks = set(table["target"])
     searches = {}
@@ -72,20 +72,20 @@ def stripe_searches(table: pd.DataFrame) -> dict[str, str]:
 
 
 def with_attacked_targets(rows: pd.DataFrame) -> pd.DataFrame:
-    """The rows without networks that have only clean images and noise in them, unless all networks are such."""
+    """Drop the networks that were not evaluated under any SUP, unless this would drop all networks."""
     attacked = rows.loc[is_attack(rows), "target"]
     return rows[rows["target"].isin(attacked)] if len(attacked) else rows
 
 
 def by_best_reference(table: pd.DataFrame) -> pd.DataFrame:
-    """The rows against ground truth, or against the clean prediction for data sets without ground truth."""
+    """Select the errors against ground truth, or against the clean prediction for datasets without ground truth."""
     against_truth = (table["reference"] == "ground_truth") & (table["n_images"] > 0)
     has_truth = table["dataset"].isin(table.loc[against_truth, "dataset"].unique())
     return table[table["reference"] == has_truth.map({True: "ground_truth", False: "clean"})]
 
 
 def reference_note(rows: pd.DataFrame) -> str:
-    """A note for figures on the data sets that are measured against the clean prediction; empty if there are none."""
+    """Return a figure note on the datasets that are measured against the clean prediction, or "" if there are none."""
     datasets = rows.loc[rows["reference"] == "clean", "dataset"].unique()
     if len(datasets) == 0:
         return ""
@@ -95,12 +95,12 @@ def reference_note(rows: pd.DataFrame) -> str:
 
 
 def usable_rows(table: pd.DataFrame, reference: str, dataset: str | None = None) -> pd.DataFrame:
-    """The rows of one reference, and of one data set if given.
+    """Select the rows with the given reference and, optionally, the given dataset.
 
-    With ``ground_truth``, data sets without ground truth have their rows against the clean prediction.
+    For ``ground_truth``, datasets without ground truth fall back to their errors against the clean prediction.
 
     Raises:
-        SupError: there are none.
+        SupError: no row matches.
     """
     if dataset is not None:
         table = table[table["dataset"] == dataset]
@@ -114,7 +114,7 @@ def usable_rows(table: pd.DataFrame, reference: str, dataset: str | None = None)
 
 
 def only_named(table: pd.DataFrame, column: str, names: str | Sequence[str] | None) -> pd.DataFrame:
-    """The rows with one of these names in a column; all rows for None.
+    """Select the rows whose value in ``column`` is in ``names``, or all rows if ``names`` is None.
 
     Raises:
         SupError: the column lacks one of the names.
@@ -132,16 +132,16 @@ def only_named(table: pd.DataFrame, column: str, names: str | Sequence[str] | No
 def attack_rows(
     table: pd.DataFrame, reference: str, size: str | None = None, epsilon: float | None = None
 ) -> tuple[pd.DataFrame, str]:
-    """The rows at one size and epsilon of the perturbations, with those of clean images; and a title.
+    """Return the rows for one perturbation size and epsilon, including clean images, and a figure title.
 
     Args:
         table: transfer table.
         reference: "ground_truth", or "clean" for errors against the clean prediction.
-        size: the size of the perturbations; by default that of :func:`choose_size`.
+        size: the size of the perturbations; by default selected by :func:`choose_size`.
         epsilon: the bound of the perturbations; by default the largest one at this size.
 
     Raises:
-        SupError: there are none.
+        SupError: no row matches.
     """
     rows = average_seeds(usable_rows(table, reference))
     size = choose_size(rows, size)
@@ -162,20 +162,20 @@ def attack_rows(
 
 
 def at_attack(table: pd.DataFrame, size: str, epsilon: float, column: str = "source") -> pd.DataFrame:
-    """The rows under perturbations of this size and epsilon, and those of clean images.
+    """Select the rows of clean images and of perturbations with the given size and epsilon.
 
     Args:
         table: transfer table, or the table of a study.
         size: the size of the perturbations.
         epsilon: the bound of the perturbations.
-        column: the column that says where each perturbation is from, and which images are clean.
+        column: the column that contains the source of each perturbation and marks clean images.
     """
     chosen = (table["size"] == size) & (table["epsilon"] == epsilon)
     return table[chosen | (table[column] == CLEAN)]
 
 
 def size_in_words(size: str) -> str:
-    """The size of perturbations for the title of a figure. A name that is no size stays as it is.
+    """Describe a perturbation size for a figure title. An unrecognized name is returned unchanged.
 
     Examples:
         >>> size_in_words("tile64"), size_in_words("tile32x64"), size_in_words("full")
@@ -191,7 +191,7 @@ def size_in_words(size: str) -> str:
 
 
 def choose_size(table: pd.DataFrame, size: str | None = None) -> str:
-    """The given size of perturbations. By default it is the one that most sources have, the smallest of several such.
+    """Validate and return ``size``. The default is the size that most sources have; ties go to the smallest size.
 
     Raises:
         SupError: the table has no perturbation, or none of the given size.
@@ -210,12 +210,12 @@ def choose_size(table: pd.DataFrame, size: str | None = None) -> str:
 # ---- scenes ----------------------------------------------------------------------------------------------------------
 @dataclass(frozen=True)
 class Scene:
-    """One image of a data set under a perturbation.
+    """One image of a dataset under a perturbation.
 
     Attributes:
-        image: its number.
+        image: the index of the image.
         reference: "ground_truth", or "clean" if no image has ground truth.
-        clean: D1 (%) of the clean image; None against the clean prediction itself.
+        clean: D1 (%) of the clean image; None if the reference is the clean prediction.
         attacked: D1 (%) of the perturbed image.
     """
 
@@ -225,7 +225,7 @@ class Scene:
     attacked: float
 
     def describe(self, name: str = "") -> str:
-        """The name of the image, or else its number, and its errors, for titles."""
+        """Return a title with the name or index of the image and its errors."""
         name = name or f"image {self.image}"
         space = "\N{NO-BREAK SPACE}"
         attacked = f"{self.attacked:.1f}{space}%"
@@ -236,18 +236,18 @@ class Scene:
 
 @earlier_call("chosen_scenes_of_one_source", ("size", "epsilon", "seed"))
 def chosen_scenes(clean: pd.DataFrame, attacked: pd.DataFrame, sup: Mapping[str, Any]) -> dict[str, Scene]:
-    """The images with the median D1 (the lower one of two) and with the largest D1 under one perturbation.
+    """Select the images with the median D1 (the lower median) and with the largest D1 under one perturbation.
 
     Args:
-        clean: per-image records of one network on clean images.
-        attacked: the same under perturbations.
+        clean: the per-image errors of one network on clean images.
+        attacked: the per-image errors of that network under perturbations.
         sup: ``source``, ``size``, ``epsilon`` and ``seed`` of the perturbation.
 
     Returns:
-        ``MEDIAN`` and ``WORST``, which are the same if there is only one image.
+        The scenes keyed by ``MEDIAN`` and ``WORST``. Both are the same scene if there is only one image.
 
     Raises:
-        SupError: the records have no usable image under this perturbation.
+        SupError: ``attacked`` contains no image with valid pixels under this perturbation.
     """
     usable = attacked[(attacked["n_valid"] > 0) & (attacked["epsilon"] == float(sup["epsilon"]))]
     for name in ("source", "size", "seed"):
@@ -263,7 +263,7 @@ def chosen_scenes(clean: pd.DataFrame, attacked: pd.DataFrame, sup: Mapping[str,
 
 
 def _scene(attacked: "pd.Series[Any]", clean: pd.DataFrame) -> Scene:
-    """The scene of one record, with the error on the same image without the perturbation."""
+    """Build a :class:`Scene` from one attacked image's errors, adding the clean error of the same image."""
     same_image = clean[(clean["image"] == attacked["image"]) & (clean["reference"] == attacked["reference"])]
     clean_error = float(same_image["d1"].iloc[0]) if len(same_image) else None
     return Scene(int(attacked["image"]), str(attacked["reference"]), clean_error, float(attacked["d1"]))

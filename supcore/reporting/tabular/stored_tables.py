@@ -1,4 +1,4 @@
-"""Read the errors of images, and tables of errors, from CSV files of the workflow."""
+"""Read per-image errors and summary tables from the workflow's CSV files."""
 
 from collections.abc import Iterable, Sequence
 from pathlib import Path
@@ -14,15 +14,15 @@ from supcore.reporting.statistics.summary import METRICS, TEXT_COLUMNS, key_colu
 def read_records(
     paths: Iterable[str | Path], labels: Sequence[str] = (), metrics: Sequence[str] = METRICS
 ) -> pd.DataFrame:
-    """Read and join per-image records: one row per image and reference, D1 in percent, EPE in pixels.
+    """Read and concatenate per-image errors: one row per image and reference, D1 in percent, EPE in pixels.
 
     Args:
         paths: CSV files.
-        labels: further columns of this study.
-        metrics: columns that must be there; optional metrics are read if a file has them.
+        labels: additional key columns of the study.
+        metrics: the required metric columns. Optional metrics are read if a file contains them.
 
     Raises:
-        SupError: a file is missing, lacks a column, or has a valid pixel but no error.
+        SupError: a file is missing, lacks a column, or has no error value for an image with valid pixels.
     """
     columns = [*key_columns(labels), "image", *metrics, "n_valid"]
     frames = [read_csv(path, columns, further=True) for path in paths]
@@ -35,12 +35,12 @@ def read_csv(path: str | Path, columns: Sequence[str], *, further: bool = False)
     """Read the named columns of a table.
 
     Args:
-        path: CSV.
-        columns: columns that must be there.
-        further: whether to read the optional metrics, too, as far as the file has them.
+        path: the CSV file.
+        columns: the required columns.
+        further: whether to also read the optional metrics that the file contains.
 
     Raises:
-        SupError: the file is missing or lacks a column, or has a valid pixel but no error.
+        SupError: the file is missing, lacks a column, or has no error value for an image with valid pixels.
     """
     further_columns = []
     if further:
@@ -51,14 +51,14 @@ def read_csv(path: str | Path, columns: Sequence[str], *, further: bool = False)
     if missing:
         raise SupError(f"{path}: has no column {', '.join(missing)}; choose another file, or create it again")
     found = [column for column in further_columns if column in frame]
-    errors = [metric for metric in METRICS if metric in frame]  # a study may measure other things
+    errors = [metric for metric in METRICS if metric in frame]  # a study's table may lack D1 or EPE
     if "n_valid" in columns and not _has_all_errors(frame, [*errors, *asked_metrics(found)]):
         raise SupError(f"{path}: an image with valid pixels has no error value; evaluate this network again")
     return frame[[*columns, *found]]
 
 
 def _read_frame(path: str | Path, columns: Sequence[str]) -> pd.DataFrame:
-    """Read a CSV file, in which these columns may occur.
+    """Read a CSV file. Empty cells in the numeric ``columns`` become NaN.
 
     Raises:
         SupError: the file is missing or not readable.
@@ -71,7 +71,7 @@ def _read_frame(path: str | Path, columns: Sequence[str]) -> pd.DataFrame:
         return pd.read_csv(path, dtype=types, keep_default_na=False, na_values=missing_values)
     except FileNotFoundError as error:
         raise SupError(f"{path}: file not found; check the path") from error
-    except (OSError, ValueError, TypeError, OverflowError) as error:  # a TypeError for a fraction among integers
+    except (OSError, ValueError, TypeError, OverflowError) as error:  # TypeError: a float in an integer column
         reason = " ".join(str(error).split())
         raise SupError(
             f"{path}: not readable as a table ({reason}); choose another file, or create it again"
@@ -79,7 +79,7 @@ def _read_frame(path: str | Path, columns: Sequence[str]) -> pd.DataFrame:
 
 
 def _has_all_errors(records: pd.DataFrame, metrics: Sequence[str]) -> bool:
-    """Whether all images have a number of valid pixels, and those with a valid pixel an error in every metric."""
+    """Return whether every image has a valid-pixel count and, if it is positive, finite non-negative errors."""
     errors = records[list(metrics)]
     valid_pixels = pd.to_numeric(records["n_valid"], errors="coerce")
     is_wrong = (errors < 0) | ~np.isfinite(errors)
