@@ -1,6 +1,6 @@
-"""Does a run show what the paper does?
+"""Compare the results of a run with the numbers and claims of the paper.
 
-For single numbers, read ``published``, ``comparison`` and ``missing_numbers``. For the paper's claims, read
-``image_errors``, ``claimed_errors`` and ``claims``; ``contrasts`` has further comparisons. ``paper_figures`` draws our
-numbers over the paper's, and ``distilled_table`` puts students in place of its networks.
+``published``, ``comparison`` and ``missing_numbers`` compare individual numbers. ``image_errors``, ``claimed_errors``
+and ``claims`` test the paper's claims, and ``contrasts`` adds other comparisons. ``paper_figures`` overlays our results
+on the paper's plots. ``distilled_table`` substitutes distilled networks for the paper's networks.
 """

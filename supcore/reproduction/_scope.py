@@ -1,6 +1,6 @@
-"""What does a verdict cover? The networks and data behind both numbers, and what was not varied, in words.
+"""Describe the scope of a verdict on a claim: the networks and data used, and the factors that were not varied.
 
-All functions take pairs of errors, as :func:`supcore.reproduction.claims.compared_errors` returns them.
+The argument ``pairs`` is a table of error pairs from :func:`supcore.reproduction.claims.compared_errors`.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -14,7 +14,7 @@ from supcore.reproduction.claimed_errors import PAPER_SIZE
 
 
 def our_evidence(pairs: pd.DataFrame) -> str:
-    """The networks and data sets behind our number, with the number of images."""
+    """Describe the networks, datasets and image counts that our result is based on."""
     if pairs.empty:
         return ""
     targets = _targets(pairs)
@@ -30,7 +30,7 @@ def our_evidence(pairs: pd.DataFrame) -> str:
 
 
 def published_evidence(pairs: pd.DataFrame) -> str:
-    """The networks and data sets behind the paper's number, and whose SUPs they face unless it is their own."""
+    """Describe the networks and datasets of the published result, and the SUP sources if any SUP is transferred."""
     if pairs.empty:
         return ""
     networks = _listed(_targets(pairs), published_label)
@@ -43,10 +43,10 @@ def published_evidence(pairs: pd.DataFrame) -> str:
 
 
 def limits_of_networks(pairs: pd.DataFrame, each: Mapping[str, Estimate]) -> list[str]:
-    """The targets, sources and trainings that the interval takes as given; ``each`` has each target's contrast."""
+    """List the targets, sources and training runs that a verdict is limited to. ``each`` has per-target estimates."""
     limits = []
     is_over_networks = len(each) >= FEWEST_NETWORKS
-    # A claim that names its two networks says nothing of others anyway.
+    # A claim about two specific networks needs no remark that it is limited to these networks.
     if "target_less" not in pairs:
         if len(each) <= 1:
             limits.append(f"for {_listed(pairs['target'])} only")
@@ -54,7 +54,7 @@ def limits_of_networks(pairs: pd.DataFrame, each: Mapping[str, Estimate]) -> lis
             contrasts = [f"{label(network)} {contrast}" for network, contrast in each.items()]
             limits.append(f"for these networks only: {', '.join(contrasts)}")
 
-        # Sources differ more than targets do, and many targets do not make up for few of them.
+        # Errors vary more across sources than across targets, so many targets cannot compensate for few sources.
         sources = _sources(pairs)
         if _has_transfer(pairs) and (len(sources) < FEWEST_NETWORKS or not is_over_networks):
             limits.append(f"for SUPs of {_listed(sources)} only")
@@ -66,7 +66,7 @@ def limits_of_networks(pairs: pd.DataFrame, each: Mapping[str, Estimate]) -> lis
 
 
 def limits_of_sups(pairs: pd.DataFrame, comparisons: Sequence[Comparison]) -> list[str]:
-    """Whether the interval lacks the variance of seeds, and whether the SUPs have another size than the paper's."""
+    """Return remarks if comparisons use only one seed, or if the SUP size differs from the paper's."""
     sizes = set(pairs["size"]) - {""}
     if not sizes:
         return []
@@ -82,19 +82,19 @@ def limits_of_sups(pairs: pd.DataFrame, comparisons: Sequence[Comparison]) -> li
 
 
 def limit_of_datasets(pairs: pd.DataFrame) -> str:
-    """The data sets that a verdict holds for. No interval is over data sets."""
+    """Return a remark that limits a verdict to the evaluated datasets, since intervals do not cover other datasets."""
     return f"for {_listed(pairs['dataset'])} only"
 
 
 def limit_of_students(has_effect: bool) -> str:
-    """What a verdict on distilled weights means for the paper, whose networks were trained far longer."""
+    """Return a remark on what a result with distilled weights implies for the paper's longer-trained networks."""
     if has_effect:
         return "on distilled weights, which supports the paper"
     return "on distilled weights and under this run's optimizer, which does not refute the paper"
 
 
 def missing_conditions(pairs: pd.DataFrame, claimed: pd.DataFrame) -> list[str]:
-    """How many of the epsilons, kinds of SUPs and corruptions in the paper's ``claimed`` mean we have, if not all."""
+    """Return remarks if the run covers only some of the epsilons, SUP sources or corruptions in ``claimed``."""
     remarks = []
     for column, noun in {"epsilon": "epsilons", "source": "kinds of SUPs", "condition": "corruptions"}.items():
         published = set(claimed[column])
@@ -105,9 +105,9 @@ def missing_conditions(pairs: pd.DataFrame, claimed: pd.DataFrame) -> list[str]:
 
 
 def weak_own_sups(pairs: pd.DataFrame, errors: pd.DataFrame) -> list[str]:
-    """Which of two compared designs suffers clearly more from a transferred SUP, among all ``errors`` of the run.
+    """Return a remark for each compared architecture on which a transferred SUP clearly beats the white-box SUP.
 
-    Its white-box error then measures a failure of the attack, and not the robustness of the design.
+    The white-box error then reflects a failed attack rather than a robust architecture.
     """
     cell = ["dataset", "target", "size", "epsilon", "condition", "networks", "is_distilled"]
     cell = [column for column in cell if column in errors]
@@ -124,23 +124,23 @@ def weak_own_sups(pairs: pd.DataFrame, errors: pd.DataFrame) -> list[str]:
 
 
 def _targets(pairs: pd.DataFrame) -> list[str]:
-    """The measured networks, on both sides of the pairs."""
+    """Return the evaluated networks from both sides of the error pairs."""
     return ordered([*pairs["target"], *pairs.get("target_less", [])])
 
 
 def _sources(pairs: pd.DataFrame) -> list[str]:
-    """The networks that the SUPs were optimized on."""
+    """Return the networks that the SUPs were optimized on."""
     is_own = pairs["source"] == OWN
     return ordered([*pairs.loc[~is_own, "source"], *_targets(pairs[is_own])])
 
 
 def _has_transfer(pairs: pd.DataFrame) -> bool:
-    """Whether any network faces the SUPs of another one."""
+    """Return whether any network is evaluated under the SUPs of another network."""
     return not pairs["source"].isin([OWN, CLEAN]).all()
 
 
 def _listed(names: Iterable[str], printed: Callable[[str], str] = label) -> str:
-    """The printed names as "A, B and C"."""
-    # The comma in the name of the paper's design would read as the start of another network.
+    """Join the display names as in "A, B and C"."""
+    # The name of the paper's robust architecture contains a comma, which would look like a list separator.
     *first, last = [printed(name).replace(", PM", " with PM") for name in ordered(names)]
     return f"{', '.join(first)} and {last}" if first else last

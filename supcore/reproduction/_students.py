@@ -1,7 +1,8 @@
-"""Can distilled students stand in for the authors' networks in a claim on a design?
+"""Check whether distilled networks can replace the paper's networks when testing a claim about an architecture.
 
-The recipe of a short training moves the error under attack as much as the architecture does. So two students are
-compared only if they are equally accurate, and if more training hardly changes their errors under their own SUPs.
+After a short training run, the recipe affects the error under attack as much as the architecture does. Two distilled
+networks are therefore compared only if they are equally accurate and if additional training barely changes their errors
+under white-box SUPs.
 """
 
 import math
@@ -12,22 +13,22 @@ import pandas as pd
 
 from supcore.evaluation.labels import label
 
-# Both in points of D1. The gap may reach its limit, and the drift must stay below.
+# Both limits are in percentage points of D1. The gap limit is inclusive, and the drift limit is exclusive.
 LIMIT_OF_CLEAN_GAP = 1.0
 LIMIT_OF_DRIFT = 5.0
 
 
 def drift(errors: pd.DataFrame, student: str, halfway: str | None, sources: Mapping[str, str]) -> float:
-    """By how many points the second half of a training changes D1 under the network's own SUPs.
+    """Return the change in white-box D1, in percentage points, over the second half of a training run.
 
     Args:
-        errors: of every image of one data set.
-        student: the network after all steps.
-        halfway: the network that has its weights after half of them, if there is one.
+        errors: the per-image errors on one dataset.
+        student: the name of the distilled network at the end of training.
+        halfway: the name of the network with the weights from halfway through training, or None.
         sources: the network that the SUPs of each source were optimized on.
 
     Returns:
-        The largest absolute change over the sizes and epsilons that both have; NaN if there are none.
+        The largest absolute change over the sizes and epsilons measured for both networks; NaN if there are none.
     """
     white_box = errors[errors["source"].map(sources) == errors["target"]]
     means = white_box.groupby(["size", "epsilon", "target"])["d1"].mean().unstack()
@@ -37,7 +38,7 @@ def drift(errors: pd.DataFrame, student: str, halfway: str | None, sources: Mapp
 
 
 def failed_conditions(pair: Mapping[Any, Any]) -> list[str]:
-    """Why a pair of errors of two students says nothing about their designs; empty if it does."""
+    """Return the reasons why the errors of two distilled networks are not a fair comparison of their architectures."""
     failures = []
     if pair["schedule"] != pair["schedule_less"]:
         failures.append("the students differ in their teacher, data, optimizer, steps, batches or range of disparities")

@@ -1,4 +1,4 @@
-"""The errors that the paper's claims compare: of a run and of the paper, in one form and by the designs of networks."""
+"""Convert measured and published errors to a common table, grouped by architecture, for testing the paper's claims."""
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -20,17 +20,17 @@ from supcore.reproduction.published import KEY, PublishedResults, published_rows
 
 ERROR_KEY = [name for name in KEY if name != "reference"]
 PAPER_SIZE = "tile64"
-# What the networks behind an error are, in the column `networks`. Of several, the one that is last in this list counts.
+# Values of `networks`, from most to least like the published architecture. A row takes its least similar value.
 PUBLISHED, NARROW, MINIATURES = _LIKENESS = ["published", "narrow", "miniatures"]
 
-# The data sets that the paper's SUPs were optimized and selected on.
+# The datasets that the paper's SUPs were optimized and selected on.
 _PAPER_SEEN = ("kitti_raw", "kitti2015")
-# How the errors of several networks of one design become one.
+# Aggregation function of each column when several networks of one architecture are combined.
 _OVER_NETWORKS = {"mean": "mean", "low": "mean", "high": "mean", "n_images": "min", "obstacle": "max", "is_ours": "any"}
 _OVER_NETWORKS |= {"clean": "mean", "drift": "max", "schedule": "max"}
-# The columns that describe a distilled student, with their values for any other network.
+# The columns that describe a distilled network, with their defaults for all other networks.
 _NO_STUDENT: dict[str, Any] = {"is_distilled": False, "clean": np.nan, "drift": np.nan, "schedule": ""}
-# The architectures of the paper that have deformable convolutions, each with the one that differs only by lacking them.
+# Maps each of the paper's architectures with deformable convolutions to the same architecture without them.
 _WITHOUT_OFFSETS = {
     "psmnet_deform25": "psmnet",
     "psmnet_deform25_patchmatch": "deeppruner",
@@ -40,16 +40,16 @@ _WITHOUT_OFFSETS = {
 
 @dataclass(frozen=True)
 class Run:
-    """What the names in the errors of a run stand for. :func:`errors_by_design` describes the first five.
+    """The roles of a run's networks, sources and datasets. See :func:`errors_by_design` for the first five fields.
 
     Attributes:
-        tuned: each network that was fine-tuned on SUPs, with the ``original`` one, and the ``sources``, ``sizes``,
-            ``epsilons`` and ``seeds`` of these SUPs. A missing list stands for all.
-        arms: the networks of paired designs, as ``plain`` and ``deformable``, in the order of their shared seeds.
-        sequences: data sets whose pairs are frames of one recording.
-        fitted: each source, with the data sets that are measured on the very pairs that it was optimized on.
-        students: each distilled network, with the ``seed`` of its training, the network that has its weights
-            ``halfway`` (or None), and its ``schedule``, a text that is equal for students that were trained alike.
+        tuned: for each network fine-tuned on SUPs, its ``original`` network and the ``sources``, ``sizes``,
+            ``epsilons`` and ``seeds`` of these SUPs. A missing list means all values.
+        arms: the ``plain`` and ``deformable`` networks of a paired comparison, ordered by their shared training seeds.
+        sequences: datasets whose pairs are frames of one recording.
+        fitted: for each source, the datasets whose test pairs were also used to optimize its SUPs.
+        students: for each distilled network, its training ``seed``, the network with its weights from ``halfway``
+            through training (or None), and its ``schedule``, a string that is equal for identical training settings.
     """
 
     networks: Mapping[str, str]
@@ -64,10 +64,10 @@ class Run:
     students: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
 
 
-# ---- from the errors of every image ----------------------------------------------------------------------------------
+# ---- conversion of per-image errors ----------------------------------------------------------------------------------
 def errors_of_run(errors: pd.DataFrame, run: Run) -> pd.DataFrame:
-    """The table of :func:`errors_by_design`, from that of :func:`~supcore.reproduction.image_errors.image_errors`."""
-    # Trainings are paired by their order.
+    """Compute the :func:`errors_by_design` table of a run from the per-image errors that ``image_errors`` returns."""
+    # Training runs are paired by position, so sort the networks by training seed.
     place = {name: student["seed"] for name, student in run.students.items()}
     for names in run.arms.values():
         for number, name in enumerate(names):
@@ -95,7 +95,7 @@ def errors_of_run(errors: pd.DataFrame, run: Run) -> pd.DataFrame:
 
 
 def _lacks_trainings(network: str, run: Run) -> bool:
-    """Whether a network is a student with too few trainings to stand for its architecture, as target or as source."""
+    """Return whether a network is distilled and its architecture has too few training runs to draw conclusions."""
     if network not in run.students:
         return False
     architectures = [run.networks[student] for student in run.students]
@@ -103,7 +103,7 @@ def _lacks_trainings(network: str, run: Run) -> bool:
 
 
 def _described_students(errors: pd.DataFrame, run: Run) -> dict[tuple[str, str], dict[str, Any]]:
-    """The columns of ``_NO_STUDENT`` for each data set and student."""
+    """Return the clean D1, the drift and the training schedule of each distilled network on each dataset."""
     described = {}
     for dataset, rows in errors.groupby("dataset"):
         clean_errors = rows[rows["source"] == CLEAN].groupby("target")["d1"].mean()
@@ -118,9 +118,9 @@ def _described_students(errors: pd.DataFrame, run: Run) -> dict[tuple[str, str],
 
 
 def _numbers_of_network(errors: pd.DataFrame, run: Run) -> Iterator[dict[str, Any]]:
-    """The mean errors of one network on one data set, each with the ``images`` behind it as seeds×images.
+    """Yield the mean errors of one network on one dataset, each with its seeds×images error matrix in ``images``.
 
-    ``points`` has the same in points of D1, also where the images have changes in percent.
+    ``points`` contains the same matrix in percentage points of D1, even where ``images`` contains relative changes.
     """
     dataset, network, reference = errors[["dataset", "target", "reference"]].iloc[0]
     uncorrupted = errors[errors["source"] == UNCORRUPTED]
@@ -151,7 +151,7 @@ def _numbers_of_network(errors: pd.DataFrame, run: Run) -> Iterator[dict[str, An
 
 
 def _under_sups_of_recipe(errors: pd.DataFrame, original: str, run: Run) -> pd.DataFrame:
-    """The errors under the SUPs that every fine-tuning of a network has seen."""
+    """Select the errors under the SUPs that were used in every fine-tuning of the network ``original``."""
     recipes = [recipe for recipe in run.tuned.values() if recipe["original"] == original]
     for recipe in recipes:
         for column in ("source", "size", "epsilon", "seed"):
@@ -161,10 +161,10 @@ def _under_sups_of_recipe(errors: pd.DataFrame, original: str, run: Run) -> pd.D
 
 
 def _roles(network: str, source: str, run: Run) -> Iterator[tuple[str, str, str]]:
-    """What the errors of a network under a source are to the claims: target, the SUP's network, and condition.
+    """Yield each (target, SUP network, condition) under which the claims use a network's errors for a source.
 
-    A fine-tuned network goes by the name of the original one. Only that one is its baseline, not other weights of its
-    architecture.
+    A fine-tuned network is listed under the name of its original. Only the original serves as its baseline; other
+    weights of the same architecture do not.
     """
     is_original = any(recipe["original"] == network for recipe in run.tuned.values())
     made_for = source if source in (CLEAN, NOISE) else run.sources.get(source)
@@ -190,13 +190,13 @@ def _roles(network: str, source: str, run: Run) -> Iterator[tuple[str, str, str]
 
 
 def _is_only_baseline(network: str, run: Run) -> bool:
-    """Whether a network is a student beside released weights of its architecture, whose SUPs count in its place."""
+    """Return whether a network is distilled and its SUPs are superseded by those of its pretrained counterpart."""
     attacked = [name for name in run.released if name in run.sources.values()]
     return network in run.students and run.networks[network] in map(run.networks.get, attacked)
 
 
 def _mean_of(images: np.ndarray, is_sequence: bool) -> dict[str, Any]:
-    """The mean of seeds×images, and Student's interval over the images if these are enough independent ones."""
+    """Return the mean of a seeds×images matrix, with a t interval if there are enough independent images."""
     count = images.shape[1]
     margin = np.nan
     if count >= FEWEST_IMAGES and not is_sequence:
@@ -214,13 +214,13 @@ def _mean_of(images: np.ndarray, is_sequence: bool) -> dict[str, Any]:
 
 
 def _clean_gap(errors: pd.DataFrame, dataset: str, run: Run) -> float:
-    """By how many points the clean D1 of the two arms differs."""
+    """Return the difference in clean D1 between the plain and the deformable networks, in percentage points."""
     clean = errors[(errors["dataset"] == dataset) & (errors["source"] == CLEAN)]
     plain, deformable = (clean.loc[clean["target"].isin(names), "d1"].mean() for names in run.arms.values())
     return float(abs(plain - deformable))
 
 
-# ---- by designs ------------------------------------------------------------------------------------------------------
+# ---- errors by architecture ------------------------------------------------------------------------------------------
 def errors_by_design(
     measured: Iterable[pd.DataFrame],
     *,
@@ -230,33 +230,33 @@ def errors_by_design(
     miniatures: Mapping[str, Mapping[str, Any]] | None = None,
     released: Collection[str] | None = None,
 ) -> pd.DataFrame:
-    """Errors by network design, averaged over networks of one design, against the best reference of each data set.
+    """Average errors over the networks of each architecture, against ground truth where a dataset provides it.
 
     Args:
         measured: numbers from :meth:`supcore.studies.Study.numbers`.
-        networks: architecture of each network; others are left out.
+        networks: the architecture of each network. Unlisted networks are omitted.
         sources: the network that the SUPs of each source were optimized on; other sources are left out.
-        seen: data sets that the SUPs were optimized or selected on.
+        seen: datasets that the SUPs were optimized or selected on.
         miniatures: ``architecture`` and ``options`` of the networks that may not be the published ones.
-        released: the networks whose weights are their authors'; by default all.
+        released: the networks that use their authors' pretrained weights; by default all networks.
 
     Returns:
-        Columns :data:`ERROR_KEY`, reference, mean, low and high (its interval) and n_images. Target and source are
-        architectures; the source may also be ``OWN``, ``none`` or ``noise``. Errors under own SUPs are there once more,
-        in the conditions ``plain`` and ``deformable``, for networks that differ only by deformable convolutions, and in
-        ``before_original`` and ``before_new`` as the baselines of a fine-tuning.
-        Further columns:
+        A table with the columns :data:`ERROR_KEY`, reference, mean, low and high (the interval limits) and n_images.
+        Target and source are architectures; the source may also be ``OWN`` (white-box), ``none`` or ``noise``.
+        White-box errors are repeated under the conditions ``plain`` and ``deformable`` for networks that differ only in
+        deformable convolutions, and under ``before_original`` and ``before_new`` as baselines for fine-tuning. The
+        additional columns are:
 
-        - ``foreign``: the data set was not seen;
-        - ``strongest``: the epsilon is the largest of the transfer table;
-        - ``scale``: ``usual`` for the size that most sources have there, else ``smaller`` or ``larger``;
-        - ``networks``: whether target and source are ``published``, ``narrow`` or ``miniatures``. Errors that differ in
-          this are not averaged;
-        - ``margin_of_trainings``: half of the 95 % interval over the networks of a design; NaN for a single one;
-        - ``few_trainings``: the weights are not their authors', and too few to judge the way they were trained;
-        - ``obstacle``: what else keeps the error from being evidence, in words;
-        - ``is_distilled``: the target has learned from a teacher. Such students are not averaged with other weights,
-          and have their ``clean`` D1, their ``schedule``, and the ``drift`` of D1 under their own SUPs, in points.
+        - ``foreign``: the dataset was not used to optimize or select the SUPs;
+        - ``strongest``: the epsilon is the largest in the transfer table;
+        - ``scale``: ``usual`` for the SUP size that most sources have, otherwise ``smaller`` or ``larger``;
+        - ``networks``: ``published``, ``narrow`` or ``miniatures``. Rows that differ in this value are not averaged;
+        - ``margin_of_trainings``: the 95 % interval half-width over an architecture's networks; NaN for one network;
+        - ``few_trainings``: we trained the weights, with too few training runs to evaluate the training method;
+        - ``obstacle``: any other reason why the error cannot serve as evidence, as text;
+        - ``is_distilled``: the target is a distilled network. Distilled networks are not averaged with other weights.
+          Their rows also contain the ``clean`` D1, the training ``schedule``, and the ``drift``, which is the change in
+          white-box D1 over the second half of training, in percentage points.
     """
     tables = [table for table in measured if len(table)]
     if not tables:
@@ -272,14 +272,14 @@ def errors_by_design(
     if released is not None:
         rows["is_ours"] |= ~rows["target"].isin(list(released))
 
-    # Architectures in place of networks. Clean images and noise keep their names.
+    # Replace network names with architectures. Clean images and noise keep their names.
     controls = {CLEAN: CLEAN, NOISE: NOISE}
     made_for = rows["source"].map({**controls, **sources})
     is_known = rows["target"].isin(list(networks)) & made_for.isin([*controls, *networks])
     source = made_for.map({**controls, **networks}).mask(made_for == rows["target"], OWN)
     likeness = [_likeness(names, miniatures or {}) for names in zip(rows["target"], made_for, strict=True)]
     rows = rows.assign(target=rows["target"].map(networks), source=source, networks=likeness)[is_known]
-    rows = rows[rows["source"] != rows["target"]]  # SUPs of the same design with other weights are no transfer
+    rows = rows[rows["source"] != rows["target"]]  # SUPs from other weights of one architecture are not transfer
 
     rows = rows.astype({"mean": "float64", "low": "float64", "high": "float64"})
     designs = rows.groupby([*ERROR_KEY, "networks", "is_distilled", "reference"], sort=False)
@@ -292,7 +292,7 @@ def errors_by_design(
 
     rows = _with_baselines(_with_arms(rows))
 
-    # What the queries of CLAIMS ask for beside the key.
+    # Add the derived columns that the queries in CLAIMS refer to.
     plain = rows[rows["condition"] == ""]
     has_sups = (plain["size"] != "").any()
     usual_size = _usual_size(plain) if has_sups else ""
@@ -305,17 +305,17 @@ def errors_by_design(
 
 
 def _with_arms(errors: pd.DataFrame) -> pd.DataFrame:
-    """Add the errors of the paper's pairs of architectures as those of two arms, under the name of the plain one."""
+    """Add ``plain`` and ``deformable`` rows for the paper's architecture pairs, named after the plain architecture."""
     own = errors[(errors["condition"] == "") & (errors["source"] == OWN)]
     plain = own[own["target"].isin(list(_WITHOUT_OFFSETS.values()))].assign(condition="plain")
     deformable = own[own["target"].isin(list(_WITHOUT_OFFSETS))].assign(condition="deformable")
     deformable["target"] = deformable["target"].map(_WITHOUT_OFFSETS)
     joined = pd.concat([part for part in (errors, plain, deformable) if part is errors or len(part)], ignore_index=True)
-    return joined.drop_duplicates([*ERROR_KEY, "networks", "is_distilled"])  # paired trainings come first
+    return joined.drop_duplicates([*ERROR_KEY, "networks", "is_distilled"])  # paired training runs take precedence
 
 
 def _with_baselines(errors: pd.DataFrame) -> pd.DataFrame:
-    """Add the errors under own SUPs as those before a fine-tuning, where only means tell what it started from."""
+    """Add the white-box errors as baselines for fine-tuning, unless the table already contains such baselines."""
     tuned = errors.loc[errors["condition"].str.startswith("finetuned"), "target"]
     own = errors[(errors["condition"] == "") & (errors["source"] == OWN) & errors["target"].isin(tuned)]
     if own.empty or (errors["condition"] == "before_new").any():
@@ -325,9 +325,9 @@ def _with_baselines(errors: pd.DataFrame) -> pd.DataFrame:
 
 
 def _over_trainings(matrices: "pd.Series[Any]", trainings: "pd.Series[str]") -> np.ndarray | None:
-    """The seeds×images of one network, or trainings×seeds×images of several; None if some are unknown.
+    """Combine error matrices to seeds×images, or to training runs×seeds×images. Return None if any is missing.
 
-    SUPs from several networks of one design are further seeds of the measured network, and no further trainings.
+    SUPs from several networks of one architecture are treated as additional seeds, not as additional training runs.
     """
     if not all(isinstance(errors, np.ndarray) for errors in matrices):
         return None
@@ -340,14 +340,14 @@ def _over_trainings(matrices: "pd.Series[Any]", trainings: "pd.Series[str]") -> 
 
 
 def _usual_size(errors: pd.DataFrame) -> str:
-    """The size that most sources have. If the paper's is one of several such, a claim compares what the paper does."""
+    """Return the SUP size that most sources have. In a tie, the paper's size is preferred."""
     size = choose_size(errors)
     sources = errors.groupby("size")["source"].nunique()
     return PAPER_SIZE if sources.get(PAPER_SIZE) == sources[size] else size
 
 
 def _likeness(names: Iterable[str], miniatures: Mapping[str, Mapping[str, Any]]) -> str:
-    """What the network is that is least like the published one, among those with these names."""
+    """Classify the named networks as ``published``, ``narrow`` or ``miniatures``, by the most modified network."""
     likenesses = [PUBLISHED]
     for name in names:
         miniature = find_miniature(**miniatures[name]) if name in miniatures else None
@@ -357,21 +357,21 @@ def _likeness(names: Iterable[str], miniatures: Mapping[str, Mapping[str, Any]])
 
 
 def _scale(size: str, usual_size: str) -> str:
-    """Whether SUPs of this size are as large as usual."""
+    """Classify a SUP size as ``usual``, ``larger`` or ``smaller``, relative to ``usual_size``."""
     if size_key(size) == size_key(usual_size):
         return "usual"
     return "larger" if size_key(size) > size_key(usual_size) else "smaller"
 
 
 def paper_errors(published: PublishedResults) -> pd.DataFrame:
-    """The paper's numbers in the form of :func:`errors_by_design`.
+    """Return the paper's numbers in the format of :func:`errors_by_design`.
 
-    The paper has no random noise, so clean images replace it.
+    The paper reports no errors under random noise, so its clean errors are used instead.
     """
     rows = published_rows(published).drop_duplicates(KEY)
     rows = rows.assign(ours=rows["published"], ours_ci_low=None, ours_ci_high=None, n_images=1)
 
-    # The clean errors again, as those under noise of every size and epsilon that the paper has SUPs of.
+    # Repeat the clean errors as noise rows, for every size and epsilon of the paper's SUPs.
     plain = rows[rows["condition"] == ""]
     attacks = plain.loc[plain["size"] != "", ["dataset", "target", "size", "epsilon"]].drop_duplicates()
     clean = plain[plain["source"] == CLEAN].drop(columns=["size", "epsilon"])

@@ -1,4 +1,4 @@
-"""Does a run show what the paper claims? Each claim is a comparison of errors, in the paper and in the run."""
+"""Test the paper's claims. Each claim is a comparison of errors, evaluated on both published and measured values."""
 
 import math
 from collections.abc import Mapping
@@ -28,11 +28,11 @@ __all__ += ["claims_table", "compared_errors", "errors_by_design", "paper_errors
 
 CLAIM_COLUMNS = ["claim", "formula", "unit", "published", "ours", "ours_ci_low", "ours_ci_high"]
 CLAIM_COLUMNS += ["comparisons", "n_images", "verdict", "reason"]
-FURTHER_COLUMNS = ["number", "epsilons", "evidence"]  # which the files of earlier releases lack
+FURTHER_COLUMNS = ["number", "epsilons", "evidence"]  # missing in files written by earlier versions
 _POINTS = ["points", "points_ci_low", "points_ci_high"]
-DETAIL_COLUMNS = ["published_lies", "published_evidence", *_POINTS]  # likewise; apart, since readers demand whole lists
+DETAIL_COLUMNS = ["published_lies", "published_evidence", *_POINTS]  # also missing in older files
 
-# The verdicts in pages; files keep the values that programs know.
+# Display wording of the verdicts on pages. Files keep the keys, because scripts depend on them.
 _IN_WORDS = {"seen": "reproduced", "not seen": "not reproduced", "not measured": "not tested"}
 _IS_INSIDE = {"inside": "yes", "above": "no, larger", "below": "no, smaller", "": "–"}
 
@@ -45,18 +45,17 @@ class Claim:
         claim: the claim in plain words.
         formula: how the errors are compared, in plain words.
         more: the errors that are larger if the claim holds, as a query of :func:`errors_by_design`.
-        less: the errors to compare them with.
-        needs: what a configuration must have.
+        less: the errors that ``more`` is compared with, also as a query.
+        needs: a description of the configuration that is required to test the claim.
         same: columns that must be equal in a pair of errors.
         measure: ``difference`` of the errors, ``reduction`` from the larger to the smaller one in percent, or
             ``reduction of the mean`` over all pairs. It is above 0 if the claim holds.
-        of_design: whether the two errors are those of two designs. Then each needs its authors' weights, or several
-            trainings.
-        number: by which the manual knows it.
-        like: further columns of a pair, in which the paper's must equal ours, as they must in epsilon and reference.
-        every_epsilon: whether it is a mean over the epsilons. Otherwise the largest one counts that the paper has.
-        is_finding: whether it is a contrast that the paper never made.
-        of_datasets: whether it speaks of data sets in general, so that a verdict must name those that it holds for.
+        of_design: whether two architectures are compared. Each then needs pretrained weights or several training runs.
+        number: the number of the claim in the manual.
+        like: columns, in addition to epsilon and reference, that must match between published and measured pairs.
+        every_epsilon: whether to average over all epsilons instead of using the largest one shared with the paper.
+        is_finding: whether the comparison is our own and does not appear in the paper.
+        of_datasets: whether the claim is about datasets in general, so that the verdict must list the tested datasets.
     """
 
     claim: str
@@ -81,7 +80,7 @@ _NOISE = "minus that under random noise (in the paper: on clean images)"
 _FOREIGN = "a data set in evaluation.datasets that sups does not use"
 _PAPER_RUN = "with the authors' weights, run snakemake --cores all --configfile config/paper.yaml"
 
-# Programs know the claims by their places, so new ones come last.
+# Scripts identify claims by their position, so append new claims at the end.
 CLAIMS = [
     Claim(
         number="1",
@@ -190,22 +189,22 @@ CLAIMS = [
 
 # ---- the table -------------------------------------------------------------------------------------------------------
 def claims_table(paper: pd.DataFrame, ours: pd.DataFrame, *, in_common: bool = True) -> pd.DataFrame:
-    """One row per claim, in the order of :data:`CLAIMS`.
+    """Evaluate the claims, and return one row per claim in the order of :data:`CLAIMS`.
 
-    The paper's number is that at the run's epsilon, against the same reference, and under the same kind of attack.
+    The published value is taken at the run's epsilon, against the same reference, and under the same kind of attack.
 
     Args:
         paper: errors from :func:`paper_errors`.
         ours: errors from :func:`errors_by_design`.
-        in_common: if the run has only networks of the paper, take only the comparisons that both have made.
+        in_common: if the run uses only the paper's networks, use only comparisons that both the paper and the run made.
 
     Returns:
-        Columns :data:`CLAIM_COLUMNS`, :data:`FURTHER_COLUMNS` and :data:`DETAIL_COLUMNS`. The verdict is ``seen``
-        (reproduced) if the interval lies above 0, ``not seen`` if it lies below 0, and otherwise ``inconclusive``.
-        Beside these, ``published_lies`` says whether the paper's number is ``inside``, ``above`` or ``below`` it.
-        A contrast that the paper never made is a ``finding``. It is ``not tested`` if the evidence cannot decide,
-        whatever the number, and ``not measured`` if there is no number. The reason says what is missing, or what limits
-        the verdict.
+        A table with :data:`CLAIM_COLUMNS`, :data:`FURTHER_COLUMNS` and :data:`DETAIL_COLUMNS`. The verdict is ``seen``
+        (reproduced) if the interval lies above 0, ``not seen`` if it lies below 0, and otherwise ``inconclusive``. It
+        is ``finding`` for a comparison that is not in the paper, ``not tested`` if the evidence is insufficient
+        regardless of the value, and ``not measured`` if there is no value. ``reason`` states what is missing or what
+        limits the verdict. ``published_lies`` indicates whether the published value is ``inside``, ``above`` or
+        ``below`` the interval.
     """
     measured = {claim: _all_pairs(claim, ours) for claim in CLAIMS}
     compared = {}
@@ -222,7 +221,7 @@ def claims_table(paper: pd.DataFrame, ours: pd.DataFrame, *, in_common: bool = T
     for claim, row in rows.items():
         if row["verdict"] not in ("not measured", "not tested"):
             remarks = [row["reason"], _left_out(claim, measured[claim], compared[claim]), *_shared(claim, compared)]
-            if "target" not in claim.same:  # a mean over attacks or corruptions, and not over networks
+            if "target" not in claim.same:  # the claim averages over attacks or corruptions, not over networks
                 remarks += _scope.missing_conditions(compared[claim], compared_errors(claim, paper))
                 remarks += _scope.weak_own_sups(compared[claim], ours)
             row["reason"] = "; ".join(filter(None, remarks))
@@ -230,7 +229,7 @@ def claims_table(paper: pd.DataFrame, ours: pd.DataFrame, *, in_common: bool = T
 
 
 def printed_claims(claims: pd.DataFrame) -> pd.DataFrame:
-    """The table of :func:`claims_table` as text, in the order of the claims' numbers. Every page shows this one."""
+    """Format the result of :func:`claims_table` as text, sorted by claim number. All pages use this format."""
     printed = []
     for row in claims.to_dict("records"):
         row |= {column: "" for column in ("reason", *FURTHER_COLUMNS, *DETAIL_COLUMNS) if pd.isna(row.get(column))}
@@ -238,7 +237,7 @@ def printed_claims(claims: pd.DataFrame) -> pd.DataFrame:
         if pd.notna(row["ours_ci_low"]):
             ours += f" ({row['ours_ci_low']:.1f} to {row['ours_ci_high']:.1f})"
         if row["points"] != "" and row["number"] == "6" and pd.isna(row["ours_ci_low"]):
-            ours = f"{row['points']:.1f} points"  # a share of a rise that may be zero means nothing
+            ours = f"{row['points']:.1f} points"  # a percentage of a near-zero increase is meaningless
         elif row["points"] != "":
             ours += f", or {row['points']:.1f} points"
         cells = {"": row["number"], "claim": row["claim"], "ε": row["epsilons"]}
@@ -259,14 +258,14 @@ def _effect(value: float, unit: str) -> str:
     return f"{value:+.1f}" if unit == "points" else f"{value:.1f} %"
 
 
-# ---- which errors are compared ---------------------------------------------------------------------------------------
+# ---- selection of the compared errors --------------------------------------------------------------------------------
 def compared_errors(claim: Claim, errors: pd.DataFrame) -> pd.DataFrame:
-    """The errors that a claim compares, one pair a row; miniatures and few images only if there is nothing else."""
+    """Return the error pairs that a claim compares. Miniatures and small test sets are used only as a fallback."""
     return _best_evidence(claim, _all_pairs(claim, errors))
 
 
 def _best_evidence(claim: Claim, pairs: pd.DataFrame, papers: pd.DataFrame | None = None) -> pd.DataFrame:
-    """The pairs that count. Worse evidence, such as pairs unlike the paper's, counts only if there is no other."""
+    """Select the most reliable error pairs. Weaker evidence, such as settings unlike the paper's, is a fallback."""
     if pairs.empty:
         return pairs
     pairs = _preferring(pairs, pairs["n_images"] >= FEWEST_IMAGES)
@@ -275,12 +274,12 @@ def _best_evidence(claim: Claim, pairs: pd.DataFrame, papers: pd.DataFrame | Non
     if papers is not None:
         pairs = _preferring(pairs, _have_like(claim, pairs, papers))
 
-    # Other data sets are the matter of a claim of their own.
+    # Prefer the datasets that the SUPs were optimized on, because a separate claim covers transfer to other datasets.
     pairs = _preferring(pairs, ~pairs["foreign"])
     if "size_less" in claim.like:
         pairs = pairs[pairs["size_less"] == max(pairs["size_less"], key=size_key)]
 
-    # A student stands in only for an architecture that has no other weights.
+    # Use a distilled network only if its architecture has no other weights.
     has_other_weights = pairs["target"].isin(pairs.loc[~pairs["is_distilled"], "target"])
     pairs = pairs[~(pairs["is_distilled"] & has_other_weights)]
     if claim.every_epsilon:
@@ -289,15 +288,15 @@ def _best_evidence(claim: Claim, pairs: pd.DataFrame, papers: pd.DataFrame | Non
 
 
 def _all_pairs(claim: Claim, errors: pd.DataFrame) -> pd.DataFrame:
-    """Every error of ``more`` beside its partner, whose other columns end in ``_less``. A student's is a student."""
+    """Pair each ``more`` error with its ``less`` error (suffix ``_less``). Both or neither must be distilled."""
     same = [*claim.same, "is_distilled"]
-    if "is_distilled" not in errors:  # a table that a program has made or stored itself
+    if "is_distilled" not in errors:  # tables built by the caller may lack this column
         errors = errors.assign(is_distilled=False)
     return _queried(errors, claim.more).merge(_queried(errors, claim.less), on=same, suffixes=("", "_less"))
 
 
 def _queried(errors: pd.DataFrame, condition: str) -> pd.DataFrame:
-    """The same as ``errors.query``, which would parse the name of every column."""
+    """Filter rows like ``errors.query``, but without the overhead of parsing every column name."""
     named = {column: errors[column] for column in errors.columns if str(column) in condition}
     is_chosen: Any = pd.eval(condition, resolvers=[named])
     return errors.loc[is_chosen, :]
@@ -308,14 +307,14 @@ def _preferring(pairs: pd.DataFrame, is_better: "pd.Series[bool]") -> pd.DataFra
 
 
 def _are_published(pairs: pd.DataFrame) -> "pd.Series[bool]":
-    """Whether both errors of each pair are those of networks with the published layers and widths."""
+    """Return a mask of the pairs in which both networks have the published layers and widths."""
     return (pairs["networks"] == PUBLISHED) & (pairs["networks_less"] == PUBLISHED)
 
 
 def _obstacles(claim: Claim, pairs: pd.DataFrame) -> "pd.Series[str]":
-    """What keeps each pair from being evidence, beside its networks and the number of images; empty if nothing."""
+    """Return the reason why each pair is not valid evidence, or "". Miniatures and image counts are not checked."""
     has_few_trainings = pd.Series(False, pairs.index)
-    if claim.measure != "difference":  # the claims on designs and on fine-tuning
+    if claim.measure != "difference":  # claims about architectures and about fine-tuning
         has_few_trainings |= pairs["few_trainings_less"]
     if claim.of_design:
         has_few_trainings |= pairs["few_trainings"]
@@ -332,14 +331,14 @@ def _obstacles(claim: Claim, pairs: pd.DataFrame) -> "pd.Series[str]":
 
 
 def _have_like(claim: Claim, pairs: pd.DataFrame, others: pd.DataFrame) -> "pd.Series[bool]":
-    """Whether each pair has one among the others with its epsilon, its reference, and its kind of attack."""
+    """Return a mask of the pairs that match a pair in ``others`` in epsilon, reference and kind of attack."""
     key = ["epsilon", "reference", *claim.like]
     known = set(others[key].itertuples(index=False))
     return pd.Series([values in known for values in pairs[key].itertuples(index=False)], pairs.index, dtype=bool)
 
 
 def _like_ours(claim: Claim, papers: pd.DataFrame, ours: pd.DataFrame) -> pd.DataFrame:
-    """The paper's pairs of errors that are like ours; without any of ours, those that the paper's claim is about."""
+    """Select the published pairs that match our settings. If we have no pairs, select those the claim is based on."""
     if ours.empty:
         return _best_evidence(claim, papers)
     pairs = papers[_have_like(claim, papers, ours)]
@@ -347,7 +346,7 @@ def _like_ours(claim: Claim, papers: pd.DataFrame, ours: pd.DataFrame) -> pd.Dat
 
 
 def _in_common(paper: pd.DataFrame, ours: pd.DataFrame) -> tuple[pd.DataFrame, pd.DataFrame]:
-    """The pairs of the paper and of the run that both have; all if they have none in common."""
+    """Restrict the published and the measured pairs to their common comparisons, if there are any."""
     key = _pair_key(ours)
     common = ours[key].merge(paper[key]).drop_duplicates()
     if common.empty:
@@ -356,13 +355,13 @@ def _in_common(paper: pd.DataFrame, ours: pd.DataFrame) -> tuple[pd.DataFrame, p
 
 
 def _pair_key(pairs: pd.DataFrame) -> list[str]:
-    """The columns that tell pairs apart."""
+    """Return the columns that identify a pair of errors."""
     return [column for column in map(str, pairs) if column.removesuffix("_less") in ERROR_KEY]
 
 
 # ---- the verdict -----------------------------------------------------------------------------------------------------
 def _claim_row(claim: Claim, paper_pairs: pd.DataFrame, pairs: pd.DataFrame) -> dict[str, Any]:
-    """One row of :func:`claims_table`."""
+    """Compute the row of :func:`claims_table` for one claim."""
     published, _, _ = _measure(claim, paper_pairs)
     epsilons = sorted(set((paper_pairs if pairs.empty else pairs)["epsilon"]) - {0})
     row = {
@@ -384,7 +383,7 @@ def _claim_row(claim: Claim, paper_pairs: pd.DataFrame, pairs: pd.DataFrame) -> 
     comparisons = _comparisons(claim, pairs)
     ours, each = estimate(comparisons, claim.measure) if comparisons else (Estimate(*_measure(claim, pairs)), {})
     if claim.measure == "reduction of the mean" and pairs["mean"].mean() <= 0:
-        ours = Estimate(math.nan, math.nan, math.nan)  # a share of a negative increase would have the wrong sign
+        ours = Estimate(math.nan, math.nan, math.nan)  # a percentage of a negative increase has the wrong sign
     row |= {"ours": ours.value, "ours_ci_low": ours.low, "ours_ci_high": ours.high}
     row["n_images"] = int(pairs["n_images"].min())
     if claim.measure != "difference":
@@ -413,9 +412,9 @@ def _claim_row(claim: Claim, paper_pairs: pd.DataFrame, pairs: pd.DataFrame) -> 
 
 
 def _in_points(claim: Claim, pairs: pd.DataFrame) -> dict[str, float]:
-    """A reduction in points of D1, if the errors of every image give an interval.
+    """Return the reduction in percentage points of D1 with its interval, or {} if no interval can be computed.
 
-    A change in percent of the clean error flatters the less accurate network, and a change in points does not.
+    A change relative to the clean error favors the less accurate network, whereas an absolute change does not.
     """
     comparisons = _comparisons(claim, pairs, "points")
     if not comparisons:
@@ -425,7 +424,7 @@ def _in_points(claim: Claim, pairs: pd.DataFrame) -> dict[str, float]:
 
 
 def _position(published: float, ours: Estimate) -> str:
-    """Whether the paper's number lies ``above``, ``below`` or ``inside`` our interval; empty if either is unknown."""
+    """Return whether the published value is ``above``, ``below`` or ``inside`` our interval; "" if either is NaN."""
     if np.isnan([published, ours.low, ours.high]).any():
         return ""
     if published > ours.high:
@@ -436,7 +435,7 @@ def _position(published: float, ours: Estimate) -> str:
 
 
 def _why_not_tested(claim: Claim, pairs: pd.DataFrame, published: float) -> list[str]:
-    """All reasons why these pairs speak neither for nor against a claim."""
+    """Return all reasons why the pairs can neither support nor refute the claim."""
     if not _are_published(pairs).all():
         reason = "miniatures or other variants, not the published networks"
         return [f"{reason}; {_PAPER_RUN}" if claim.of_design else reason]
@@ -452,7 +451,7 @@ def _why_not_tested(claim: Claim, pairs: pd.DataFrame, published: float) -> list
 
 
 def _comparisons(claim: Claim, pairs: pd.DataFrame, column: str = "images") -> list[Comparison]:
-    """The errors of every image in the pairs; none unless all are known, and have an interval over images."""
+    """Return the per-image errors of the pairs, or [] if any pair lacks them or has no interval over images."""
     if pairs["low"].isna().any() or pairs["n_images"].min() < FEWEST_IMAGES:
         return []
     comparisons = []
@@ -467,16 +466,16 @@ def _comparisons(claim: Claim, pairs: pd.DataFrame, column: str = "images") -> l
 
 
 def _left_out(claim: Claim, measured: pd.DataFrame, compared: pd.DataFrame) -> str:
-    """The networks that were measured for a claim, but do not count, and why."""
+    """Return a remark that lists the measured networks that were excluded from a claim, with the reasons."""
     others = measured[~measured["target"].isin(compared["target"])]
-    # The last obstacle of a network is named, which must be that on the data of the verdict.
+    # Only the last reason per network is reported, so sort the datasets used for the verdict last.
     others = others.sort_values("dataset", key=lambda names: names.isin(compared["dataset"]), kind="stable")
     obstacles = dict(zip(others["target"], _obstacles(claim, others), strict=True))
     return ", ".join(f"without {label(network)} ({obstacle})" for network, obstacle in obstacles.items() if obstacle)
 
 
 def _shared(claim: Claim, compared: Mapping[Claim, pd.DataFrame]) -> list[str]:
-    """Which other claims rest on comparisons of this one."""
+    """Return a remark for each other claim that shares comparisons with this claim."""
     own = compared[claim]
     remarks = []
     for other, pairs in compared.items():
@@ -489,19 +488,19 @@ def _shared(claim: Claim, compared: Mapping[Claim, pd.DataFrame]) -> list[str]:
 
 
 def _measure(claim: Claim, pairs: pd.DataFrame) -> tuple[float, float, float]:
-    """The measurement of a claim and the ends of its interval, from the means and intervals of tables alone.
+    """Estimate a claim's effect and its interval limits from summary statistics, without per-image errors.
 
-    The pairs share their images, so their mean is hardly more certain than a single pair.
+    All pairs use the same images, so averaging over pairs barely reduces the uncertainty.
     """
     if claim.measure == "reduction of the mean":
         pairs = pairs.mean(numeric_only=True).to_frame().T
     if claim.measure != "difference":
-        pairs = pairs[pairs["mean"] > 0]  # where there is an error to reduce
+        pairs = pairs[pairs["mean"] > 0]  # a relative reduction requires a positive baseline error
     more = pairs["mean"]
     less = pairs["mean_less"]
     more_margin = (pairs["high"] - pairs["low"]) / 2
     less_margin = (pairs["high_less"] - pairs["low_less"]) / 2
-    if claim.of_design:  # one unlucky training says nothing about a design
+    if claim.of_design:  # include the variation between training runs
         more_margin = more_margin.combine(pairs["margin_of_trainings"].fillna(0), math.hypot)
         less_margin = less_margin.combine(pairs["margin_of_trainings_less"].fillna(0), math.hypot)
 
@@ -515,13 +514,13 @@ def _measure(claim: Claim, pairs: pd.DataFrame) -> tuple[float, float, float]:
         values = more - less
     else:
         values = 100 * (1 - less / more)
-        # Each margin times the derivative of the reduction with respect to this error.
+        # Propagate the uncertainty by scaling each half-width with the partial derivative of the reduction.
         more_margin = 100 * less * more_margin / more**2
         less_margin = 100 * less_margin / more
 
     value = float(values.mean())
     margin = float(np.hypot(more_margin, less_margin).mean())
-    if claim.measure == "reduction" and value < 100:  # on the logarithm of the ratio, so that it ends below 100 %
+    if claim.measure == "reduction" and value < 100:  # use the log ratio, so that the limits stay below 100 %
         factor = float(np.exp(margin / (100 - value)))
         return value, 100 - (100 - value) * factor, 100 - (100 - value) / factor
     return value, value - margin, value + margin

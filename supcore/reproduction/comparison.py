@@ -1,4 +1,4 @@
-"""Does a run measure what the paper did? Each published number, with ours and a verdict."""
+"""Compare each published number with the corresponding measured number, and test whether they agree."""
 
 import math
 from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -12,18 +12,18 @@ from supcore.reporting.statistics.intervals import FEWEST_IMAGES, margin_of_sum,
 from supcore.reproduction.missing_numbers import cell_beginnings, missing_reason
 from supcore.reproduction.published import KEY, PublishedResults, published_rows
 
-# The columns that :meth:`supcore.studies.Study.numbers` has for our numbers.
+# The columns in which :meth:`supcore.studies.Study.numbers` returns the measured values.
 _OURS = ["ours", "ours_ci_low", "ours_ci_high", "n_images"]
 _SEEDS = ["seed_std", "n_seeds"]
 COLUMNS = ["origin", *KEY, "published", "published_std", *_OURS, "difference", "difference_low", "difference_high"]
 COLUMNS += ["tolerance", "verdict", "reason"]
 
-# The tolerance is this share of the published number, or a minimum in its unit.
+# The tolerance is this fraction of the published value, but at least the metric's entry in FLOORS.
 RELATIVE_TOLERANCE = 0.1
 FLOORS = {"d1": 1.0, "epe": 0.2, "percent_change": 5.0}
-# Height and width of the images behind the paper's numbers.
+# Height and width of the images in the paper's evaluation.
 IMAGE_SIZE = (256, 640)
-# The verdict on an error under a single SUP.
+# The verdict if the error was measured with only one SUP seed.
 ONE_SUP = "undecided: one SUP"
 
 # The columns that identify a published error on clean images.
@@ -45,20 +45,20 @@ def compare(
     other_weights: Iterable[Sequence[str]] = (),
     distilled: Collection[str] = (),
 ) -> pd.DataFrame:
-    """One row per published number, in the order of the paper's plots and of its README.
+    """Compare measured with published values, in one row per value, ordered as in the paper's plots and README.
 
     Args:
         published: the paper's numbers.
         measured: our numbers, from :meth:`supcore.studies.Study.numbers`; each key at most once.
-        as_published: whether ours were measured in the release's mode and at its image size.
-        asked: what the configuration measures, each as a :class:`~supcore.evaluation.columns.PaperCell`.
-        non_occluded: data sets whose ground truth lacks occluded pixels, which the paper's includes.
-        same_frames: data sets whose frames are the paper's, see
+        as_published: whether the measurements used the mode and the image size of the paper's code.
+        asked: the cells that the configuration measures, each as a :class:`~supcore.evaluation.columns.PaperCell`.
+        non_occluded: datasets whose ground truth lacks occluded pixels, which the paper's includes.
+        same_frames: datasets whose frames are the paper's, see
             :func:`~supcore.evaluation.published.paper_frames.are_paper_frames`.
-        released: sources whose SUPs are the authors' own.
-        against_stripes: networks that were fine-tuned against stripes. The paper's were fine-tuned against SUPs.
-        other_weights: data set, network and reason, wherever the evaluated weights are not the paper's.
-        distilled: networks that have learned from a teacher. Neither their errors nor their SUPs are the paper's.
+        released: the sources whose SUPs were published by the paper's authors.
+        against_stripes: networks that were fine-tuned against stripes, rather than against SUPs as in the paper.
+        other_weights: a (dataset, network, reason) entry for each evaluation with weights other than the paper's.
+        distilled: the distilled networks. Neither their errors nor their SUPs are comparable with the paper's.
 
     Returns:
         Table with the columns :data:`COLUMNS`; ours, difference and verdict are empty if nothing was measured. See
@@ -69,7 +69,7 @@ def compare(
         tables = [pd.DataFrame(columns=[*KEY, *_OURS, *_SEEDS])]
     rows = published_rows(published).merge(pd.concat(tables), on=KEY, how="left", validate="many_to_one")
 
-    # The difference, and its interval. That depends on the images and SUPs that ours were measured with.
+    # Compute the difference and its interval, which depends on the images and SUPs used for the measurement.
     has_all_frames = rows["n_images"] == rows["dataset"].map(FRAMES)
     rows["same_frames"] = rows["dataset"].isin(list(same_frames)) & has_all_frames
     rows["one_sup"] = _is_one_sup(rows, released)
@@ -100,7 +100,7 @@ def compare(
 
 
 def is_finetuned(rows: pd.DataFrame, networks: Collection[str]) -> "pd.Series[bool]":
-    """Whether an error is that of a fine-tuned version of one of the networks, or under a SUP that was made on one.
+    """Return a mask of the rows whose target or SUP source is a fine-tuned version of one of ``networks``.
 
     Args:
         rows: errors with the columns :data:`~supcore.reproduction.published.KEY`.
@@ -114,15 +114,15 @@ def is_finetuned(rows: pd.DataFrame, networks: Collection[str]) -> "pd.Series[bo
 
 
 def _published_clean_errors(rows: pd.DataFrame) -> dict[Any, float]:
-    """The published errors on clean images against ground truth, by :data:`_CLEAN_KEY`."""
+    """Return the published errors on clean images against ground truth, by :data:`_CLEAN_KEY`."""
     clean = rows[(rows["source"] == CLEAN) & (rows["reference"] == "ground_truth")]
     return clean.drop_duplicates(_CLEAN_KEY).set_index(_CLEAN_KEY)["published"].to_dict()
 
 
 def _is_one_sup(rows: pd.DataFrame, released: Collection[str]) -> "pd.Series[bool]":
-    """Whether ours is the error under a single SUP, so that nobody knows what SUPs of other seeds would do.
+    """Return a mask of the errors measured with a single SUP, whose variation over seeds is therefore unknown.
 
-    This does not matter for the authors' own SUPs: the published numbers are errors under the same ones.
+    The authors' published SUPs are exempt, because the published errors were measured with the same SUPs.
     """
     is_sup = rows["size"] != ""  # clean images have no size
     is_released = rows["source"].isin(list(released))
@@ -130,49 +130,49 @@ def _is_one_sup(rows: pd.DataFrame, released: Collection[str]) -> "pd.Series[boo
 
 
 def _margin(row: Row) -> float:
-    """Half the width of the 90 % interval of the difference between our mean and the paper's, by Welch's t.
+    """Return the half-width of the 90 % Welch interval of the difference between our mean and the paper's.
 
-    By chance, the means differ if they are over other images, or if the SUPs have other seeds. The paper has one SUP,
-    whose error is taken to vary with the seed as much as ours does.
+    The interval covers random differences due to different images and different SUP seeds. The paper reports one SUP,
+    whose error is assumed to have the same variance over seeds as our errors.
 
     Returns:
-        NaN if nobody can say how much ours varies: with a single SUP, or over few images.
+        NaN if the variance cannot be estimated because there is only one SUP or there are too few images.
     """
     if row["one_sup"]:
         return math.nan
 
-    # The variances that add up to that of the difference, each with its degrees of freedom.
+    # The components of the variance of the difference, each with its degrees of freedom.
     parts: list[tuple[float, float]] = []
     if not row["same_frames"]:
         if pd.isna(row["ours_ci_low"]):
             return math.nan
         parts += _variances_over_images(row)
     if row["n_seeds"] > 1 and pd.notna(row["seed_std"]):
-        variance = row["seed_std"] ** 2 * (1 + 1 / row["n_seeds"])  # of the paper's SUP, and of the mean over ours
+        variance = row["seed_std"] ** 2 * (1 + 1 / row["n_seeds"])  # the paper's single SUP plus our mean over seeds
         parts.append((variance, row["n_seeds"] - 1))
     return margin_of_sum(parts, level=0.9)
 
 
 def _variances_over_images(row: Row) -> list[tuple[float, float]]:
-    """The variances of our mean and of the paper's over their images, each with its degrees of freedom."""
+    """Return the sampling variances over images of our mean and the paper's, each with its degrees of freedom."""
     images: int = row["n_images"]
     frames = FRAMES.get(row["dataset"], images)
     half_width = (row["ours_ci_high"] - row["ours_ci_low"]) / 2
     ours = float(half_width / student_margin(1.0, images - 1)) ** 2
     theirs = row["published_std"] ** 2 / (frames - 1)
-    if pd.isna(theirs):  # the paper has no deviation, so its images are taken to vary as ours do
+    if pd.isna(theirs):  # no published standard deviation: assume the same per-image variance as ours
         theirs = ours * images / frames
     return [(ours, images - 1), (theirs, frames - 1)]
 
 
 def _judge(row: Row, clean_errors: Mapping[Any, float], as_published: bool, visible_only: bool) -> tuple[str, str]:
-    """Verdict and reason for a measured number.
+    """Return the verdict and its reason for one measured number.
 
     Args:
         row: a row of the comparison.
         clean_errors: the published errors on clean images, from :func:`_published_clean_errors`.
-        as_published: whether ours were measured in the release's mode and at its image size.
-        visible_only: whether the ground truth of the data set lacks occluded pixels.
+        as_published: whether the measurements used the mode and the image size of the paper's code.
+        visible_only: whether the ground truth of the dataset lacks occluded pixels.
     """
     obstacle = _obstacle(row, clean_errors, as_published)
     if obstacle:
@@ -195,7 +195,7 @@ def _judge(row: Row, clean_errors: Mapping[Any, float], as_published: bool, visi
 
 
 def _obstacle(row: Row, clean_errors: Mapping[Any, float], as_published: bool) -> str:
-    """Why a measured number cannot be compared with the published one; empty if it can."""
+    """Return the reason why a measured number is not comparable with the published number, or ""."""
     if row["other_weights"]:
         return str(row["other_weights"])
     if not as_published:
@@ -207,7 +207,7 @@ def _obstacle(row: Row, clean_errors: Mapping[Any, float], as_published: bool) -
     if row["condition"] == "per_image":
         clean_error_of_series = _clean_error(row, clean_errors, "per_image")
         usual_clean_error = _clean_error(row, clean_errors, "")
-        if abs(clean_error_of_series - usual_clean_error) > 0:  # false if one of them is unknown, and so NaN
+        if abs(clean_error_of_series - usual_clean_error) > 0:  # False if either error is unknown (NaN)
             return "the paper's series has clean errors of its own, so other images or settings"
     if row["n_images"] < FEWEST_IMAGES or pd.isna(row["ours_ci_low"]):
         return _other_frames(row)
@@ -215,7 +215,7 @@ def _obstacle(row: Row, clean_errors: Mapping[Any, float], as_published: bool) -
 
 
 def _verdict(low: float, high: float, tolerance: float) -> str:
-    """Whether the interval of a difference lies beyond the tolerance, within it, or partly in both."""
+    """Return "agrees" or "differs" if the interval is entirely within or beyond the tolerance, else "undecided"."""
     if low > tolerance or high < -tolerance:
         return "differs"
     if -tolerance <= low and high <= tolerance:
@@ -224,13 +224,13 @@ def _verdict(low: float, high: float, tolerance: float) -> str:
 
 
 def _has_small_effect(row: Row, clean_errors: Mapping[Any, float]) -> bool:
-    """Whether the attack or corruption changes the published error so little that doing nothing would agree, too."""
+    """Return whether the published effect of the attack or corruption is within the tolerance of zero."""
     is_change = row["metric"] == "percent_change"
     if row["source"] == CLEAN and not is_change:
         return False
     if is_change or row["reference"] == "clean":
         without_attack = 0.0
-    elif row["condition"].endswith("samples"):  # the SUPs of this series attack the networks as released
+    elif row["condition"].endswith("samples"):  # these SUPs attack the unmodified pretrained networks
         without_attack = _clean_error(row, clean_errors, "")
     else:
         without_attack = _clean_error(row, clean_errors, row["condition"])
@@ -238,12 +238,12 @@ def _has_small_effect(row: Row, clean_errors: Mapping[Any, float]) -> bool:
 
 
 def _clean_error(row: Row, clean_errors: Mapping[Any, float], condition: str) -> float:
-    """The published error of the row's network on clean images in this condition; NaN if there is none."""
+    """Return the published error of the row's network on clean images in this condition; NaN if there is none."""
     return clean_errors.get((row["dataset"], row["target"], condition, row["metric"]), math.nan)
 
 
 def _other_frames(row: Row) -> str:
-    """How our frames differ from those behind a published number; empty if they are the same."""
+    """Describe how our frames differ from the paper's, or return "" if they are the same."""
     if row["same_frames"]:
         return ""
     frames = FRAMES.get(row["dataset"])

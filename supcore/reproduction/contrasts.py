@@ -1,6 +1,6 @@
-"""The paired contrasts of a run beyond its claims: tiles against whole images, and designs against each other.
+"""Compute paired comparisons beyond the paper's claims: tiled versus full-image SUPs, and between architectures.
 
-These are findings. Only :mod:`supcore.reproduction.claims` compares a contrast with the paper.
+These results are not compared with the paper; only :mod:`supcore.reproduction.claims` does that.
 """
 
 from collections import defaultdict
@@ -18,17 +18,17 @@ from supcore.reproduction.image_errors import WORST, as_matrix
 
 COLUMNS = ["contrast", "condition", "network", "d1", "d1_baseline", "unit", "effect", "effect_ci_low", "effect_ci_high"]
 COLUMNS += ["n_seeds", "n_images", "verdict", "reason"]
-MOST_CLEAN_DIFFERENCE = 0.5  # points
+MOST_CLEAN_DIFFERENCE = 0.5  # percentage points of D1
 
 Row = dict[str, Any]
 
 
 def tile_contrasts(records: pd.DataFrame, sources: Mapping[str, Sequence[Any]]) -> Iterator[Row]:
-    """D1 under each size of tiles minus that under the whole image, by steps and by where it is measured.
+    """Yield D1 under each tile size minus D1 under full-image SUPs, grouped by step count and type of transfer.
 
     Args:
-        records: of the transfer study.
-        sources: of each one the attacked network, the number of steps, and the data sets that it was optimized on.
+        records: the per-image errors of the transfer study.
+        sources: for each source, the attacked network, the number of steps, and the datasets used for optimization.
     """
     groups = defaultdict(list)
     attacked = records[records["source"].isin(list(sources))]
@@ -54,12 +54,12 @@ def tile_contrasts(records: pd.DataFrame, sources: Mapping[str, Sequence[Any]]) 
 def design_contrasts(
     records: pd.DataFrame, designs: Mapping[str, Sequence[str]], architectures: Mapping[str, str]
 ) -> Iterator[Row]:
-    """By how many percent each design lowers the D1 of each one before it.
+    """Yield the relative D1 reduction, in percent, of each network design compared with each earlier design.
 
     Args:
-        records: with the columns dataset, target, condition, image and d1; see :func:`design_records`.
-        designs: the networks of each, in the order of their shared seeds.
-        architectures: of the networks.
+        records: per-image errors with the columns dataset, target, condition, image and d1; see :func:`design_records`.
+        designs: the networks of each design, ordered by their shared training seeds.
+        architectures: the architecture of each network.
     """
     for dataset, rows in records.groupby("dataset"):
         for baseline, design in combinations(designs, 2):
@@ -78,7 +78,7 @@ def design_contrasts(
 
 
 def design_records(transfer: pd.DataFrame, corruptions: pd.DataFrame | None, rows: Sequence[Row]) -> pd.DataFrame:
-    """What designs are judged by, from the records of two studies and the rows of the benchmark."""
+    """Collect per-image D1 from the transfer study, the corruption study and the benchmark, to compare designs."""
     parts = [transfer[transfer["source"] == CLEAN].assign(condition=CLEAN)]
     for row in rows:
         errors = pd.DataFrame({"d1": row.get("worst_by_image", [])}).rename_axis("image").reset_index()
@@ -93,7 +93,7 @@ def design_records(transfer: pd.DataFrame, corruptions: pd.DataFrame | None, row
 
 
 def _by_condition(records: pd.DataFrame, *designs: Sequence[str]) -> dict[str, list[np.ndarray]]:
-    """Trainings×images of each design, under the conditions that all of their networks were measured in."""
+    """Return a training runs×images error matrix per design, for each condition measured on all their networks."""
     compared = {}
     for condition, rows in records.groupby("condition", sort=False):
         errors = rows.pivot(index="target", columns="image", values="d1")
@@ -103,12 +103,12 @@ def _by_condition(records: pd.DataFrame, *designs: Sequence[str]) -> dict[str, l
 
 
 def unequal_arms(clean_gap: float) -> str:
-    """Why two designs with this difference of their clean D1 cannot be compared; empty if they can."""
+    """Return a reason if two designs differ too much in clean D1 to be compared, and "" otherwise."""
     return f"clean errors differ by {clean_gap:.1f} points" if clean_gap > MOST_CLEAN_DIFFERENCE else ""
 
 
 def _verdict(clean_gap: float, trainings: int, images: int) -> tuple[str, str]:
-    """Whether a contrast says something about the designs, and why not."""
+    """Return the verdict ``finding`` if a comparison of designs is valid, otherwise ``not tested`` with a reason."""
     if images < FEWEST_IMAGES:
         return "not tested", f"fewer than {FEWEST_IMAGES} images"
     if trainings < FEWEST_TRAININGS:

@@ -1,4 +1,4 @@
-"""The paper's transfer table, with distilled students in place of the networks whose weights a run lacks."""
+"""Rebuild the paper's transfer table, substituting distilled networks for those whose weights are unavailable."""
 
 import pandas as pd
 from matplotlib.figure import Figure
@@ -12,16 +12,16 @@ from supcore.reproduction.published import PublishedResults, with_published
 
 
 def distilled_table(table: pd.DataFrame, run: Run, published: PublishedResults) -> pd.DataFrame:
-    """A transfer table in which all students of an architecture are one network, such as ``aanet_distilled``.
+    """Return a transfer table that merges each architecture's distilled networks under one name.
 
-    A single student keeps its name.
+    The merged name is, for example, ``aanet_distilled``. A single distilled network keeps its name.
 
-    Their training runs stay separate rows, which figures average as they do seeds. ``published_d1`` is the paper's
-    error of the architecture in percent. Miniatures and unfinished students are left out, and so are the students of an
+    Training runs remain separate rows, which figures average like seeds. ``published_d1`` is the paper's error for the
+    architecture, in percent. Miniatures and partially trained networks are omitted, as are distilled networks of an
     architecture that has other weights.
 
     Returns:
-        The rows against ground truth; none if the paper has no number for any student under a SUP.
+        The rows measured against ground truth; empty if no attacked distilled network has a published counterpart.
     """
     architectures = {name: kind for name, kind in run.networks.items() if name not in run.miniatures}
     others = architectures.keys() - run.students.keys()
@@ -31,7 +31,7 @@ def distilled_table(table: pd.DataFrame, run: Run, published: PublishedResults) 
     shown = [CLEAN, NOISE, *patterns, *others, *students]
     rows = table[table["source"].isin(shown) & table["target"].isin(shown) & (table["reference"] == "ground_truth")]
 
-    # The SUP of another training run is no white-box attack, and must not enter the diagonal.
+    # A SUP from another training run is not a white-box attack, so exclude it from the diagonal.
     as_in_paper = _renamed(rows, students).assign(condition="")
     counts = (as_in_paper["source"] != as_in_paper["target"]) | (rows["source"] == rows["target"])
     rows = with_published(rows[counts], as_in_paper[counts], published)
@@ -44,7 +44,7 @@ def distilled_table(table: pd.DataFrame, run: Run, published: PublishedResults) 
 
 
 def distilled_figure(table: pd.DataFrame) -> Figure:
-    """A :func:`distilled_table` beside the paper's: D1 against epsilon, or a heat map if it has only one epsilon."""
+    """Plot a :func:`distilled_table` with the published values: D1 against epsilon, or a heat map for one epsilon."""
     compared = table[(table["source"] != CLEAN) & table["published_d1"].notna()]
     epsilon_counts = compared.groupby("dataset", sort=False)["epsilon"].nunique()
     if epsilon_counts.max() < 2:
@@ -53,5 +53,5 @@ def distilled_figure(table: pd.DataFrame) -> Figure:
 
 
 def _renamed(rows: pd.DataFrame, names: dict[str, str]) -> pd.DataFrame:
-    """The rows with other names for some of their sources and targets."""
+    """Rename sources and targets according to ``names``."""
     return rows.assign(source=rows["source"].replace(names), target=rows["target"].replace(names))

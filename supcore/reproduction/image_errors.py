@@ -1,4 +1,4 @@
-"""The errors of every image and seed that claims and contrasts are computed from, as one table."""
+"""Collect the errors per image and seed in one table, from which the paper's claims are tested."""
 
 from collections.abc import Iterable, Mapping
 from typing import Any
@@ -10,20 +10,20 @@ from supcore.evaluation.columns import CLEAN, NO_CORRUPTION
 from supcore.reporting.tabular.selection import by_best_reference
 
 COLUMNS = ["dataset", "target", "source", "size", "epsilon", "seed", "image", "d1", "reference"]
-# What stands in the column `source` beside the names of sources, which have no spaces.
+# Special values of the column `source`. They cannot collide with source names, which contain no spaces.
 WORST = "worst error of the benchmark"
-CORRUPTION = "corruption "  # and its name in the paper
+CORRUPTION = "corruption "  # prefix, followed by the paper's name of the corruption
 UNCORRUPTED = CORRUPTION + NO_CORRUPTION
 
 
 def usable(records: pd.DataFrame) -> pd.DataFrame:
-    """The records against the best reference of each data set, of images with a valid pixel."""
+    """Select the errors of images with valid pixels, against ground truth where a dataset provides it."""
     valid = records[records["n_valid"] > 0]
     return by_best_reference(valid.assign(n_images=1)).drop(columns="n_images")
 
 
 def as_matrix(records: pd.DataFrame, column: str = "d1", rows: str = "seed") -> np.ndarray:
-    """Values of the column ``rows`` × images, in the order of both."""
+    """Pivot ``column`` into a matrix with one row per value of ``rows`` and one column per image, both sorted."""
     return records.groupby([rows, "image"], dropna=False)[column].mean().unstack().to_numpy(np.float64)
 
 
@@ -33,13 +33,13 @@ def image_errors(
     rows: Iterable[Mapping[str, Any]],
     published_names: Mapping[tuple[str, int], str],
 ) -> pd.DataFrame:
-    """D1 in percent of every image, with the :data:`COLUMNS`.
+    """Return a table with the :data:`COLUMNS` that contains the D1 of every image, in percent.
 
     Args:
-        transfer: the :func:`usable` records of the transfer study.
-        corruptions: those of the study of corruptions, if there is one. Only the paper's corruptions are taken.
-        rows: of the benchmark. Their images are numbered among those that it tests.
-        published_names: of the paper's corruptions, by our name and severity.
+        transfer: the per-image errors of the transfer study, filtered by :func:`usable`.
+        corruptions: the per-image errors of the corruption study, or None. Only the paper's corruptions are used.
+        rows: benchmark results. Their images are numbered by position among the benchmark's test images.
+        published_names: the paper's name for each corruption, keyed by our name and severity.
     """
     parts = [transfer]
     if corruptions is not None:
@@ -56,9 +56,9 @@ def image_errors(
 
 
 def percent_changes(corrupted: np.ndarray, clean: np.ndarray) -> np.ndarray:
-    """For 1×images of D1 with a corruption and without, values whose mean is the change of the mean D1 in percent.
+    """Convert 1×images corrupted and clean D1 to per-image values whose mean is the percent change of the mean D1.
 
-    A ratio of two means has no value for each image. The delta method gives values with its mean and its variance.
+    A ratio of two means has no per-image values. The delta method yields values with the ratio's mean and variance.
     """
     ratio = corrupted.mean() / clean.mean()
     return np.asarray(100 * (ratio - 1 + (corrupted - ratio * clean) / clean.mean()))

@@ -1,4 +1,4 @@
-"""Why does a run have no number beside a published one?"""
+"""Explain why a run has no measurement for a published number."""
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
@@ -11,16 +11,16 @@ from supcore.sup_names import epsilon_text
 
 # Networks of the paper that cannot be run.
 UNAVAILABLE = {"aanet_without_deform": "neither the weights nor the definition of this network were released"}
-# The study behind a condition, by the beginning of the condition.
+# Maps the prefix of a condition name to the study that measures the condition.
 _STUDIES = {"finetuned": "finetuning", "per_image": "per_image", "corruption": "corruptions", "class": "classes"}
 
 
 def missing_reason(row: Mapping[Any, Any], known: Collection[tuple[str, ...]]) -> str:
-    """Why a configuration does not measure a published number.
+    """Return the reason why a configuration does not measure a published number.
 
     Args:
         row: a row of the comparison with the paper.
-        known: the beginnings of the cells that the configuration measures, see :func:`cell_beginnings`.
+        known: all prefixes of the cell keys that the configuration measures, see :func:`cell_beginnings`.
     """
     if row["target"] in UNAVAILABLE:
         return UNAVAILABLE[row["target"]]
@@ -55,10 +55,10 @@ def missing_reason(row: Mapping[Any, Any], known: Collection[tuple[str, ...]]) -
 
 
 def _first_missing(cell: PaperCell, known: Collection[tuple[str, ...]]) -> str | None:
-    """The field in which a cell first differs from all measured ones; None if the cell is measured.
+    """Return the first key field in which a cell differs from all measured cells, or None if the cell is measured.
 
-    This is ``size``, for example, if measured cells have the same condition, data set, target and source, but none of
-    these has the same size.
+    For example, the result is ``size`` if some measured cells have the same condition, dataset, target and source, but
+    none of them has the same size.
     """
     for length, name in enumerate(PaperCell._fields, start=1):
         if cell[:length] not in known:
@@ -67,17 +67,17 @@ def _first_missing(cell: PaperCell, known: Collection[tuple[str, ...]]) -> str |
 
 
 def _study_of(condition: str) -> str:
-    """The study that measures a condition."""
+    """Return the study that measures a condition."""
     for beginning, study in _STUDIES.items():
         if condition.startswith(beginning):
             return study
-    return "sampling_efficiency"  # whose conditions begin with the number of samples
+    return "sampling_efficiency"  # this study's condition names begin with the number of samples
 
 
 def cell_beginnings(cells: Iterable[Sequence[str]]) -> set[tuple[str, ...]]:
-    """The first field of each cell, its first two fields, and so on, up to the whole cell.
+    """Return all prefixes of the cells' key tuples: the first field, the first two fields, and so on.
 
-    They tell in which field a further cell first differs from these.
+    The prefixes are used to find the first field in which another cell differs from all of these cells.
     """
     beginnings = set()
     for cell in cells:

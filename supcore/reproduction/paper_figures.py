@@ -1,4 +1,4 @@
-"""The paper's plots with our numbers on top, and its main result compared with ours."""
+"""Redraw the paper's plots with our results overlaid, and compare the paper's main result with ours."""
 
 from textwrap import fill
 from typing import Any
@@ -20,27 +20,27 @@ from supcore.reporting.statistics.summary import sort_table
 from supcore.reporting.tabular.printed_tables import count_range
 from supcore.reproduction.published import KEY, PublishedResults
 
-# The SUPs that the summary shows.
+# Size and epsilon of the SUPs in the summary figure.
 SIZE = "tile64"
 EPSILON = 0.02
-# The data set that the summary shows if this run has measured none of the paper's.
+# The dataset that the summary figure shows if the run includes none of the paper's datasets.
 _HEADLINE = "kitti2015"
 _THIS_RUN = "this run"
-# The rows of the summary: D1 on clean images and under the worst SUP, the paper's and ours, with the interval of ours.
+# Columns of the summary table: published and measured D1, clean and under the worst SUP, and the measured interval.
 _COLUMNS = ["dataset", "target", "clean", "worst", "ours_clean", "ours_worst", "ours_low", "ours_high"]
 
 
 def plot_ids(published: PublishedResults) -> list[str]:
-    """The ids of the paper's plots, P01 to P24."""
+    """Return the ids of the paper's plots, P01 to P24."""
     return list(dict.fromkeys(published.line_plots["plot_id"]))
 
 
 @styled
 def paper_plot(plot: str, published: PublishedResults, comparison: pd.DataFrame) -> Figure:
-    """One of the paper's error-against-epsilon plots, with our numbers if they were measured.
+    """Redraw one of the paper's error-against-epsilon plots, with our results if they were measured.
 
     The paper's series are dashed with open markers and a band of one standard deviation over images. Ours are solid,
-    with the 95 % interval over images as a bar. Title, series and limits are the paper's.
+    with the 95 % interval over images as a bar. The title, series and axis limits follow the paper.
 
     Args:
         plot: "P01" to "P24".
@@ -56,7 +56,7 @@ def paper_plot(plot: str, published: PublishedResults, comparison: pd.DataFrame)
     # Both tables have the points in the same order. They cannot be matched by their keys: the series of a plot share
     # their clean images, so several points have the same key.
     ours = comparison[comparison["origin"] == plot].reset_index(drop=True)
-    key = [name for name in KEY if name != "reference"]  # a plot has no such column: it is always ground truth
+    key = [name for name in KEY if name != "reference"]  # the plots always use ground truth as reference
     if not ours[key].equals(points[key]):
         raise SupError(f"the paper comparison does not match the points of {plot}; delete it and run again")
     points = points.join(ours[["ours", "ours_ci_low", "ours_ci_high", "n_images", "reason"]])
@@ -93,18 +93,18 @@ def paper_plot(plot: str, published: PublishedResults, comparison: pd.DataFrame)
 
 @styled
 def paper_summary(comparison: pd.DataFrame, table: pd.DataFrame) -> Figure:
-    """D1 of every network on clean images and under the worst SUP, published and ours.
+    """Plot the published and measured D1 of every network, on clean images and under the worst SUP.
 
-    There is one panel for each of the paper's data sets, and one for the other data sets of this run. Each row connects
-    the clean error (circle) with the attacked one (square). The SUP is the worst published one that was also measured,
-    or the worst published one if none was.
+    There is one panel for each of the paper's datasets, and one for the run's other datasets. Each row connects the
+    clean error (circle) with the attacked error (square). The worst SUP is selected by published error, among the SUPs
+    that the run also measured, or among all SUPs if it measured none.
 
     Args:
         comparison: every published number with ours, from :func:`supcore.reproduction.comparison.compare`.
         table: the transfer table of this run.
     """
     rows = summary_rows(comparison, table)
-    # Data sets without a published number share one panel.
+    # Datasets without a published number share one panel.
     panel_names = rows["dataset"].where(rows["worst"].notna(), _THIS_RUN)
     panels = [panel for _, panel in rows.groupby(panel_names, sort=False)]
     lines, columns, width = panel_grid(len(panels))
@@ -119,7 +119,7 @@ def paper_summary(comparison: pd.DataFrame, table: pd.DataFrame) -> Figure:
         _draw_panel(axes, panel, looks)
         axes.set_ylim(tallest - 0.5, -0.5)  # the same distance between rows in all panels
     largest_error = float(np.nanmax(rows[["worst", "ours_worst", "ours_high"]]))
-    grid[0].set_xlim(left=0, right=1.14 * largest_error)  # with room for its number
+    grid[0].set_xlim(left=0, right=1.14 * largest_error)  # leave room for the numeric label
     for axes in grid[len(panels) :]:
         axes.remove()
 
@@ -135,7 +135,7 @@ def paper_summary(comparison: pd.DataFrame, table: pd.DataFrame) -> Figure:
 
 
 def summary_rows(comparison: pd.DataFrame, table: pd.DataFrame) -> pd.DataFrame:
-    """The rows of :func:`paper_summary`: data set, network, clean and worst D1 (%), published and ours or NaN."""
+    """Return the data of :func:`paper_summary`: published and measured D1 (%) per dataset and network, or NaN."""
     published = _published(comparison)
     unpublished = _unpublished(table, set(published["dataset"]))
     shown_datasets = set(published.loc[published["ours_worst"].notna(), "dataset"])
@@ -149,11 +149,11 @@ def summary_rows(comparison: pd.DataFrame, table: pd.DataFrame) -> pd.DataFrame:
 
 
 def _published(comparison: pd.DataFrame) -> pd.DataFrame:
-    """One row for each network and data set that the paper has numbers for."""
+    """Return one summary row for each network and dataset with published errors."""
     plain = comparison.query("condition == '' and reference == 'ground_truth' and metric == 'd1'")
     key = ["dataset", "target"]
 
-    # The worst published SUP of those that were also measured, or of all if none was. It is sorted to the end.
+    # Select the SUP with the largest published error, preferring SUPs that the run also measured.
     attacked = plain[(plain["size"] == SIZE) & (plain["epsilon"] == EPSILON)]
     attacked = attacked.assign(measured=attacked["ours"].notna())
     worst = attacked.sort_values(["measured", "published"], kind="stable").drop_duplicates(key, keep="last")
@@ -166,7 +166,7 @@ def _published(comparison: pd.DataFrame) -> pd.DataFrame:
 
 
 def _unpublished(table: pd.DataFrame, published: set[str]) -> pd.DataFrame:
-    """Networks of this run on other data sets, at the largest epsilon."""
+    """Return summary rows for the run's datasets that have no published errors, at the largest epsilon."""
     rows = []
     for row in strongest(leaderboard(table)):
         if row["dataset"] not in published:
@@ -191,11 +191,11 @@ def _draw_panel(axes: Axes, panel: pd.DataFrame, looks: dict[str, dict[str, Any]
         has_ours = pd.notna(row["ours_worst"])
         offset = 0.16 if has_published and has_ours else 0.0
         if has_published:
-            height = position + offset  # heights grow downward
+            height = position + offset  # the y axis points downward
             _dumbbell(axes, height, row["clean"], row["worst"], looks["published"], number_at=row["worst"])
         if has_ours:
             height = position - offset
-            right_end = np.fmax(row["ours_worst"], row["ours_high"])  # there is no interval over few images
+            right_end = np.fmax(row["ours_worst"], row["ours_high"])  # NaN interval if there are few images
             _dumbbell(axes, height, row["ours_clean"], row["ours_worst"], looks["ours"], number_at=right_end)
             axes.plot([row["ours_low"], row["ours_high"]], [height, height], color="0.15", linewidth=0.8, zorder=4)
     _label_panel(axes, panel)
@@ -203,9 +203,9 @@ def _draw_panel(axes: Axes, panel: pd.DataFrame, looks: dict[str, dict[str, Any]
 
 def _label_panel(axes: Axes, panel: pd.DataFrame) -> None:
     """Write the title of a panel, the names of its networks, and the label of the horizontal axis."""
-    # The data set is in the title if there is one, else beside each network.
+    # A panel with a single dataset shows its name in the title; otherwise, each network label includes the dataset.
     datasets = panel["dataset"].unique()
-    # Where nothing is ours, a name stands for the paper's network, and not for a miniature of this run.
+    # Rows without a measurement use the paper's network name, because the run's label may denote a miniature.
     names = panel["target"].map(label).where(panel["ours_worst"].notna(), panel["target"].map(published_label))
     title = []
     if len(datasets) == 1:
@@ -226,7 +226,7 @@ def _label_panel(axes: Axes, panel: pd.DataFrame) -> None:
 def _dumbbell(
     axes: Axes, height: float, clean: float, attacked: float, look: dict[str, Any], *, number_at: float
 ) -> None:
-    """Connect a clean error (circle) with an attacked one (square), whose number is printed right of ``number_at``."""
+    """Connect the clean error (circle) with the attacked error (square), and label the latter at ``number_at``."""
     axes.plot([clean, attacked], [height, height], **look)
     for value, marker in ((clean, "o"), (attacked, "s")):
         axes.plot([value], [height], **look | {"linestyle": "", "marker": marker})

@@ -1,6 +1,6 @@
-"""The numbers published in the paper, and ours in the text format of its code.
+"""Load the paper's published numbers, and format our results in the text format of the paper's code.
 
-The tables are checked before anything runs, without pandas, which takes a while to import.
+The tables are validated before any job runs. Validation avoids pandas, which is slow to import.
 """
 
 from __future__ import annotations
@@ -24,13 +24,13 @@ if TYPE_CHECKING:
 else:
     pd = LazyModule("pandas")
 
-# What identifies a published number. `condition` is empty for a network as released, without corruptions; otherwise it
-# is, for example, `finetuned_new`, `corruption jpeg`, `class road` or `10000 training samples`.
+# The columns that identify a published number. `condition` is empty for an unmodified pretrained network without
+# corruptions. Other examples are `finetuned_new`, `corruption jpeg`, `class road` and `10000 training samples`.
 KEY = ["dataset", "target", "source", "size", "epsilon", "condition", "reference", "metric"]
-# The name in config/paper.yaml of all 200 pairs of KITTI 2015, on which the README's errors by class were measured.
+# The dataset in config/paper.yaml with all 200 KITTI 2015 pairs, used for the per-class errors in the authors' README.
 CLASS_MAPS = "kitti2015_classes"
 
-# Columns of each table: text, and numbers.
+# The text columns and the numeric columns of each published table.
 TABLES = {
     "line_plots": (
         ["plot_id", "title", "file", "metric", "series", "dataset", "target", "source", "size", "condition"],
@@ -55,15 +55,15 @@ TABLES = {
     "sampling_efficiency": (["network"], ["training_samples", "d1_mean", "d1_std"]),
     "corruptions": (["corruption", "network"], ["percent_change"]),
 }
-# The column of numbers that may have empty cells.
+# The only numeric column that may have empty cells.
 _MAY_BE_EMPTY = "step"
 
 
 def read_published(folder: str | Path, name: str) -> list[dict[str, str | float | None]]:
-    """The rows of one of the :data:`TABLES`.
+    """Read the rows of the published table ``name``, which is a key of :data:`TABLES`.
 
     Raises:
-        SupError: the table is missing, or a cell is no number; the message names file and line.
+        SupError: the table is missing, or a numeric cell is invalid. The message includes the file and the line.
     """
     path = Path(folder, f"{name}.csv")
     text, numbers = TABLES[name]
@@ -104,7 +104,7 @@ class PublishedResults:
 
     @cached_property
     def cells(self) -> dict[tuple[str, str, str, str, float, str, str], float]:
-        """Errors of networks as released, by dataset, target, source, size, epsilon, reference and metric."""
+        """Errors of unmodified networks, keyed by dataset, target, source, size, epsilon, reference and metric."""
         rows = published_rows(self)
         rows = rows[rows["condition"] == ""]
         names = [name for name in KEY if name != "condition"]
@@ -114,7 +114,7 @@ class PublishedResults:
     def transfer_cell(
         self, dataset: str, target: str, source: str, size: str, epsilon: float, reference: str = "ground_truth"
     ) -> tuple[float | None, float | None]:
-        """Published mean D1 (percent) and EPE (pixels) under one attack; None where the paper has no number.
+        """Return the published mean D1 (percent) and EPE (pixels) under one attack; None for unpublished values.
 
         Clean images have the source "none", an empty size, and epsilon 0.
         """
@@ -141,7 +141,7 @@ def load_published(folder: str | Path) -> PublishedResults:
 
 
 def published_rows(published: PublishedResults) -> pd.DataFrame:
-    """Every published number as one row: ``origin`` (a plot or table), :data:`KEY`, mean and deviation over images."""
+    """Return one row per published number, with its ``origin``, :data:`KEY`, mean and standard deviation."""
     plots = published.line_plots.rename(columns={"plot_id": "origin", "mean": "published", "std": "published_std"})
 
     runs = published.readme_runs
@@ -203,11 +203,11 @@ def _one_per_metric(table: pd.DataFrame, errors: dict[str, tuple[str, str]]) -> 
 
 
 def with_published(table: pd.DataFrame, rows: pd.DataFrame, published: PublishedResults) -> pd.DataFrame:
-    """A table with the paper's numbers as ``published_d1``, ``published_epe`` and ``published_d1_change``.
+    """Add the published values to a table, as ``published_d1``, ``published_epe`` and ``published_d1_change``.
 
     Args:
         table: the table of a study, averaged over seeds.
-        rows: its rows that the paper may have numbers for, under the paper's names.
+        rows: the rows of ``table`` that may have published values, renamed to the paper's names.
         published: the paper's numbers.
     """
     keyed = rows.rename_axis("row").reset_index()
@@ -225,10 +225,10 @@ _TITLES = {"clean": "Error w.r.t. clean images", "ground_truth": "Error w.r.t. g
 
 
 def validation_text(records: pd.DataFrame, steps: Mapping[tuple[str, str, float, int], int | None]) -> str:
-    """One block for each perturbation, below a line with its source, size, epsilon and seed.
+    """Format one result block per perturbation, each below a line with its source, size, epsilon and seed.
 
     Args:
-        records: per-image records, from :func:`~supcore.reporting.tabular.stored_tables.read_records`.
+        records: per-image errors, from :func:`~supcore.reporting.tabular.stored_tables.read_records`.
         steps: the optimization steps of each perturbation, by its source, size, epsilon and seed.
     """
     records_of = dict(iter(records.groupby(["source", "size", "epsilon", "seed"], sort=False)))
@@ -243,12 +243,12 @@ def validation_text(records: pd.DataFrame, steps: Mapping[tuple[str, str, float,
 def validation_block(
     records: pd.DataFrame, train_step: int | None, published: Mapping[str, Sequence[float]] = MappingProxyType({})
 ) -> str:
-    """Mean and population standard deviation over images of one condition, against both references.
+    """Format the mean and population standard deviation over images for one condition and both references.
 
     Args:
-        records: per-image records of one source, size, epsilon and seed; D1 in percent, EPE in pixels.
+        records: per-image errors for one source, size, epsilon and seed; D1 in percent, EPE in pixels.
         train_step: optimization steps of the perturbation; None prints N/A, as for clean images.
-        published: the paper's four numbers for each reference, printed below ours; NaN where it has none.
+        published: the published D1 and EPE means and standard deviations per reference; NaN where missing.
     """
     if set(records.get("source", ())) == {CLEAN} and "clean" not in set(records["reference"]):
         # The paper's code also compares clean images with their own predictions, and prints zeros.
@@ -271,7 +271,7 @@ def validation_block(
 
 
 def _line(*cells: str | float) -> str:
-    """Titles or numbers in columns of ten characters; NaN is a dash."""
+    """Format titles or numbers in columns of ten characters. NaN is printed as a dash."""
     columns = []
     for cell in cells:
         if isinstance(cell, str):
