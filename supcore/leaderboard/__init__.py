@@ -1,6 +1,6 @@
-"""Rank networks by their worst error, from the results of the benchmark or of a run.
+"""Rank networks by their worst error, using results of the benchmark or of a workflow run.
 
-Begin with ``row``. ``ranking`` makes and orders the rows of a run, and ``merging`` joins those of several files,
-and ``trainings`` those of one recipe. ``whole_scenes`` compares a defense with its original.
-``printing`` and ``picture`` show them, and ``verdict_table`` is what ``supcore benchmark`` prints.
+``row`` handles a single leaderboard row. ``ranking`` computes and ranks the rows of a workflow run. ``merging``
+combines the rows of several files, and ``trainings`` merges the training runs of one recipe. ``whole_scenes`` compares
+a defended network with its original. ``printing``, ``picture`` and ``verdict_table`` format the results.
 """

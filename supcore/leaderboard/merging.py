@@ -25,16 +25,16 @@ def merged_leaderboard(paths: Sequence[str | Path]) -> list[Row]:
     """Rank the networks of several runs together.
 
     Args:
-        paths: ``leaderboard.json`` of runs, verdicts of ``supcore benchmark``, or transfer tables. A network may be
-            in several of them if its weights, options, precision or code differ; its name then says so. All runs of the
-            benchmark on one network become one row, and so do all trainings of one recipe, see
+        paths: ``leaderboard.json`` files, result files of ``supcore benchmark``, or transfer tables. A network may
+            appear in several files if its weights, options, precision or code differ; a suffix is then added to its
+            name. All benchmark runs of one network are merged into one row, as are all training runs of one recipe, see
             :func:`~supcore.leaderboard.trainings.merge_runs`.
 
     Raises:
-        SupError: a file is no leaderboard, a network is in two of them, or networks were not evaluated under the same
-            conditions, so that their worst errors cannot be compared.
+        SupError: a file is not a leaderboard, a network appears in two files, or the networks were evaluated under
+            different conditions, so that their worst errors cannot be compared.
     """
-    file_of: dict[tuple[str, str], str] = {}  # by data set and network
+    file_of: dict[tuple[str, str], str] = {}  # keyed by dataset and network
     rows: list[Row] = []
     rows_by_file = merge_runs({path: _read_rows(path) for path in dict.fromkeys(map(str, paths))})
     _tell_weights_apart(rows_by_file)
@@ -45,7 +45,7 @@ def merged_leaderboard(paths: Sequence[str | Path]) -> list[Row]:
                 first, *_, last = (
                     row for row in rows + rows_of_file if (row["dataset"], row["target"]) == (dataset, target)
                 )
-                if "tested_by" in first:  # renaming would not help a result of another version
+                if "tested_by" in first:  # renaming cannot fix a benchmark version mismatch
                     _check_alike(first, last, path)
                 raise SupError(f"{path}: {target} on {dataset} is also in {other}; rename the network in one of them")
             file_of[dataset, target] = path
@@ -65,7 +65,7 @@ def merged_leaderboard(paths: Sequence[str | Path]) -> list[Row]:
 
 
 def _tell_weights_apart(rows_by_file: Mapping[str, Sequence[Row]]) -> None:
-    """Where several results are of one network with other weights or options, add these to its names, in place."""
+    """Append a distinguishing suffix, in place, to networks that share a name but differ in weights or options."""
     namesakes: dict[tuple[str, str], list[tuple[str, Row]]] = {}
     for path, rows in rows_by_file.items():
         for row in rows:
@@ -81,7 +81,7 @@ def _tell_weights_apart(rows_by_file: Mapping[str, Sequence[Row]]) -> None:
 
 
 def _differences(results: Sequence[tuple[str, Row]]) -> list[str]:
-    """What tells results with equally named weights apart: their precisions, or else their files and places."""
+    """Return a distinguishing suffix for each result: its precision if all differ, otherwise its file and position."""
     precisions = [str(row.get("precision", "float32")) for _, row in results]
     if len(set(precisions)) == len(results):
         return precisions
@@ -90,23 +90,23 @@ def _differences(results: Sequence[tuple[str, Row]]) -> list[str]:
 
 
 def _are_compared(first: Row, second: Row) -> bool:
-    """Whether readers compare the errors of two networks. Networks without SUPs of their own stand apart."""
+    """Return whether two rows must be comparable: same dataset and epsilon, and both or neither "transfer only"."""
     if (first["dataset"], first["epsilon"]) != (second["dataset"], second["epsilon"]):
         return False
     return (standing(first) == "transfer only") == (standing(second) == "transfer only")
 
 
 def read_leaderboard(path: str | Path) -> list[Row]:
-    """The rows of a ``leaderboard.json``, whoever wrote it, or the verdicts of ``supcore benchmark``, ranked anew.
+    """Read a ``leaderboard.json`` or a result file of ``supcore benchmark``, and recompute the ranks.
 
-    The file's own ranks are ignored, because it may rank networks that have too few images.
+    The ranks stored in the file are ignored, because they may be based on too few images.
 
     Raises:
-        SupError: the file has neither.
+        SupError: the file is unreadable or is in neither format.
     """
     try:
         content = read_json(path)
-        entries = [content] if isinstance(content, dict) else content  # a single verdict stands alone
+        entries = [content] if isinstance(content, dict) else content  # a single result is stored without a list
         rows = [checked(entry) for entry in entries]
     except (OSError, ValueError, TypeError, KeyError, AttributeError) as error:
         raise SupError(
@@ -117,7 +117,7 @@ def read_leaderboard(path: str | Path) -> list[Row]:
 
 
 def _read_rows(path: str) -> list[Row]:
-    """The rows of a benchmark's ``leaderboard.json``, or those that a transfer table gives."""
+    """Read leaderboard rows from a benchmark's JSON file, or compute them from a transfer table."""
     if not path.endswith(".json"):
         return _rows_of_table(read_table(path))
     rows = read_leaderboard(path)
@@ -129,7 +129,7 @@ def _read_rows(path: str) -> list[Row]:
 
 
 def _rows_of_table(table: pd.DataFrame) -> list[Row]:
-    """The rows of a transfer table. The conditions that it tells are its SUPs and its numbers of images."""
+    """Compute leaderboard rows from a transfer table, recording each network's SUPs as its evaluation conditions."""
     searches = stripe_searches(table)
     conditions: dict[str, dict[str, Conditions]] = {}
     for (dataset, target), rows in groups(table, ["dataset", "target"]):
@@ -145,7 +145,7 @@ def _rows_of_table(table: pd.DataFrame) -> list[Row]:
 
 
 def _count_of_sups(rows: pd.DataFrame) -> str:
-    """How many seeds each size and epsilon has in these rows of a transfer table, in words."""
+    """Describe the number of seeds for each size and epsilon in the given rows of a transfer table."""
     counts = []
     for (size, epsilon), sups in rows.groupby(["size", "epsilon"]):
         counts.append(f"{sups['seed'].nunique()} of {size} at {epsilon}")
@@ -153,7 +153,7 @@ def _count_of_sups(rows: pd.DataFrame) -> str:
 
 
 def _condition(row: Mapping[Any, Any]) -> str:
-    """What a row of a transfer table is the error under, in words."""
+    """Describe the perturbation and the reference of one row of a transfer table."""
     if row["source"] == CLEAN:
         return f"{CLEAN} against {row['reference']}"
     sup = f"{row['source']} {row['size']} {epsilon_text(row['epsilon'])} seed {row['seed']}"
@@ -161,20 +161,20 @@ def _condition(row: Mapping[Any, Any]) -> str:
 
 
 def _check_alike(first: Row, second: Row, path: str) -> None:
-    """Refuse two networks under different conditions. With fewer SUPs, or on other images, one would look better.
+    """Raise an error if two networks differ in their SUPs or images, which would make the comparison unfair.
 
     Args:
         first: a row of the leaderboard.
         second: a row from another file.
-        path: this other file.
+        path: the file that contains ``second``.
     """
     first_conditions = first["conditions"] | {"images": str(first["n_images"])}
     second_conditions = second["conditions"] | {"images": str(second["n_images"])}
     names = first_conditions.keys() | second_conditions.keys()
     if first["white_box"] is None or second["white_box"] is None:
-        names -= {"own SUPs"}  # one network has no SUP made by its gradients; `standing` tells readers
+        names -= {"own SUPs"}  # one network has no white-box SUP, which `standing` already reports
 
-    # The name of the benchmark first: if that differs, everything may.
+    # Compare the benchmark version first, because a version mismatch can explain all other differences.
     for name in sorted(names, key=lambda name: (name != "benchmark", name)):
         value = second_conditions.get(name, "missing")
         other_value = first_conditions.get(name, "missing")
@@ -187,7 +187,7 @@ def _check_alike(first: Row, second: Row, path: str) -> None:
 
 
 def _stored_tables(*versions: str) -> str:
-    """The end of a message, which names the stored results of earlier versions of the benchmark."""
+    """Return an error message suffix that lists the stored results of the given benchmark versions, if any exist."""
     tables = [stored_table(version) for version in versions if re.fullmatch(r"[\w ]{1,50}", version)]
     existing = [table for table in tables if (SHIPPED / table).is_file()]
     return f", or rank your result together with {' or '.join(existing)}" if existing else ""

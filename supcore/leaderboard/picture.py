@@ -1,4 +1,4 @@
-"""The leaderboard as pictures: bars from the clean to the worst error, and the worst error against epsilon."""
+"""Plot the leaderboard: bars from the clean error to the worst error, and the worst error against epsilon."""
 
 from collections.abc import Sequence
 from textwrap import fill
@@ -18,24 +18,24 @@ from supcore.leaderboard.whole_scenes import (
 )
 from supcore.reporting.plots.style import styled
 
-# Of the part of a bar that each epsilon adds, from the smallest. Darker is worse, since it takes less.
+# Colors of the bar segments, from the smallest epsilon to the largest. Darker segments need a weaker perturbation.
 _SHADES = ("#08306b", "#3787c0", "#abd0e6")
-_WITHOUT_CURVE = "0.78"  # a light part alone would say that smaller epsilons do nothing
+_WITHOUT_CURVE = "0.78"  # gray, because the lightest shade alone would imply that smaller epsilons have no effect
 _CONSTANT: dict[str, Any] = {"color": "#d55e00", "linestyle": "--", "linewidth": 0.9}
 _RANGE: dict[str, Any] = {"color": "black", "linewidth": 0.8, "marker": ".", "markersize": 2.5}
 _WHOLE: dict[str, Any] = {"color": "black", "marker": "D", "markerfacecolor": "#e7b800", "markeredgewidth": 0.5}
 _NOTES = "≥ may be far too low: no gradients, or a warning", "* trained on this data"
-_NARROW = 5.0  # inches, up to which the legend has one column
-_LONGEST_NAME = 24  # characters in a line
+_NARROW = 5.0  # figure width in inches up to which the legend has a single column
+_LONGEST_NAME = 24  # characters per line
 
 
 @styled
 def bars_from_clean_to_worst(rows: Sequence[Row], width: float = 5.6) -> Figure:
-    """A bar for each network, the most robust first. One with weights from a file stands under its original.
+    """Draw one bar per network, most robust first. Networks with custom weights are placed below their original.
 
     Args:
-        rows: results of the benchmark on the same pairs, all with a clean error.
-        width: of the figure in inches.
+        rows: benchmark results on the same stereo pairs. Every row must have a clean error.
+        width: the width of the figure in inches.
     """
     ordered = _with_originals(rows)
     names = [_short(_name(row, rows, original)) for row, original in ordered]
@@ -76,7 +76,7 @@ def bars_from_clean_to_worst(rows: Sequence[Row], width: float = 5.6) -> Figure:
 
 
 def _draw_bar(axes: Axes, place: int, row: Row, epsilons: Sequence[str]) -> None:
-    """One network: a part for each epsilon that it has, and its worst error as a number beside the plot."""
+    """Draw one network's bar, with a segment per measured epsilon, and print its worst error next to the plot."""
     curve = curve_of(row)
     clean = start = row["clean"] or 0.0
     for epsilon, shade in zip(epsilons, _SHADES[-len(epsilons) :], strict=True):
@@ -96,11 +96,11 @@ def _draw_bar(axes: Axes, place: int, row: Row, epsilons: Sequence[str]) -> None
 
 @styled
 def curves_against_epsilon(rows: Sequence[Row], columns: int = 4) -> Figure:
-    """A panel for each network that has a curve: its worst error with the interval, before the curves of the others.
+    """Plot worst error against epsilon, with intervals: one panel per network, with the other networks in gray.
 
     Args:
-        rows: results of the benchmark on the same pairs, all with a clean error.
-        columns: of panels, at most.
+        rows: benchmark results on the same stereo pairs. Every row must have a clean error.
+        columns: the maximum number of panels per row.
     """
     shown = [row for row, _ in _with_originals(rows) if "curve" in row]
     columns = min(columns, len(shown))
@@ -130,13 +130,13 @@ def curves_against_epsilon(rows: Sequence[Row], columns: int = 4) -> Figure:
 
 
 def _points(row: Row) -> tuple[list[float], list[float]]:
-    """The epsilons of a curve from 0, and the errors."""
+    """Return the epsilons and the worst errors of a row, starting with the clean error at epsilon 0."""
     curve = curve_of(row)
     return [0.0, *map(float, curve)], [row["clean"] or 0.0, *(point["worst"] for point in curve.values())]
 
 
 def _with_originals(rows: Sequence[Row]) -> list[tuple[Row, str]]:
-    """The rows in the order of the pictures, each with the name of its original, if it stands under one."""
+    """Return the rows in plotting order, each with the name of the original network it is listed under, or ""."""
     by_error = sorted(rows, key=lambda row: row["worst"])
     names = [matcher_name(row) for row in by_error]
     below: dict[str, list[Row]] = {}
@@ -156,7 +156,7 @@ def _with_originals(rows: Sequence[Row]) -> list[tuple[Row, str]]:
 
 
 def _name(row: Row, rows: Sequence[Row], original: str = "") -> str:
-    """The name of a network; under its original, only what it adds."""
+    """Return the label of a network. If it is listed under ``original``, omit the common prefix."""
     name = distinct_name(row, rows)
     if original and name.startswith(f"{original}, "):
         name = f"↳ {name.removeprefix(f'{original}, ')}"
@@ -164,7 +164,7 @@ def _name(row: Row, rows: Sequence[Row], original: str = "") -> str:
 
 
 def _short(name: str, width: int = _LONGEST_NAME) -> str:
-    """A name on up to three lines, without its beginning if that is too long: paths differ at their ends."""
+    """Wrap a name to about three lines. Long names lose their beginning, because paths usually differ at the end."""
     if len(name) > 2 * width:
         name = f"…{name[-2 * width :]}"
     return fill(name, width)

@@ -32,19 +32,19 @@ from supcore.leaderboard.whole_scenes import (
 )
 from supcore.reporting.tabular.printed_tables import Matrix, count_range
 
-# The order of columns in print and in CSV files. Scripts take columns by their places, so add new ones at the end.
+# Column order in text and CSV output. Scripts select columns by position, so append new columns at the end.
 _TEXT_COLUMNS = ["rank", "network", "clean", "noise", "worst", "from", "SUPs", "images"]
 _TEXT_COLUMNS += ["white-box", "stripes", "transfer", "family", "year", "license", "bound"]
 _CSV_COLUMNS = ["dataset", "reference", "target", "epsilon", "clean", "noise", "white_box", "transfer", "worst"]
 _CSV_COLUMNS += ["worst_source", "worst_size", "n_images", "n_sups", "rank", "family", "year", "license"]
 _CSV_COLUMNS += ["worst_ci_low", "worst_ci_high", "last_rank", "waves", "worst_seed", "warnings"]
-_FURTHER_CSV_COLUMNS = ["per_image", "tested_by"]  # of `supcore benchmark`, before all others that rows may have
-_LAST_CSV_COLUMNS = ["seed", "n_seeds", "worst_lowest"]  # behind all others, if a row has them
+_FURTHER_CSV_COLUMNS = ["per_image", "tested_by"]  # benchmark columns; they precede all other optional columns
+_LAST_CSV_COLUMNS = ["seed", "n_seeds", "worst_lowest"]  # appended last, if any row contains them
 _LAST_CSV_COLUMNS += ["precision", "code_hash", "effort", "found", "found_blind", "worst_as_newcomer"]
 _LAST_CSV_COLUMNS += ["clean_bad1", "worst_bad1", "constant"]
 _NEWEST_CSV_COLUMNS = ["pool", "per_image_bound", "per_image_pairs", "worst_on_per_image_pairs", "made_by"]
 _CSV_COLUMNS_OF_TRAININGS = ["recipe", "n_trainings", "trainings_lowest", "trainings_highest"]
-# What a narrow terminal leaves out, in this order.
+# Columns that are dropped, in this order, if the terminal is too narrow.
 _DISPENSABLE = ["bound", "license", "year", "images", "SUPs", "family", "constant", "pool", "from", "seeds", "transfer"]
 _DISPENSABLE += ["noise", "bad-1", "trained on", "trainings", "spread", "stripes", "white-box", "found"]
 _DISPENSABLE += ["whole attacked", "range", "ε = 0.01", "whole clean"]
@@ -53,7 +53,7 @@ _OF_SEEDS = (
     "worst error over the seeds."
 )
 
-# The columns of the ranking for a paper, by their keys in a row.
+# Column headings of the ranking table for a paper, indexed by the corresponding row key.
 _PAPER_COLUMNS = {key: HEADINGS[key] for key in ("clean", "noise", "waves", "transfer", "white_box")}
 _PAPER_COLUMNS["worst"] = "worst"
 _PAPER_LEGEND = (
@@ -68,26 +68,26 @@ WEAKER_TEST = (
 
 
 def is_benchmark(rows: Sequence[Row]) -> bool:
-    """Whether all rows are results of ``supcore benchmark``, rather than of the SUPs of a run."""
+    """Return whether all rows are results of ``supcore benchmark`` rather than of a workflow run."""
     return all("tested_by" in row for row in rows)
 
 
 def rank_text(row: Row) -> str:
-    """The ranks of a network: ``2`` or ``1–3``."""
+    """Format the rank or rank range of a network, such as ``2`` or ``1–3``."""
     if row["rank"] == row["last_rank"]:
         return str(row["rank"])
     return f"{row['rank']}–{row['last_rank']}"
 
 
 def printed(rows: Sequence[Row]) -> dict[str, pd.DataFrame]:
-    """The :func:`boards` of a page, by their titles: errors are D1 (%), against ground truth if not said."""
+    """Return one display table per ranking, keyed by title. Errors are D1 (%), by default against ground truth."""
     tables = {}
     for board in _sorted_boards(rows):
         table = pd.DataFrame([_cells(row) for row in board])
         if is_benchmark(board):
             table["network"] = [distinct_name(row, rows) for row in board]
         if any("trained_on" in row for row in board):
-            table = table.drop(columns=["SUPs", "images", "year", "license", "bound"])  # so that its own ones fit
+            table = table.drop(columns=["SUPs", "images", "year", "license", "bound"])  # makes room for other columns
         table = _with_seeds_and_data(table, board, rows)
         table = _with_trainings(_with_curve(table, board, rows, "ε = {}"), board, rows)
         tables[_title(board[0])] = _with_whole_scenes(table, board, rows)
@@ -101,7 +101,7 @@ def ranking_matrices(
 
     Args:
         rows: the result of :func:`~supcore.leaderboard.ranking.leaderboard`.
-        metric: the metric of their errors.
+        metric: the metric of the errors in ``rows``.
         failed: the dataset, epsilon and network of each white-box attack that another perturbation clearly beats.
 
     Returns:
@@ -181,9 +181,9 @@ def _ranking_note(board: Sequence[Row], beaten: Collection[str]) -> str:
 
 
 def to_text(rows: Sequence[Row], first_columns: Sequence[str] = ()) -> str:
-    """The :func:`boards` and :func:`notes` as plain text, with the names that commands and files have.
+    """Format the rankings and their notes as plain text, using the names that appear in commands and files.
 
-    It has no character beyond ASCII but those in names, because some terminals lack them.
+    Except for names, the text is pure ASCII, because some terminals cannot display other characters.
 
     Args:
         rows: rows of the leaderboard.
@@ -210,7 +210,7 @@ def to_text(rows: Sequence[Row], first_columns: Sequence[str] = ()) -> str:
 
 
 def for_terminal(rows: Sequence[Row], width: int) -> str:
-    """The :func:`printed` tables and their notes, with the columns that fit into ``width`` characters."""
+    """Format the :func:`printed` tables and their notes, dropping columns to fit into ``width`` characters."""
     blocks = []
     for title, table in printed(rows).items():
         blocks.append(f"D1 (%) on {title}\n{fitted(table, width, _DISPENSABLE).to_string(index=False)}")
@@ -220,7 +220,7 @@ def for_terminal(rows: Sequence[Row], width: int) -> str:
 
 
 def _with_seeds_and_data(table: pd.DataFrame, board: Sequence[Row], rows: Sequence[Row]) -> pd.DataFrame:
-    """The table of a board, with the columns for what only some leaderboards have; ``rows`` are those of all boards."""
+    """Add columns for seeds, training data and additional errors, if any of ``rows`` provides these values."""
     if any("n_seeds" in row for row in rows):
         table = table.assign(seeds=[row.get("n_seeds", 1) for row in board], spread=list(map(_spread, board)))
     if any("trained_on" in row for row in rows):
@@ -231,7 +231,7 @@ def _with_seeds_and_data(table: pd.DataFrame, board: Sequence[Row], rows: Sequen
 
 
 def _with_curve(table: pd.DataFrame, board: Sequence[Row], rows: Sequence[Row], heading: str) -> pd.DataFrame:
-    """The table of a board with the smaller epsilons and the pool, if any of all ``rows`` has them."""
+    """Add columns for the smaller epsilons and the perturbation pool, if any of ``rows`` has several epsilons."""
     smaller = pd.DataFrame([curve_cells(row, rows, heading) for row in board])
     if smaller.empty:
         return table
@@ -239,7 +239,7 @@ def _with_curve(table: pd.DataFrame, board: Sequence[Row], rows: Sequence[Row], 
 
 
 def _with_trainings(table: pd.DataFrame, board: Sequence[Row], rows: Sequence[Row]) -> pd.DataFrame:
-    """The table of a board with the number and the range of trainings, if any of all ``rows`` has several."""
+    """Add columns for the number of training runs and their error range, if any of ``rows`` merges several runs."""
     if not any("trainings" in row for row in rows):
         return table
     return table.join(pd.DataFrame(map(training_cells, board)))
@@ -248,14 +248,14 @@ def _with_trainings(table: pd.DataFrame, board: Sequence[Row], rows: Sequence[Ro
 def _with_whole_scenes(
     table: pd.DataFrame, board: Sequence[Row], rows: Sequence[Row], missing: str = "–"
 ) -> pd.DataFrame:
-    """The table of a board with the errors on whole scenes, if any of all ``rows`` has them."""
+    """Add columns for the errors on scenes at their original size, if any of ``rows`` provides these errors."""
     if not _have_whole_scenes(rows):
         return table
     return table.join(pd.DataFrame([error_cells(row, _KEYS) for row in board]).replace("–", missing))
 
 
 def merging_notes(rows: Sequence[Row]) -> list[str]:
-    """What the errors of rows with several seeds or trainings are, if there are any."""
+    """Return notes that explain the reported errors of rows that merge several seeds or training runs."""
     sentences = []
     if any("n_seeds" in row for row in rows):
         sentences.append(_OF_SEEDS)
@@ -269,23 +269,23 @@ def merging_notes(rows: Sequence[Row]) -> list[str]:
 
 
 def _spread(row: Row) -> str:
-    """The range of the worst error over the seeds of the benchmark, as one word."""
+    """Format the range of the worst error over the benchmark seeds, without spaces."""
     if "worst_lowest" not in row:
         return "-"
     return f"{row['worst_lowest']:.1f}-{row['worst']:.1f}"
 
 
 def _sorted_boards(rows: Sequence[Row]) -> list[list[Row]]:
-    """The :func:`boards` in the order of their data sets, each with the largest epsilon first."""
+    """Group the rows into rankings, sorted by dataset and then by decreasing epsilon."""
     return sorted(boards(rows), key=lambda board: (board[0]["dataset"], -float(board[0]["epsilon"])))
 
 
 def notes(rows: Sequence[Row], name: Callable[[str], str] = label) -> list[str]:
-    """What to print below the :func:`boards`: why networks stand apart as "at least", what to do, and doubts.
+    """Return the notes below the rankings: reasons for an "at least" mark, advice, and failed plausibility checks.
 
     Args:
         rows: rows of the leaderboard.
-        name: gives the printed name of a network.
+        name: a function that returns the display name of a network.
     """
     lines = []
     for row in rows:
@@ -304,11 +304,11 @@ def notes(rows: Sequence[Row], name: Callable[[str], str] = label) -> list[str]:
         for caveat in filter(None, [cost_caveat(row, rows), pool_caveat(row)]):
             lines.append(f"{_network(row, name, rows)}: {caveat}")
     lines += whole_scene_notes(rows)
-    return list(dict.fromkeys(lines))  # each of them once, for all data sets
+    return list(dict.fromkeys(lines))  # remove notes that repeat across datasets
 
 
 def miniature_notes(rows: Sequence[Row], name: Callable[[str], str] = label) -> list[str]:
-    """A sentence for each network that is not the published one; ``name`` gives the printed names of networks."""
+    """Return a note for each network that differs from its published architecture. ``name`` returns display names."""
     lines = []
     for row in rows:
         miniature = _miniature(row)
@@ -318,20 +318,20 @@ def miniature_notes(rows: Sequence[Row], name: Callable[[str], str] = label) -> 
 
 
 def _miniature(row: Row) -> Miniature | None:
-    """How the network of a row differs from the published one. Rows of the benchmark have its options."""
+    """Return how a row's network differs from the published architecture, or None. Benchmark rows store the options."""
     architecture, _, _ = row["target"].partition(" (")  # merged leaderboards may add the weights to a name
     return miniature_of(row["target"]) or stored_miniature(architecture, row.get("options"))
 
 
 def _network(row: Row, name: Callable[[str], str], rows: Sequence[Row] = ()) -> str:
-    """The printed name of the network in a row, which tells it from the others in ``rows``."""
+    """Return the display name of a row's network, made unique among ``rows``."""
     if name is not label:
         return name(row["target"])
     return distinct_name(row, rows) if is_benchmark([row]) else network_label(row["target"], _miniature(row))
 
 
 def _title(row: Row) -> str:
-    """The title of the board with this row, for a page."""
+    """Return the page title of the ranking that contains ``row``."""
     title = f"{label(row['dataset'])}, ε = {row['epsilon']}"
     if row["reference"] == "clean":
         title += ", against the clean prediction"
@@ -341,7 +341,7 @@ def _title(row: Row) -> str:
 
 
 def _cells(row: Row, name: Callable[[str], str] = label) -> dict[str, str]:
-    """A printed row by the headings of its columns. ``name`` gives the printed names of networks and sources."""
+    """Format a row as cells keyed by column heading. ``name`` returns the display names of networks and sources."""
     origin = f"{name(row['worst_source'])}, {name(row['worst_size'])}"
     if row["worst_seed"] is not None:
         origin += f", seed {row['worst_seed']}"
@@ -360,14 +360,14 @@ def _cells(row: Row, name: Callable[[str], str] = label) -> dict[str, str]:
     cells["images"] = str(row["n_images"])
     for fact in ("year", "license"):
         cells[fact] = str(row.get(fact) or "–")
-    cells["bound"] = "lower"  # the worst error is that of the strongest attack that was found
+    cells["bound"] = "lower"  # an attack stronger than those tried may exist
     return cells
 
 
 def to_table(rows: Sequence[Row], first_columns: Sequence[str] = ()) -> pd.DataFrame:
-    """The leaderboard as a table of plain columns, ``first_columns`` before the others.
+    """Return the leaderboard as a flat table for CSV export, starting with ``first_columns``.
 
-    Names in other people's leaderboards may be formulas, which spreadsheets would run. They become plain text.
+    Text cells are escaped, because a spreadsheet could execute a name from a third-party leaderboard as a formula.
     """
     table_rows = []
     newest = list(_NEWEST_CSV_COLUMNS)
@@ -389,7 +389,7 @@ def to_table(rows: Sequence[Row], first_columns: Sequence[str] = ()) -> pd.DataF
         table_rows.append(cells)
     nested = ["worst_ci", "conditions", "checks", "options", "proofs", "curve", "trainings", "shipped", "original_hash"]
     table = pd.DataFrame(table_rows).drop(columns=nested, errors="ignore")
-    # Only on the open leaderboard does `command` have a place among the older columns.
+    # Keep column positions stable: `command` precedes the newer columns only on the public leaderboard.
     last = _LAST_CSV_COLUMNS if "trained_on" in table else [*_LAST_CSV_COLUMNS, "command"]
     last = [*last, *newest, *_CSV_COLUMNS_OF_TRAININGS, "worst_by_image", *_KEYS]
     further = [column for column in _FURTHER_CSV_COLUMNS if column in table]

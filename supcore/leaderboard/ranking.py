@@ -1,4 +1,4 @@
-"""Rank networks by their robustness to SUPs, also those of several runs."""
+"""Rank networks by their robustness to SUPs, within one run or across several runs."""
 
 import math
 from collections.abc import Collection, Mapping, Sequence
@@ -15,15 +15,16 @@ from supcore.sup_names import epsilon_text
 
 # The networks that the SUPs of each source were optimized on.
 Attacked = Mapping[str, Sequence[str]]
-# What errors depend on, by name: the benchmark, its frames, each SUP. Networks are ranked together if these are equal.
-# SUPs whose value is OWN are an exception: other networks need not have been evaluated under them.
+# The evaluation conditions by name: the benchmark version, its frames and each SUP. Networks are ranked together only
+# if their conditions are equal. SUPs with the value OWN (white-box) are exempt: other networks need not have been
+# evaluated under them.
 Conditions = Mapping[str, str]
 
-# The errors that every row has beside the worst one, with their headings.
+# The errors that every row contains in addition to the worst error, with their column headings.
 ERRORS = {key: HEADINGS[key] for key in ("clean", "noise", "white_box", "waves", "transfer")}
 
-# How much larger D1 must be under a SUP than under random signs, in points. On the demo's networks, random signs of two
-# seeds differ by up to 0.3 points, and the weakest SUP of half the epsilon does 2.8 points more than they.
+# Minimum D1 difference, in percentage points, between a SUP and random noise. On the demo's networks, two noise seeds
+# differ by up to 0.3 points, and the weakest SUP with half the epsilon exceeds the noise by 2.8 points.
 LEAST_ABOVE_NOISE = 0.5
 
 
@@ -37,15 +38,15 @@ def leaderboard(
     *,
     metric: Literal["d1", "epe"] = "d1",
 ) -> list[Row]:
-    """One row per data set, epsilon and network, ranked by :func:`rank`.
+    """Compute one leaderboard row per dataset, epsilon and network, ranked by :func:`rank`.
 
-    Errors are measured against ground truth, or against the clean prediction for data sets without it.
+    Errors are measured against ground truth, or against the clean prediction if a dataset has no ground truth.
 
     Args:
         table: transfer table.
-        attacked: the networks that each source attacks; by default the one that it is named after.
-        about: ``family`` (how it finds matches), ``year`` and ``license`` of each network, as far as known.
-        conditions: what the errors depend on, by data set and network, see :data:`Conditions`.
+        attacked: the networks that each source attacks; by default the network with the source's name.
+        about: the ``family`` (matching approach), ``year`` and ``license`` of each network, where known.
+        conditions: the evaluation conditions by dataset and network, see :data:`Conditions`.
         stripes: the sources whose SUPs are plain stripes, which need no gradient.
         metric: D1 (%) or EPE (px). Each metric has its own worst SUP, but ``warnings`` are always based on D1.
 
@@ -53,13 +54,13 @@ def leaderboard(
         Rows of plain values:
 
         - dataset, ``reference``, target, ``family``, ``year`` and ``license`` (or None), epsilon, rank, ``last_rank``;
-        - ``worst``: the largest error under any SUP, each seed by itself, with the interval of that SUP, ``worst_ci``
-          (None over few images), and its ``worst_source``, ``worst_size`` and ``worst_seed``;
-        - ``clean`` (None against the clean prediction) and ``noise``, the worst over sizes;
-        - ``white_box``: the largest error under a SUP that was made on the network by gradients, or None;
-        - ``waves``: the same for stripes;
-        - ``transfer``: mean over the other sources' worst SUPs, or None;
-        - ``warnings``: why the worst error may be too small, see :func:`_warnings`;
+        - ``worst``: the largest error under any single SUP (seeds are not averaged), with that SUP's ``worst_source``,
+          ``worst_size``, ``worst_seed`` and confidence interval ``worst_ci`` (None if there are too few images);
+        - ``clean`` (None if the reference is the clean prediction) and ``noise``, the largest error over noise sizes;
+        - ``white_box``: the largest error under a SUP optimized with the network's gradients, or None;
+        - ``waves``: the largest error under stripes that were searched for the network, or None;
+        - ``transfer``: the mean over the other sources of each source's largest error, or None;
+        - ``warnings``: reasons why the worst error may be underestimated, see :func:`_warnings`;
         - n_images, ``n_sups``, the number of SUPs, and ``conditions``.
     """
     errors = by_best_reference(table)
@@ -81,11 +82,11 @@ def leaderboard(
 def _errors(
     all_errors: pd.DataFrame, attacks: pd.DataFrame, attacked: Attacked, stripes: Collection[str], metric: str
 ) -> Row:
-    """The errors in a row of the leaderboard.
+    """Compute the error entries of one leaderboard row.
 
     Args:
-        all_errors: the errors of this network on this data set, on clean images and under everything.
-        attacks: those under the SUPs with the epsilon of the row.
+        all_errors: the errors of one network on one dataset, on clean images and under all perturbations.
+        attacks: the subset of ``all_errors`` measured under SUPs with the row's epsilon.
         attacked: as in :func:`leaderboard`.
         stripes: as in :func:`leaderboard`.
         metric: as in :func:`leaderboard`.
@@ -95,16 +96,16 @@ def _errors(
     epsilon = float(attacks["epsilon"].iloc[0])
     own_sources = [source for source in set(attacks["source"]) if target in attacked.get(source, [source])]
 
-    # Controls and transferred SUPs are means over seeds.
+    # Errors under controls and transferred SUPs are averaged over seeds.
     averaged = average_seeds(all_errors)
     has_epsilon = averaged["epsilon"] == epsilon
     clean = averaged[averaged["source"] == CLEAN]
     noise = averaged[(averaged["source"] == NOISE) & has_epsilon]
-    patterns = [source for source, networks in attacked.items() if not networks]  # which were made on no network
+    patterns = [source for source, networks in attacked.items() if not networks]  # network-independent sources
     transferred = averaged[is_attack(averaged) & has_epsilon & ~averaged["source"].isin([*own_sources, *patterns])]
     worst_of_each_source = transferred.groupby("source")[mean].max()
 
-    # Of the SUPs that were made on the network, the strongest seed counts.
+    # For SUPs optimized on this network, use the strongest seed instead of the mean over seeds.
     made_on_network = attacks[attacks["source"].isin(own_sources)]
     is_stripes = made_on_network["source"].isin(list(stripes))
     white_box = made_on_network[~is_stripes]
@@ -132,17 +133,17 @@ def _errors(
 
 
 def _largest(errors: "pd.Series[float]") -> float | None:
-    """The largest of some errors; None if there are none."""
+    """Return the largest error, or None if ``errors`` is empty."""
     return float(errors.max()) if len(errors) else None
 
 
 def _strongest(sups: pd.DataFrame, metric: str = "d1") -> "pd.Series[Any]":
-    """The row of the SUP with the largest error."""
+    """Return the row of the SUP with the largest error."""
     return sups.sort_values(f"{metric}_mean", kind="stable").iloc[-1]
 
 
 def _interval(sup: "pd.Series[Any]", metric: str = "d1") -> list[float] | None:
-    """The interval of an error; None if it is over few images."""
+    """Return the confidence interval of a SUP's error, or None if there are too few images."""
     ends = sup[[f"{metric}_ci_low", f"{metric}_ci_high"]]
     if ends.isna().any():
         return None
@@ -150,12 +151,12 @@ def _interval(sup: "pd.Series[Any]", metric: str = "d1") -> list[float] | None:
 
 
 def _warnings(white_box: pd.DataFrame, waves: pd.DataFrame, noise: "pd.Series[float]") -> list[str]:
-    """Why a network probably looks more robust than it is: attacks that follow its gradient fail, others may not.
+    """Return a warning if the white-box SUPs barely beat noise or lose to stripes, which suggests gradient masking.
 
     Args:
-        white_box: rows of the SUPs that were made on the network by gradients.
-        waves: the same for stripes.
-        noise: errors under random signs.
+        white_box: rows of the SUPs optimized with the network's gradients.
+        waves: rows of the stripes that were searched for the network.
+        noise: the errors under random noise of ±epsilon.
     """
     if white_box.empty:
         return []
@@ -172,10 +173,10 @@ def _warnings(white_box: pd.DataFrame, waves: pd.DataFrame, noise: "pd.Series[fl
 
 
 def boards(rows: Sequence[Row]) -> list[list[Row]]:
-    """The rows that are ranked together: of one data set and epsilon, and attacked in the same way.
+    """Split the rows into groups that are ranked separately: one per dataset, epsilon and :func:`standing`.
 
-    A network looks better than it is if attacks cannot follow its gradient. Such networks stand apart, after the
-    others, see :func:`standing`.
+    A network appears more robust than it is if attacks cannot use its gradient. Networks with this problem form
+    separate groups, which follow the main group.
     """
     by_place: dict[tuple[str, str], dict[str, list[Row]]] = {}
     for row in rows:
@@ -195,9 +196,9 @@ def boards(rows: Sequence[Row]) -> list[list[Row]]:
 def rank(rows: Sequence[Row]) -> list[Row]:
     """Rank networks by their error under the ``worst`` SUP, of any source and size; the most robust one is first.
 
-    A network is better than another if its whole interval lies below the other's. Each has a first and a last rank.
-    ``rank`` is one more than the number of better networks. ``last_rank`` is the number of networks that are not worse.
-    So networks whose intervals overlap share ranks, and one without an interval may have any.
+    A network is better than another if its entire confidence interval lies below the other's. Each network receives a
+    rank range: ``rank`` is one plus the number of better networks, and ``last_rank`` is the number of networks that are
+    not worse. Overlapping intervals therefore yield shared ranks, and a network without an interval spans all ranks.
     """
     ranked = []
     for board in boards(rows):
@@ -210,13 +211,13 @@ def rank(rows: Sequence[Row]) -> list[Row]:
 
 
 def _limits(row: Row) -> Sequence[float]:
-    """Where the error under the worst SUP may lie: in its interval, or anywhere if it has none."""
+    """Return the confidence interval of the worst error, or (0, inf) if the row has no interval."""
     return row["worst_ci"] or (0.0, math.inf)
 
 
 def strongest(rows: Sequence[Row]) -> list[Row]:
-    """The rows at the largest epsilon of their data set."""
+    """Return the rows at the largest epsilon of each dataset."""
     largest = {}
     for row in sorted(rows, key=lambda row: float(row["epsilon"])):
-        largest[row["dataset"]] = row["epsilon"]  # the last one stays
+        largest[row["dataset"]] = row["epsilon"]  # the rows are sorted, so the largest epsilon is assigned last
     return [row for row in rows if row["epsilon"] == largest[row["dataset"]]]

@@ -1,4 +1,4 @@
-"""One row of a leaderboard: its values, which network it is of, its standing, and its printed cells."""
+"""Validate, merge, classify and format leaderboard rows."""
 
 from collections.abc import Mapping, Sequence
 from pathlib import PurePath
@@ -16,7 +16,7 @@ from supcore.leaderboard.whole_scenes import (
 from supcore.networks._spec.architecture import Architecture
 from supcore.reporting.statistics.intervals import FEWEST_IMAGES
 
-# The errors beside the worst one, with their printed headings. In files, the error under stripes is called `waves`.
+# Column headings of the errors other than the worst error. In files, the error under stripes is called `waves`.
 HEADINGS = {
     "clean": "clean",
     "noise": "noise",
@@ -31,9 +31,9 @@ HEADINGS = {
     "whole_clean": "whole clean",
     "whole_attacked": "whole attacked",
 }
-# The errors that are the largest of several attacks. More seeds are more attacks.
+# Errors that are maxima over several attacks. When benchmark runs are merged, the maximum over all runs is used.
 _LARGEST: Final = ("white_box", "waves", "found")
-# The entries that every release has written.
+# Required keys, which all versions of supcore write.
 _KEYS_OF_POINT = ("epsilon", "worst", "worst_ci")
 _KEYS_OF_ROW = (*_KEYS_OF_POINT, "dataset", "reference", "target", "worst_source", "worst_size", "n_images", "n_sups")
 _CONTROLS = ("clean", "noise", "white_box", "transfer")
@@ -42,7 +42,7 @@ NEW_TRAINING = (
     "Retraining on a different CPU produces different weights, whose worst error may differ by several percentage "
     "points. The saved worst-case perturbations confirm the errors only for the weights that were tested."
 )
-# Files and piped output keep the words on the left, since scripts depend on them. Terminals and pages show the others.
+# Display terms for terminals and pages. Files and piped output keep the keys, because scripts depend on them.
 _TERMS = {
     "single pairs": "per-image",
     "decoy gradient": "obfuscated gradient",
@@ -54,13 +54,13 @@ _TERMS = {
 
 # ---- values ----------------------------------------------------------------------------------------------------------
 def checked(entry: Mapping[str, Any]) -> Row:
-    """A row from anybody's file, with values of the right kinds, and defaults for the entries that some rows lack.
+    """Validate a row read from an untrusted file, and fill in defaults for missing optional entries.
 
     Raises:
-        AttributeError, KeyError, TypeError, ValueError: it is no row.
+        AttributeError, KeyError, TypeError, ValueError: ``entry`` is not a valid row.
     """
     try:
-        # In the order of the file, which decides the order of further columns in a CSV.
+        # Preserve the file's key order, which determines the order of additional CSV columns.
         row = cast(Row, {**entry, **_VALIDATOR.validate_python(entry)})
     except ValidationError as error:
         first = error.errors()[0]
@@ -78,7 +78,7 @@ def checked(entry: Mapping[str, Any]) -> Row:
     row.get("curve", []).sort(key=lambda point: float(point["epsilon"]))
     if row["n_images"] < FEWEST_IMAGES:
         for point in (row, *row.get("curve", [])):
-            point["worst_ci"] = None  # which says nothing about so few
+            point["worst_ci"] = None  # an interval over so few images is unreliable
     return row
 
 
@@ -89,29 +89,29 @@ def _require(entries: Point, *keys: str) -> None:
 
 
 def curve_of(row: Row) -> dict[str, Point]:
-    """By epsilon, from the smallest: ``worst`` and ``worst_ci``. Rows of earlier releases have one epsilon."""
+    """Return ``worst`` and ``worst_ci`` for each epsilon, in increasing order. Older rows have only one epsilon."""
     return {point["epsilon"]: point for point in (*row.get("curve", []), row)}
 
 
 def per_image_bound(row: Row) -> float:
-    """The least D1 that per-image attacks reach on all pairs. For earlier rows, the universal error is all we know."""
+    """Return a lower bound on D1 under per-image attacks on all pairs. Older rows fall back to the worst SUP error."""
     return float(row.get("per_image_bound", row["worst"]))
 
 
 def pool_cell(row: Row) -> str:
-    """How the pool was tried. Earlier rows with proofs have raced it, and the others had none."""
+    """Return how the perturbation pool was evaluated. Older rows default to "raced" if they have ``proofs``, or "-"."""
     return str(row.get("pool", "raced" if "proofs" in row else "-"))
 
 
 def has_own_weights(row: Row) -> bool:
-    """Whether the weights of a row are a file of its author, which its commands cannot download."""
+    """Return whether a row's weights are a local file of the submitter, which other users cannot download."""
     weights = str(row.get("weights") or "")
     return bool(PurePath(weights).suffix) and "://" not in weights
 
 
-# ---- which network ---------------------------------------------------------------------------------------------------
+# ---- network identity ------------------------------------------------------------------------------------------------
 def is_same_network(first: Row, second: Row) -> bool:
-    """Whether two rows have the same weights, options, precision and code. Earlier results lack the last two."""
+    """Return whether two rows have equal weights, options, precision and code. Older results lack the last two."""
     if first.get("precision", "float32") != second.get("precision", "float32"):
         return False
     if "code_hash" in first and "code_hash" in second and first["code_hash"] != second["code_hash"]:
@@ -120,7 +120,7 @@ def is_same_network(first: Row, second: Row) -> bool:
 
 
 def _options(row: Row) -> Any:
-    """The options of a network. A file is known by its hash, wherever it is."""
+    """Return the network options for comparison. The path of a model file is ignored if its hash is available."""
     options = row.get("options")
     if isinstance(options, dict) and "sha256" in options:
         return options | {"path": None}
@@ -128,12 +128,12 @@ def _options(row: Row) -> Any:
 
 
 def merge_seeds(rows_by_file: Mapping[str, Sequence[Row]]) -> dict[str, list[Row]]:
-    """The rows of each file, with all runs of the benchmark on one network merged into the first of them.
+    """Merge all benchmark runs of each network into one row, listed under the file that contains the first run.
 
-    A merged row is that of the run with the largest worst error, with the largest errors and all warnings of any run.
-    With several seeds, it also has ``n_seeds``, and ``worst_lowest``, the smallest worst error.
+    The merged row is based on the run with the largest worst error, and includes the largest errors and all warnings of
+    any run. With several seeds, it also contains ``n_seeds`` and ``worst_lowest``, the smallest worst error.
     """
-    groups: list[tuple[str, list[Row]]] = []  # each with the file of its first row
+    groups: list[tuple[str, list[Row]]] = []  # (file of the first row, rows)
     for path, rows in rows_by_file.items():
         for row in rows:
             for _, group in groups:
@@ -150,18 +150,18 @@ def merge_seeds(rows_by_file: Mapping[str, Sequence[Row]]) -> dict[str, list[Row
 
 
 def _is_other_run(first: Row, second: Row) -> bool:
-    """Whether two rows are of one network on the same pairs. Rows without a seed had the seed 0."""
+    """Return whether two rows are benchmark runs of the same network on the same pairs. A missing seed means 0."""
     if any(first.get(key) != second.get(key) for key in ("dataset", "epsilon", "conditions", "tested_by")):
         return False
     if without_path(first) != without_path(second):
         return False
-    # Without a hash, only another seed suggests a repetition, rather than two networks of one name.
+    # Without a weights hash, require different seeds: otherwise the rows may be two networks with the same name.
     is_repeated = "weights_hash" in first or first.get("seed", 0) != second.get("seed", 0)
     return is_repeated and is_same_network(first, second)
 
 
 def without_path(row: Row) -> str:
-    """The name of a network without the path of its file, if the row has a hash of that file."""
+    """Return the network name, omitting the path of its ONNX or Python file if the row stores the file's hash."""
     architecture = Architecture(str(row["target"]))
     options = row.get("options")
     if architecture.is_onnx and isinstance(options, dict) and options.get("sha256"):
@@ -172,7 +172,7 @@ def without_path(row: Row) -> str:
 
 
 def _merged(rows: Sequence[Row]) -> Row:
-    """One row for several runs on the same network."""
+    """Merge several benchmark runs of the same network into one row."""
     if len(rows) == 1:
         return rows[0]
     by_seed = sorted(rows, key=lambda row: row.get("seed", 0))
@@ -187,11 +187,11 @@ def _merged(rows: Sequence[Row]) -> Row:
     if any("per_image_bound" in row for row in rows):
         merged["per_image_bound"] = max(map(per_image_bound, rows))
     for row in rows:
-        if "recipe" in row:  # any run may have named it
+        if "recipe" in row:  # the recipe may be specified in only some of the runs
             merged.setdefault("recipe", row["recipe"])
         if "original_hash" in row:
             merged.setdefault("original_hash", row["original_hash"])
-        if merged.get("whole_clean") is None and "whole_clean" in row:  # which depends on no attack
+        if merged.get("whole_clean") is None and "whole_clean" in row:  # the clean error is equal in all runs
             merged["whole_clean"] = row["whole_clean"]
     if any(row.get("shipped") for row in rows):
         merged["shipped"] = True
@@ -206,7 +206,7 @@ def _merged(rows: Sequence[Row]) -> Row:
 
 
 def sentences_of(rows: Sequence[Row], key: Literal["warnings", "doubts"]) -> list[str]:
-    """The ``warnings`` or the ``doubts`` of several rows, in their order, each once."""
+    """Collect the warnings or failed plausibility checks (``doubts``) of several rows, in order, without duplicates."""
     sentences = []
     for row in rows:
         sentences += row.get(key, [])
@@ -214,7 +214,7 @@ def sentences_of(rows: Sequence[Row], key: Literal["warnings", "doubts"]) -> lis
 
 
 def _of_strongest_per_image(rows: Sequence[Row]) -> Row:
-    """The error under per-image attacks of the run that has the largest, with the one that it is compared with."""
+    """Return the largest per-image error of any run, with that run's pair count and worst SUP error on these pairs."""
     attacked = [row for row in rows if row.get("per_image") is not None]
     if not attacked:
         return {}
@@ -223,12 +223,11 @@ def _of_strongest_per_image(rows: Sequence[Row]) -> Row:
 
 
 def _only(row: Row, *keys: str) -> Row:
-    """The entries of a row that have one of the keys."""
     return cast(Row, {key: row.get(key) for key in keys if key in row})
 
 
 def _merged_curve(rows: Sequence[Row]) -> Row:
-    """At each epsilon, the point of the run with the largest error; nothing if no run has a curve."""
+    """Merge the runs' curves by taking the largest error at each epsilon. Return {} if there is only one epsilon."""
     points: dict[str, Point] = {}
     for row in rows:
         own_point: Point = _only(row, *_KEYS_OF_POINT, "proofs")
@@ -240,16 +239,16 @@ def _merged_curve(rows: Sequence[Row]) -> Row:
     return {"curve": [points[epsilon] for epsilon in sorted(points, key=float)]}
 
 
-# ---- standing --------------------------------------------------------------------------------------------------------
+# ---- reliability of the worst error ----------------------------------------------------------------------------------
 def standing(row: Row) -> str:
-    """Why a network stands apart from the others: its worst error may be too small. Empty for the others."""
+    """Return "transfer only" or "at least" if the worst error may be underestimated, and "" otherwise."""
     if row["white_box"] is None and row.get("waves") is None:
         return "transfer only"
     return "at least" if reservations(row) else ""
 
 
 def reservations(row: Row) -> list[str]:
-    """Why a worst error may be far too small, in sentences."""
+    """Return sentences that explain why the worst error may be greatly underestimated."""
     if row["warnings"]:
         return list(row["warnings"])
     if row["white_box"] is None:
@@ -263,7 +262,7 @@ def reservations(row: Row) -> list[str]:
 
 
 def caveats(row: Row, rows: Sequence[Row] = ()) -> list[str]:
-    """What a reader must know of a row, in a few words each; the gravest first. ``rows`` may have its original."""
+    """Return short labels for a row's caveats, most serious first. ``rows`` is searched for the original network."""
     words = [warning.partition(":")[0] for warning in row["warnings"]]
     if row.get("doubts"):
         words.append("doubt")
@@ -279,7 +278,7 @@ def caveats(row: Row, rows: Sequence[Row] = ()) -> list[str]:
 
 
 def pool_caveat(row: Row) -> str:
-    """A caveat if the attacks of a run stay far behind the pool, or else empty text. The row keeps its rank."""
+    """Return a note if the run's attacks are much weaker than the perturbation pool, or "". The rank is unaffected."""
     found = row.get("found")
     if found is None or not is_far_ahead(row["worst"], found):
         return ""
@@ -290,16 +289,16 @@ def pool_caveat(row: Row) -> str:
 
 
 def has_seen_the_data(row: Row) -> bool:
-    """Whether a network of the open leaderboard is known to be trained on a data set that its benchmark has used."""
+    """Return whether a network on the public leaderboard is known to have been trained on a benchmark dataset."""
     trained_on = row.get("trained_on", "unknown")
-    if "proofs" in row:  # from version 3 of the protocol on
+    if "proofs" in row:  # benchmark protocol version 3 or later
         return "ETH3D" in trained_on
     return trained_on not in ("unknown", "neither")
 
 
 # ---- cells -----------------------------------------------------------------------------------------------------------
 def worst_cell(row: Row) -> str:
-    """The worst error with its interval, after "at least" if it may be far too small."""
+    """Format the worst error and its interval, prefixed with "at least" if it may be greatly underestimated."""
     cell = f"{row['worst']:.1f}"
     if row["worst_ci"]:
         low, high = row["worst_ci"]
@@ -308,7 +307,7 @@ def worst_cell(row: Row) -> str:
 
 
 def curve_cells(row: Row, rows: Sequence[Row], heading: str) -> dict[str, str]:
-    """The worst errors at the smaller epsilons that any of the ``rows`` has; a heading has ``{}`` for the epsilon."""
+    """Format a row's worst error at each smaller epsilon in ``rows``. ``heading`` has a ``{}`` for the epsilon."""
     epsilons: set[str] = set()
     for other in rows:
         epsilons.update(point["epsilon"] for point in other.get("curve", [])[:-1])
@@ -320,7 +319,7 @@ def curve_cells(row: Row, rows: Sequence[Row], heading: str) -> dict[str, str]:
 
 
 def gray_levels(epsilon: str) -> str:
-    """An epsilon in the levels of an image with 8 bits.
+    """Format an epsilon as gray levels of an 8-bit image.
 
     Examples:
         >>> gray_levels("0.005")
@@ -330,7 +329,7 @@ def gray_levels(epsilon: str) -> str:
 
 
 def smallest_in_words(row: Row) -> str:
-    """What the smallest epsilon of a row's curve does, in one sentence without its subject."""
+    """Return a sentence fragment that describes the effect of the smallest epsilon measured for a row."""
     epsilon, point = next(iter(curve_of(row).items()))
     change = f"a perturbation of {gray_levels(epsilon)} out of 255 (epsilon {epsilon})"
     if row["clean"] is None:
@@ -339,14 +338,14 @@ def smallest_in_words(row: Row) -> str:
 
 
 def in_words(text: str) -> str:
-    """A heading or a stored warning as a terminal or a page shows it."""
+    """Translate the terms in a heading or stored warning to the wording used in terminals and pages."""
     for stored, term in _TERMS.items():
         text = text.replace(stored, term)
     return text
 
 
 def fitted(table: pd.DataFrame, width: int, dispensable: Sequence[str]) -> pd.DataFrame:
-    """A printed table for a terminal of so many columns, without as many ``dispensable`` ones as it takes."""
+    """Drop ``dispensable`` columns, in order, until the table fits into a terminal of ``width`` characters."""
     table = table.rename(columns=in_words).replace({"caveat": {"doubt": "failed check"}})
     for column in dispensable:
         if len(table.to_string(index=False).partition("\n")[0]) > width:
@@ -355,5 +354,5 @@ def fitted(table: pd.DataFrame, width: int, dispensable: Sequence[str]) -> pd.Da
 
 
 def error_cells(row: Row, keys: Sequence[str]) -> dict[str, str]:
-    """Some errors of a row, by their headings."""
+    """Format the errors selected by ``keys`` as cells, keyed by column heading."""
     return {HEADINGS[key]: "–" if row.get(key) is None else f"{row.get(key):.1f}" for key in keys}

@@ -1,4 +1,4 @@
-"""One row for all trainings of a recipe: that of the median training, with the worst errors of the others."""
+"""Merge the training runs of one recipe into a single row: the median run, plus the worst errors of all runs."""
 
 from collections.abc import Mapping, Sequence
 
@@ -13,15 +13,16 @@ OF_TRAININGS = (
 
 
 def merge_runs(rows_by_file: Mapping[str, Sequence[Row]]) -> dict[str, list[Row]]:
-    """The rows of each file, with the runs on one network merged, and then the networks of one ``recipe``.
+    """Merge the benchmark runs of each network, and then merge the networks trained with the same ``recipe``.
 
-    The first is :func:`~supcore.leaderboard.row.merge_seeds`. Of several trainings, the one with the median worst error
-    stays, so that its commands and proofs still confirm the row; of two in the middle, the worse one. It gets the
-    warnings of all, and ``trainings``, the worst D1 (%) of each by the hash of its weights. If the library ships the
-    weights of one training, that training stays instead, since everybody can confirm its row.
+    The first step is :func:`~supcore.leaderboard.row.merge_seeds`. In the second step, the training run with the median
+    worst error is kept (the worse of the two middle runs), so that its commands and saved perturbations still confirm
+    the row. The row receives the warnings of all runs, and ``trainings``, which maps each run's weights hash to its
+    worst D1 (%). If the library ships the weights of one run, that run is kept instead, because anyone can verify it.
 
     Raises:
-        SupError: a row that was merged before meets further trainings, without the rows of its own.
+        SupError: an already merged row is combined with additional training runs, but the rows of its original runs are
+            missing, or a training run appears twice.
     """
     merged = merge_seeds(rows_by_file)
     recipes: list[tuple[dict[str, object], list[tuple[str, Row]]]] = []
@@ -45,14 +46,14 @@ def merge_runs(rows_by_file: Mapping[str, Sequence[Row]]) -> dict[str, list[Row]
 
 
 def _what_trainings_share(row: Row) -> dict[str, object]:
-    """All that is equal in the rows of one recipe. An ONNX file has its weights, so its hash may differ."""
+    """Return the values shared by all runs of a recipe. File hashes are excluded: ONNX files contain the weights."""
     options = {name: value for name, value in (row.get("options") or {}).items() if name not in ("path", "sha256")}
     shared = {key: row.get(key) for key in ("recipe", "dataset", "epsilon", "conditions", "precision", "code_hash")}
     return shared | {"network": without_path(row | {"target": split_target(row)[0]}), "options": options}
 
 
 def _median_training(members: Sequence[tuple[str, Row]]) -> Row:
-    """The row of a recipe, from the file and the row of each training."""
+    """Merge the (file, row) pairs of a recipe's training runs into one row."""
     rows = sorted((row for _, row in members), key=lambda row: (row["worst"], str(row.get("weights_hash"))))
     trainings: dict[str, float] = {}
     for row in rows:
@@ -73,7 +74,7 @@ def _median_training(members: Sequence[tuple[str, Row]]) -> Row:
     shown = shipped[-1] if shipped else rows[len(rows) // 2]
     median = shown | {"trainings": trainings}
     median["target"] = split_target(median)[0]
-    # A weak attack on any training may have moved the median.
+    # A weak attack on any training run may have shifted the median, so keep the warnings of all runs.
     median["warnings"] = sentences_of(rows, "warnings")
     median["effort"] = min(row.get("effort", 1) for row in rows)
     doubts = sentences_of(rows, "doubts")
@@ -83,13 +84,13 @@ def _median_training(members: Sequence[tuple[str, Row]]) -> Row:
 
 
 def training_range(row: Row) -> tuple[float, float] | None:
-    """The smallest and the largest worst D1 (%) of the trainings of a row; None if it has one training."""
+    """Return the minimum and maximum worst D1 (%) over a row's training runs, or None for a single run."""
     errors = row.get("trainings", {}).values()
     return (min(errors), max(errors)) if len(errors) > 1 else None
 
 
 def training_cells(row: Row) -> dict[str, str]:
-    """How many trainings a row has, and their range, as one word each."""
+    """Format the number of training runs in a row and their error range as cells without spaces."""
     limits = training_range(row)
     if limits is None:
         return {"trainings": "1" if "recipe" in row else "-", "range": "-"}

@@ -1,6 +1,6 @@
-"""The table that ``supcore benchmark`` prints: the errors of each tested network, which are its verdict.
+"""Format the table that ``supcore benchmark`` prints, with the errors of each tested network.
 
-The stored results for the same pairs stand beside them for comparison.
+Stored results for the same stereo pairs are included for comparison.
 """
 
 from collections.abc import Sequence
@@ -32,14 +32,14 @@ from supcore.leaderboard.whole_scenes import (
 )
 from supcore.networks._spec.architecture import Architecture
 
-# Stored rows: the demo's networks on street scenes, and released ones on KITTI and on the open data sets.
-# A new version of the benchmark needs new ones; reference_results/README.md has the commands.
+# Stored results: the demo's networks on street scenes, and pretrained networks on KITTI and on the open datasets. They
+# must be regenerated for each new benchmark version; reference_results/README.md lists the commands.
 STORED = "resources/benchmark_verdicts.json"
 STORED_ON_KITTI = "reference_results/benchmark/kitti2015.json"
 STORED_ON_OPEN_DATA = "reference_results/benchmark/open_data.json"
-# The columns with errors: their headings in print, and their keys in a verdict.
+# Maps the heading of each error column to its key in a benchmark result.
 ERRORS = {HEADINGS[key]: key for key in ("clean", "noise", "white_box", "transfer", "waves", "per_image")}
-# What a narrow terminal leaves out, in this order.
+# Columns that are dropped, in this order, if the terminal is too narrow.
 _DISPENSABLE = (
     "variant",
     "seeds",
@@ -63,7 +63,7 @@ _DISPENSABLE = (
 
 
 def stored_rows(verdict: Row) -> list[Row]:
-    """The stored results of networks that were tested in the same way on the same pairs, with their runs merged."""
+    """Return the stored results that were measured under the same conditions as ``verdict``, with runs merged."""
     rows = []
     for file in (STORED, STORED_ON_KITTI, STORED_ON_OPEN_DATA, stored_table(PROTOCOLS[2])):
         rows += [row for row in read_json(shipped_file(file)) if row["conditions"] == verdict["conditions"]]
@@ -71,14 +71,14 @@ def stored_rows(verdict: Row) -> list[Row]:
 
 
 def printed(verdicts: Sequence[Row], others: Sequence[Row] = ()) -> pd.DataFrame:
-    """One row for each network, the most robust first; errors are D1 in percent.
+    """Return a display table with one row per network, most robust first. Errors are D1 in percent.
 
-    Every worst error is that of the strongest attack found. Networks for which this bound is probably loose come last,
-    and have "at least" before it, see :func:`is_lower_bound`.
+    The worst error comes from the strongest attack found, so it is a lower bound. Networks for which this bound is
+    probably loose are listed last and marked "at least", see :func:`is_lower_bound`.
 
     Args:
-        verdicts: from :func:`supcore.benchmark.benchmark`. Their names get a star.
-        others: rows of the same kind to compare them with.
+        verdicts: results of :func:`supcore.benchmark.benchmark`. Their names are marked with an asterisk.
+        others: benchmark results to show for comparison.
     """
     rows = [(f"* {_name(verdict)}", verdict) for verdict in verdicts]
     rows += [(matcher_name(other) if "trained_on" in other else _name(other), other) for other in others]
@@ -86,14 +86,14 @@ def printed(verdicts: Sequence[Row], others: Sequence[Row] = ()) -> pd.DataFrame
 
 
 def for_terminal(verdicts: Sequence[Row], others: Sequence[Row], width: int) -> pd.DataFrame:
-    """The :func:`printed` table with the columns that fit into ``width`` characters, and with the names of weights."""
+    """Return the :func:`printed` table with weight names added, dropping columns to fit into ``width`` characters."""
     rows = [(f"* {distinct_name(verdict, verdicts)}", verdict) for verdict in verdicts]
     rows += [(matcher_name(other), other) for other in others]
     return fitted(_table(rows, verdicts), width, _DISPENSABLE)
 
 
 def _table(named_rows: Sequence[tuple[str, Row]], verdicts: Sequence[Row]) -> pd.DataFrame:
-    """The rows in their order, and one for the constant map of the tested pairs."""
+    """Sort and format the rows, and append the baseline that predicts one constant disparity for all test pairs."""
     rows = [row for _, row in named_rows]
     lines = []
     for name, row in sorted(named_rows, key=_place):
@@ -111,41 +111,41 @@ def _table(named_rows: Sequence[tuple[str, Row]], verdicts: Sequence[Row]) -> pd
 
 
 def _place(named_row: tuple[str, Row]) -> tuple[bool, float]:
-    """What the table is sorted by: loose bounds come last, and small errors come first."""
+    """Return the sort key of a row: increasing worst error, with probably underestimated errors last."""
     _, row = named_row
     return is_lower_bound(row), row["worst"]
 
 
 def is_lower_bound(row: Row) -> bool:
-    """Whether the worst error may be far too small: after a warning, or without a SUP made on the network itself."""
+    """Return whether the worst error may be far too low because of a warning, low effort or no white-box SUP."""
     return bool(standing(row))
 
 
 def _name(row: Row) -> str:
-    """The printed name of a network; for one from outside the library, the name of its class, or its path."""
+    """Return the display name of a network. External networks use their class name or file path."""
     architecture = Architecture(row["target"])
     if architecture.is_onnx:
         return architecture.name
     if architecture.is_imported:
         return architecture.code_name
-    # Scripts take the words of a row by their places. So a later column says what is a miniature, not the name.
+    # Scripts select fields by position, so a miniature is marked in a later column instead of by a name prefix.
     miniature = stored_miniature(row["target"], row.get("options"))
     name = network_label(row["target"], miniature)
     return name.removeprefix(f"{miniature.kind} ") if miniature else name
 
 
 def _cells(name: str, row: Row, rows: Sequence[Row]) -> dict[str, str]:
-    """A printed row, by column."""
+    """Format a row as cells keyed by column heading."""
     cells = {"network": name, "worst": worst_cell(row)}
     cells |= error_cells(row, list(ERRORS.values()))
-    if "found" in row:  # `per_image` is on a few of the pairs, and cannot stand beside errors on all of them
+    if "found" in row:  # show the bound for all pairs, because `per_image` covers only a few pairs
         cells[HEADINGS["per_image"]] = f"{per_image_bound(row):.1f}"
     cells["SUPs"] = str(row["n_sups"])
     cells["strongest attack"] = row.get("worst_attack", "–")
     cells["caveat"] = "warning" if row["warnings"] else next(iter(caveats(row, rows)), "–")
     miniature = stored_miniature(row["target"], row.get("options"))
     cells["variant"] = miniature.kind.replace("mini", "miniature") if miniature else retraining(row) or "–"
-    if "trained_on" in row:  # of the open leaderboard
+    if "trained_on" in row:  # only rows of the public leaderboard have this key
         cells["seeds"] = str(row.get("n_seeds", 1))
         cells["trained on"] = row["trained_on"]
     if "found" in row:

@@ -1,4 +1,4 @@
-"""What a defense costs on whole scenes: its clean error there, beside that of the weights before the fine-tuning."""
+"""Compare the clean error on scenes at their original size before and after a network's adversarial fine-tuning."""
 
 from collections.abc import Sequence
 
@@ -6,11 +6,11 @@ from supcore.benchmark.network_names import matcher_name
 from supcore.benchmark.result import Row
 
 _KEYS = ("whole_clean", "whole_attacked")
-_MOST_COST = 5.0  # points of D1
+_MOST_COST = 5.0  # largest acceptable increase of the clean D1, in percentage points
 
 
 def whole_scene_notes(rows: Sequence[Row]) -> list[str]:
-    """What the two columns of whole scenes are, if any row has them."""
+    """Return a note that explains the columns "whole clean" and "whole attacked", if any row has these errors."""
     if not _have_whole_scenes(rows):
         return []
     return [
@@ -21,7 +21,7 @@ def whole_scene_notes(rows: Sequence[Row]) -> list[str]:
 
 
 def cost_caveat(row: Row, rows: Sequence[Row]) -> str:
-    """A caveat if fine-tuned weights are far worse on whole scenes than their original among ``rows``; else empty."""
+    """Return a note if the clean error on full-size scenes far exceeds that of the original in ``rows``, or ""."""
     error = row.get("whole_clean")
     for other in rows:
         before = other.get("whole_clean")
@@ -40,7 +40,7 @@ def _have_whole_scenes(rows: Sequence[Row]) -> bool:
 
 
 def _is_original(other: Row, row: Row) -> bool:
-    """Whether ``other`` has the weights that ``row`` was fine-tuned from: by their hash, or else by their name."""
+    """Return whether ``row`` was fine-tuned from ``other``, by weights hash if available and otherwise by name."""
     if "original_hash" in row:
         return row["original_hash"] == other.get("weights_hash")
     is_tuned = "recipe" in row or "made_by" in row
