@@ -1,1 +1,1 @@
-"""The HTML pages of a run and of a leaderboard. ``rendering`` fills the templates beside it."""
+"""The HTML pages of a run and of a leaderboard. ``rendering`` fills in the Jinja templates in this folder."""

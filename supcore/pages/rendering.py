@@ -1,4 +1,4 @@
-"""The HTML pages of a run, and its results in a few numbers."""
+"""Render the HTML pages of a run and the short summary of its results."""
 
 import base64
 from collections.abc import Mapping, Sequence
@@ -30,11 +30,11 @@ from supcore.reporting.statistics.intervals import FEWEST_IMAGES
 from supcore.reproduction.claims import printed_claims
 from supcore.sup_names import epsilon_text
 
-if TYPE_CHECKING:  # the last lines of a run need no matplotlib, whose import takes a second
+if TYPE_CHECKING:  # the terminal summary does not need Matplotlib, which takes a second to import
     from supcore.reporting.tabular.printed_tables import Matrix
     from supcore.reporting.tabular.selection import Scene
 
-# The images behind each error in a row of the leaderboard. The last error is a mean: single SUPs do more or less harm.
+# The input condition of each error in a leaderboard row. The transfer error is a mean over several SUPs.
 _UNDER = {
     "clean": "clean images",
     "noise": "random noise",
@@ -43,15 +43,15 @@ _UNDER = {
     "transfer": "SUPs optimized on other networks (mean)",
 }
 
-# The largest difference between red, green and blue in a color that looks gray.
+# A pixel is treated as gray if its red, green and blue values differ by at most this amount.
 _GRAY = 12
 
 
 def render(template: str, **values: Any) -> str:
     """Fill in a template of this folder; text in ``values`` is escaped.
 
-    Templates can also use the function ``label``, ``here``, the name of the page, and ``fewest_images``, below which a
-    mean has no interval.
+    Templates can also use the function ``label``, the page name ``here``, and ``fewest_images``, the minimum number of
+    images for which a confidence interval is reported.
     """
     loader = PackageLoader("supcore", "pages")
     environment = Environment(
@@ -62,7 +62,7 @@ def render(template: str, **values: Any) -> str:
 
 
 def picture(path: str | Path) -> dict[str, Any]:
-    """A PNG file for a page: ``src`` (a data URI) and ``width`` in pixels.
+    """Load a PNG file for embedding in a page, and return its ``src`` (a data URI) and ``width`` in pixels.
 
     Raises:
         SupError: the file is missing or is not an image.
@@ -77,10 +77,10 @@ def picture(path: str | Path) -> dict[str, Any]:
 
 
 def names_width(heatmap: str | Path) -> int:
-    """How many pixels the names of the rows take on the left of a heat map: all columns before the first color.
+    """Return the width in pixels of a heat map's row labels, measured up to the first colored pixel column.
 
     Args:
-        heatmap: PNG file. Text is gray there.
+        heatmap: a PNG file in which all text is gray.
     """
     with Image.open(heatmap) as image:
         colors = np.asarray(image.convert("RGB"))
@@ -89,12 +89,12 @@ def names_width(heatmap: str | Path) -> int:
 
 
 def to_html(rows: list[Row], about: Mapping[str, str], *, stands_alone: bool = False, _caveat: str = "") -> str:
-    """The ranking as a single HTML file.
+    """Render the leaderboard as a single HTML file.
 
     Args:
         rows: rows of the leaderboard.
         about: facts about the run, such as mode and commit.
-        stands_alone: whether the page is outside of a run's results, and so links to no other.
+        stands_alone: whether the page is saved outside a run's results folder, and therefore links to no other page.
         _caveat: a warning about the weights, for the top of the page.
     """
     return render(
@@ -117,20 +117,20 @@ def to_html(rows: list[Row], about: Mapping[str, str], *, stands_alone: bool = F
 
 
 def _divided(board: pd.DataFrame) -> list[pd.DataFrame]:
-    """A board with curves as two tables that fit a screen: from the clean to the worst error, and all else."""
+    """Split a ranking with several epsilons into two tables that fit a screen: main columns and remaining columns."""
     smaller = [column for column in board if str(column).startswith("ε = ")]
     if not smaller:
         return [board]
     main = ["rank", "network", "clean", *smaller, "worst SUP", "whole clean", "whole attacked", "trainings", "range"]
     main += ["pool", "trained on", "seeds", "spread", "from"]
-    if "whole clean" in board:  # all would not fit
+    if "whole clean" in board:  # drop columns to keep the main table narrow enough
         main = [column for column in main if column not in ("trainings", "pool", "trained on")]
     main = [column for column in main if column in board]
     return [board[main], board[["network", *board.columns.drop(main)]]]
 
 
 def _leaderboard_pictures(rows: Sequence[Row]) -> list[dict[str, Any]]:
-    """The bars and the curves of each data set with ground truth: each a ``wide`` and a ``narrow`` :func:`picture`."""
+    """Draw the bar and curve plots of each dataset with ground truth, each in a ``wide`` and a ``narrow`` version."""
     from supcore.leaderboard.picture import bars_from_clean_to_worst, curves_against_epsilon
     from supcore.reporting.plots.style import save_figure
 
@@ -157,10 +157,10 @@ def _leaderboard_pictures(rows: Sequence[Row]) -> list[dict[str, Any]]:
 
 
 def _summary(rows: Sequence[Row]) -> tuple[str, dict[str, str]]:
-    """The lowest and the highest errors in some rows of a leaderboard.
+    """Summarize leaderboard rows by the lowest and highest error under each input condition.
 
     Returns:
-        A heading, and the ranges as text, by the images behind them.
+        A heading, and the formatted error ranges keyed by a description of the input condition.
     """
     count = len({row["dataset"] for row in rows})
     datasets = "1 dataset" if count == 1 else f"{count} datasets"
@@ -180,7 +180,7 @@ def _summary(rows: Sequence[Row]) -> tuple[str, dict[str, str]]:
 
 
 def closing_lines(results: str | Path) -> list[str]:
-    """The last lines of ``supcore run``, for its folder of results: errors in the leaderboard, and pages to open."""
+    """Return the final lines that ``supcore run`` prints: the leaderboard's error ranges and the pages to open."""
     lines = []
     leaderboard = Path(results, "leaderboard.json")
     rows = read_json(leaderboard) if leaderboard.exists() else []
@@ -217,32 +217,33 @@ def landing_page(
     _is_optimized: bool = False,
     **facts: Any,
 ) -> str:
-    """The page as a single HTML file.
+    """Render the overview page of a run as a single HTML file.
 
     Args:
         rows: rows of the leaderboard.
         comparison: the paper's numbers and ours, from :func:`supcore.reproduction.comparison.compare`.
         claims: the paper's claims, from :func:`supcore.reproduction.claims.claims_table`.
-        featured: the SUP that the page shows. It has ``source``, ``size`` and ``epsilon``, and ``dataset`` and
-            ``network`` of its scene. Three paths are relative to the page: ``sup`` is the folder of the SUP,
-            ``records`` has the errors of every image, and ``worst`` is a picture of the scene with the largest error.
-            None if no network is attacked with its own SUP.
-        scenes: the scenes of this SUP, from :func:`supcore.reporting.plots.pictures.chosen_scenes`; empty without one.
+        featured: the SUP that the page shows, or None if no network has a white-box SUP. It contains the SUP's
+            ``source``, ``size`` and ``epsilon``, the ``dataset`` and ``network`` of the example scene, and three paths
+            relative to the page: ``sup`` (the SUP's folder), ``records`` (the per-image errors) and ``worst`` (a
+            picture of the scene with the largest error).
+        scenes: example scenes under the featured SUP, from :func:`supcore.reporting.plots.pictures.chosen_scenes`;
+            empty if no SUP is featured.
         pictures: PNG files: ``heatmap`` and ``paper``; ``sup`` and ``scene``, which may be None; and optionally
             ``curves``, the convergence of the SUPs.
         resists: study, caption and PNG file of each figure about robustness.
-        failed_attacks: a warning for each network whose own SUP is clearly weaker than another row of its column.
-        experiment: the name of the run's experiment, which has no report and may have no scene.
-        _rankings: the ranking on each dataset, with which the page begins; by default made from ``rows``.
+        failed_attacks: a warning for each network whose white-box SUP is clearly weaker than another perturbation.
+        experiment: the name of the experiment, if the run is one. Experiments have no report and may have no scene.
+        _rankings: the ranking on each dataset, shown at the top of the page; by default computed from ``rows``.
         _matrices: the transfer table of each dataset.
         _protocol: a paragraph that describes how the errors were measured.
         _caveat: a warning about the weights, for the top of the page.
-        _is_optimized: whether any SUP of the run follows gradients, and so could have a curve.
+        _is_optimized: whether any SUP of the run is optimized with gradients, and thus can have a convergence curve.
         **facts: ``tables`` and ``figures``, to which the page links by relative paths; ``folder``, where the page is;
             and ``about``, facts about the run, such as mode and commit.
     """
     if featured:
-        # Its row of the leaderboard has the errors of the network.
+        # Look up the errors of the featured network in its leaderboard row.
         place = (featured["dataset"], featured["network"], epsilon_text(featured["epsilon"]))
         rows_of_place = [row for row in rows if (row["dataset"], row["target"], row["epsilon"]) == place]
         featured = {**rows_of_place[0], **featured}
