@@ -17,16 +17,17 @@ if TYPE_CHECKING:
 
 __all__ = ["StereoPerturbation", "UniversalAttack", "accelerate", "load_pretrained", "make_sup", "read_pair"]
 
-# Let idle threads sleep, which must be set before PyTorch is imported. By default they spin for a while and keep their
-# core busy: with two processes of two threads on two cores, a prediction takes fifty times longer.
+# Let idle OpenMP threads sleep; this must be set before PyTorch is imported. By default they busy-wait, which makes a
+# prediction fifty times slower when two processes with two threads each share two cores.
 os.environ.setdefault("OMP_WAIT_POLICY", "PASSIVE")
 
-# A job of the workflow is about to import large libraries, which make many objects and no garbage. `job` lowers this.
+# Collect garbage rarely while a Snakemake job imports large libraries, which create many objects but no garbage. `job`
+# lowers the threshold again.
 if hasattr(getattr(sys.modules.get("__main__"), "snakemake", None), "rule"):
     gc.set_threshold(200_000)
 
-__version__ = "0.11.0.dev0"  # as in pyproject.toml; with `--sdm conda`, no installed package has metadata
+__version__ = "0.11.0.dev0"  # as in pyproject.toml; package metadata is unavailable with `--sdm conda`
 
 __getattr__ = lazy_names(__name__)
 
-sys.meta_path.insert(0, EarlierModules())  # finds names that have moved; nobody else needs it
+sys.meta_path.insert(0, EarlierModules())  # resolves imports of modules that have moved since earlier versions

@@ -1,4 +1,4 @@
-"""``python -m supcore``: the command ``supcore``."""
+"""Run the ``supcore`` command as ``python -m supcore``."""
 
 from supcore.cli.main import main
 

@@ -1,4 +1,4 @@
-"""Perturbations whose elements are all ±epsilon, and their small files: stripes by their numbers, others by bits."""
+"""Compact files for perturbations whose elements are all ±epsilon: stripe parameters, or one sign bit per element."""
 
 import hashlib
 import json
@@ -14,23 +14,23 @@ from torch import Tensor
 from supcore.errors import SupError
 
 FORMAT = 4
-# The signs of red, green and blue in a bright stripe: gray, and one color against the two others.
+# The signs of the red, green and blue channels in a bright stripe: all equal (gray), or one channel inverted.
 COLORS = ((1, 1, 1), (1, -1, 1), (1, 1, -1), (-1, 1, 1))
-# A few numbers in a file must not be able to claim all memory or time.
+# Limits that prevent a small file from requesting unbounded memory or computation time.
 MOST_WAVES = 64
-MOST_PIXELS = 2**26  # over all waves of stripes, which count as at least four
+MOST_PIXELS = 2**26  # limit on the image area times the number of waves, counting at least four waves
 _REMEDY = "get the file again from the run that made it"
 
 
 class Wave(NamedTuple):
-    """Stripes with any periods, which need not divide a tile.
+    """A stripe pattern whose periods need not divide the tile size.
 
     Attributes:
         down: periods per pixel from top to bottom. Negative numbers slant the stripes the other way.
         across: periods per pixel from left to right, at least 0.
-        shift: how far the right view's stripes are moved to the left, as a share of the period.
-        phase: where the left view's stripes begin, as a share of the period.
-        color: an index of :data:`COLORS`.
+        shift: how far the right view's stripes are shifted to the left, as a fraction of the period.
+        phase: the phase of the left view's stripes, as a fraction of the period.
+        color: an index into :data:`COLORS`.
 
     Examples:
         >>> Wave(down=0, across=0.25, shift=0.25).tiles((1, 4), epsilon=1.0)[:, 0, 0].tolist()
@@ -44,26 +44,26 @@ class Wave(NamedTuple):
     color: int = 0
 
     def tiles(self, size: tuple[int, int], epsilon: float) -> Tensor:
-        """The left and the right view's stripes at a size (h, w): 2×3×h×w, every element ±epsilon."""
+        """Draw the stripes of the left and right views at ``size`` (h, w): 2×3×h×w, with every element ±epsilon."""
         return sum_of_waves([self], size, epsilon)
 
 
 def sum_of_waves(waves: Sequence[Wave], size: tuple[int, int], epsilon: float) -> Tensor:
-    """2×3×h×w tiles of ±epsilon, by the sign of the sum of some waves, in the color of the first."""
+    """Draw 2×3×h×w tiles of ±epsilon from the sign of the sum of the waves, in the color of the first wave."""
     y, x = np.ogrid[: size[0], : size[1]]
     brightness = np.zeros((2, *size))
     for wave in waves:
         left = wave.down * y + wave.across * x + wave.phase
         periods = np.stack([left, left + wave.shift])
         place = periods - np.floor(periods)
-        # A triangle: unlike a sine, it rounds alike on every processor.
+        # Use a triangle wave, because the rounding of a sine differs between CPUs.
         brightness += np.abs(np.abs(place - 0.25) - 0.5) - 0.25 if len(waves) > 1 else 0.5 - place
     is_bright = torch.from_numpy(brightness > 0)
     return torch.where(is_bright[:, None], epsilon, -epsilon) * torch.tensor(COLORS[waves[0].color]).view(3, 1, 1)
 
 
 def packed(pattern: list[Wave] | Tensor) -> tuple[dict[str, Tensor], dict[str, Any]]:
-    """The tensors and the header entries of a file for the waves of stripes, or for 2×3×h×w tiles of ±epsilon."""
+    """Return the tensors and header entries that store a list of waves, or 2×3×h×w tiles of ±epsilon, in a file."""
     if isinstance(pattern, list):
         first, *others = (wave._asdict() for wave in pattern)
         header = {"format": FORMAT, "wave": first}
@@ -75,11 +75,11 @@ def packed(pattern: list[Wave] | Tensor) -> tuple[dict[str, Tensor], dict[str, A
 
 
 def unpacked(tensors: Mapping[str, Tensor], header: Mapping[str, Any], image_size: tuple[int, int]) -> Tensor:
-    """The 2×3×h×w tiles of a file that :func:`packed` describes. Stripes cover images of this (H, W).
+    """Decode the output of :func:`packed` into 2×3×h×w tiles. Stripes are drawn at ``image_size`` (H, W).
 
     Raises:
-        SupError: the file is damaged, or asks for too much memory.
-        LookupError, TypeError, ValueError: it lacks an entry, or has one of another kind.
+        SupError: the file is damaged, or would require too much memory.
+        LookupError, TypeError, ValueError: an entry is missing or has the wrong type.
     """
     epsilon = float(header["epsilon"])
     if not 0 < epsilon <= 1:
@@ -103,7 +103,7 @@ def unpacked(tensors: Mapping[str, Tensor], header: Mapping[str, Any], image_siz
 
 
 def digest_of(tensors: Mapping[str, Tensor], header: Mapping[str, Any]) -> str:
-    """A short hash of the content of a file. The name of a benchmark's proof ends with it."""
+    """Return a short hash of a file's content. The file name of a saved worst-case perturbation ends with this hash."""
     digest = hashlib.sha256(json.dumps(header, sort_keys=True).encode())
     for _, tensor in sorted(tensors.items()):
         digest.update(tensor.contiguous().flatten().view(torch.uint8).numpy().tobytes())
@@ -111,7 +111,7 @@ def digest_of(tensors: Mapping[str, Tensor], header: Mapping[str, Any]) -> str:
 
 
 def _checked_wave(numbers: Any) -> Wave:
-    """A wave from the header of a file."""
+    """Build a wave from the parameters in a file header, and raise a SupError if they are invalid."""
     with suppress(TypeError, ValueError, OverflowError):
         wave = Wave(**numbers)
         if type(wave.color) is int and 0 <= wave.color < len(COLORS) and all(map(math.isfinite, wave)):

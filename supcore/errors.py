@@ -1,4 +1,4 @@
-"""The exception for problems that the user can fix, and the detection of missing memory."""
+"""Exceptions for problems that the user can fix, and the detection of out-of-memory errors."""
 
 import errno
 import re
@@ -6,13 +6,13 @@ from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from difflib import get_close_matches
 
-# Messages of libraries that have no exception type for missing memory.
+# Out-of-memory messages of libraries that have no dedicated exception type for this error.
 _NO_MEMORY = re.compile(
     "(alloc\\w*|out of|insufficient|not enough) (GPU |device |host )?memory|bad_alloc|could not create a memory|"
     "STATUS_ALLOC_FAILED|CUFFT_ALLOC_FAILED|paging file is too small",
     re.IGNORECASE,
 )
-# What libraries of NVIDIA say if a GPU is too full for them to start; rarely, something else is wrong.
+# Messages of NVIDIA libraries that cannot initialize. The cause is usually, but not always, a lack of GPU memory.
 _PROBABLY_NO_MEMORY = re.compile(
     "(CUBLAS|CUDNN|CUSOLVER|CUSPARSE)_STATUS_NOT_INITIALIZED|valid cuDNN algorithm|unable to find an engine"
 )
@@ -44,7 +44,7 @@ def file_errors(problem: str, remedy: str) -> Iterator[None]:
 
 
 def sanitized(text: object, longest: int = 100) -> str:
-    r"""Foreign text for a message: on one line, without control characters, shortened.
+    r"""Prepare untrusted text for a message: escape line breaks and control characters, and truncate long text.
 
     Examples:
         >>> sanitized("conv\n\x1b[31m.weight")
@@ -58,7 +58,7 @@ def sanitized(text: object, longest: int = 100) -> str:
 
 
 def known_names(name: object, known: Iterable[str]) -> str:
-    """The end of a message about an unknown name: the name that was probably meant, and all known ones.
+    """Return the end of an error message about an unknown name: the closest match, if any, and all valid names.
 
     Examples:
         >>> known_names("psmnt", ["psmnet", "raft_stereo"]), known_names("raft", ["psmnet", "raft_stereo"])
@@ -78,7 +78,7 @@ def known_names(name: object, known: Iterable[str]) -> str:
 
 
 def without_password(text: str) -> str:
-    """Remove user names and passwords from the addresses in a text.
+    """Remove user names and passwords from the URLs in a text.
 
     Examples:
         >>> without_password("https://me:secret@example.org/file: not found")
@@ -88,7 +88,7 @@ def without_password(text: str) -> str:
 
 
 def lack_of_memory(error: BaseException) -> str | None:
-    """The message that says that memory is missing, of an error or of one of its causes; None if no message says so.
+    """Return the out-of-memory message of an exception or of one of its causes, or None if there is no such message.
 
     Examples:
         >>> lack_of_memory(RuntimeError("DefaultCPUAllocator: can't allocate memory: you tried to allocate 9 bytes."))
@@ -114,6 +114,6 @@ def lack_of_memory(error: BaseException) -> str | None:
 
 
 def _line_with(text: str, error: Exception) -> str:
-    """The line of a message that has a text."""
+    """Return the first line of the error message that contains ``text``."""
     line = next(line for line in str(error).splitlines() if text in line)
     return sanitized(line, 200)

@@ -1,7 +1,7 @@
 """The checks of ``supcore doctor``.
 
-``python -m supcore.installation NAME …`` stores what the named networks compute, by default all, for later
-checks. Run it when you add a network, or change one on purpose.
+``python -m supcore.installation NAME …`` stores reference statistics of the named networks (default: all) for later
+checks. Run this command when you add a network or intentionally change its output.
 """
 
 import json
@@ -40,11 +40,11 @@ from supcore.running.seeding import numpy_generator, torch_generator
 PACKAGES = ("supcore", "torch", "torchvision", "numpy", "opencv-python-headless", "pillow", "safetensors")
 WORKFLOW = ("snakemake", "matplotlib", "seaborn", "skimage", "tabulate")
 DEMO_SIZE = (96, 192)  # (H, W) of the demo's images
-BUNDLED_WIDTH = 256  # px, of the pairs in resources/streets
-MOST_WRONG = 50  # percent of wrong pixels on a rendered street, for trained weights
+BUNDLED_WIDTH = 256  # image width in px of the pairs in resources/streets
+MOST_WRONG = 50  # largest D1 in percent that trained weights may have on a rendered street scene
 STORED = Path(__file__).with_name("checksums.json")
-SIZES = ((256, 640), (256, 256))  # the published one, and the smallest that all networks take
-TOLERANCE = 5e-3  # relative; processors round differently, and some networks amplify that
+SIZES = ((256, 640), (256, 256))  # the paper's image size, and the smallest size that all networks accept
+TOLERANCE = 5e-3  # relative; rounding differs between CPUs, and some networks amplify the differences
 # Networks with random weights amplify rounding errors in every iteration. Two iterations are enough to run all of the
 # code.
 ITERATIONS = 2
@@ -66,21 +66,21 @@ def findings(
     weights: str | None = None,
     cache: Path | None = None,
 ) -> Iterator[Finding]:
-    """Run all checks, the networks last.
+    """Run all checks and yield their results. The networks are checked last.
 
     Args:
-        networks: names of the library's networks, to compare with stored values; None is all of them.
+        networks: names of built-in networks to compare with stored reference values. None selects all networks.
         size: (H, W) of the pair, one of :data:`SIZES`.
         device: the device that the networks run on.
-        weights: check these released weights instead of the networks with random ones.
-        cache: folder of downloads, see :func:`~supcore.networks.load_pretrained`.
+        weights: the name of pretrained weights to check, instead of checking the networks with random weights.
+        cache: the download folder, see :func:`~supcore.networks.load_pretrained`.
     """
     yield from _versions()
     problem = driver_problem(torch.device(device).index or 0)
     gpus = [] if problem else [torch.cuda.get_device_name(number) for number in range(torch.cuda.device_count())]
     yield Finding("GPU (optional)", problem or ", ".join(gpus) or "none found by PyTorch")
 
-    # A quick check does not wait for a compiler.
+    # A quick check skips the compilation of kernels, which is slow.
     is_quick = weights is None and networks is not None and len(networks) == 0
     kernels = ["cpp", "cuda"] if gpus else ["cpp"]
     lacks_kernels = VARIABLE not in os.environ and any(must_compile(kernel) for kernel in kernels)
@@ -117,12 +117,12 @@ def _without_kernels() -> Iterator[None]:
 
 
 def _finding(subject: str, check: Callable[..., tuple[str, bool]], *arguments: Any) -> Finding:
-    """Run a check, and return what it finds. An error is a finding, too.
+    """Run a check and return its result. A SupError, RuntimeError or MemoryError is reported as a failed check.
 
     Args:
         subject: what is checked.
         check: returns the text of the finding, and whether something is wrong.
-        *arguments: of the check.
+        *arguments: passed to ``check``.
     """
     try:
         text, is_wrong = check(*arguments)
@@ -133,7 +133,7 @@ def _finding(subject: str, check: Callable[..., tuple[str, bool]], *arguments: A
 
 
 def _versions() -> Iterator[Finding]:
-    """The versions of Python and of the packages that supcore needs."""
+    """Report the versions of Python and of the required packages."""
     yield Finding("python", platform.python_version())
     for package, version in versions(PACKAGES).items():
         if version is None:
@@ -147,7 +147,7 @@ def _versions() -> Iterator[Finding]:
 
 
 def _check_operator(device: str) -> tuple[str, bool]:
-    """Check the deformable convolution: it shifts an image by one pixel, which not every backend does exactly."""
+    """Check that the deformable convolution shifts an image by one pixel, allowing for the backend's rounding."""
     image = torch.arange(12.0, device=device).view(1, 1, 3, 4)
     offset = torch.zeros(1, 2, 3, 4, device=device)
     offset[:, 1] = 1  # to the right
@@ -159,7 +159,7 @@ def _check_operator(device: str) -> tuple[str, bool]:
 
 
 def _check_kernels() -> tuple[str, bool]:
-    """Compare a prediction and a gradient by the kernels with PyTorch's."""
+    """Compare a prediction and a gradient from the compiled convolution kernels with PyTorch's results."""
     instructions = convolution_backend()
     if instructions == "torch":
         return "not used, so networks run up to three times slower; the kernels require Linux and a C++ compiler", False
@@ -175,7 +175,7 @@ def _check_kernels() -> tuple[str, bool]:
 
 
 def _shipped_weights(device: str) -> Iterator[Finding]:
-    """The weights that come with the library."""
+    """Check the bundled demo weights, and report the location of the list of pretrained weights."""
     try:
         for provenance in sorted(shipped_file("resources/demo_weights").glob("*.json")):
             yield _finding(f"demo weights, {provenance.stem}", _check_demo_weights, provenance, device)
@@ -185,7 +185,7 @@ def _shipped_weights(device: str) -> Iterator[Finding]:
 
 
 def _check_demo_weights(provenance: Path, device: str) -> tuple[str, bool]:
-    """Check the demo's weights of one network, which lie beside their provenance."""
+    """Check the demo weights of one network, which are stored next to the metadata file ``provenance``."""
     file = provenance.with_suffix(".safetensors")
     if not file.is_file():
         return f"{file} is missing; reinstall supcore from a clone or a wheel", True
@@ -199,7 +199,7 @@ def _check_demo_weights(provenance: Path, device: str) -> tuple[str, bool]:
 def _released_weights(
     weights: str, networks: Sequence[str] | None, size: tuple[int, int], downloads: Path, device: str
 ) -> Iterator[Finding]:
-    """Check the weights of the named networks; without names, of those that are on the disk. Downloads nothing."""
+    """Check pretrained weights without downloading any. Without ``networks``, check the weights that are on disk."""
     from supcore.download import load_registry
     from supcore.download.obtain import own_copies
 
@@ -227,7 +227,7 @@ def _released_weights(
 def _check_released(
     name: str, weights: str, downloads: Path, parameters: int | None, size: tuple[int, int], device: str
 ) -> tuple[str, bool]:
-    """Check released weights of one network, see :func:`_check_trained`."""
+    """Load the pretrained weights of one network, and check them with :func:`_check_trained`."""
     network = load_pretrained(name, weights, cache=downloads)
     return _check_trained(network, parameters, size, device)
 
@@ -235,13 +235,13 @@ def _check_released(
 def _check_trained(
     network: StereoNetwork, parameters: int | None, size: tuple[int, int], device: str
 ) -> tuple[str, bool]:
-    """Count the parameters of a trained network, and let it predict the disparity of a rendered street.
+    """Check the parameter count of a trained network, and its D1 on a rendered street scene.
 
     Args:
-        network: with its weights.
-        parameters: how many it should have; None if that is unknown.
-        size: (H, W) of the street.
-        device: to compute on.
+        network: the network, with its weights loaded.
+        parameters: the expected number of parameters, or None if unknown.
+        size: (H, W) of the rendered images.
+        device: the device to compute on.
     """
     network.to(device)
     count = sum(parameter.numel() for parameter in network.parameters())
@@ -254,9 +254,10 @@ def _check_trained(
 
 
 def _street(size: tuple[int, int], device: str) -> tuple[torch.Tensor, torch.Tensor, torch.Tensor]:
-    """The views of a rendered street on a device, 1×3×H×W in [0, 1], and its disparities, 1×1×H×W in pixels."""
+    """Return the two views of a rendered street scene, 1×3×H×W in [0, 1], and its disparities, 1×1×H×W in pixels."""
     if find_spec("skimage") is None:
-        # Its photographs are the textures of scenes. A bundled one is not widened, so that its disparities stay small.
+        # Rendering needs scikit-image's sample images as textures, so load a bundled scene instead. The scene is not
+        # enlarged horizontally, so that its disparities stay small.
         files = [str(shipped_file(f"resources/streets/{part}/street_0.png")) for part in ("left", "right", "disparity")]
         pair = load_pair(StereoSample(*files), (size[0], min(size[1], BUNDLED_WIDTH)))
         return *pair.views(torch.device(device)), pair.disparity[None]
@@ -266,14 +267,14 @@ def _street(size: tuple[int, int], device: str) -> tuple[torch.Tensor, torch.Ten
 
 
 def _network_input(view: np.ndarray, device: str) -> torch.Tensor:
-    """A rendered image, H×W×3 of 8 bits, as a network takes it: 1×3×H×W in [0, 1]."""
+    """Convert an 8-bit H×W×3 image to a network input: 1×3×H×W in [0, 1]."""
     image = torch.from_numpy(view.transpose(2, 0, 1).copy())[None]
     return to_unit_range(image).to(device)
 
 
-# ---- what networks compute -------------------------------------------------------------------------------------------
+# ---- reference statistics of the networks ----------------------------------------------------------------------------
 def _check_network(name: str, size: tuple[int, int], device: str) -> tuple[str, bool]:
-    """Compare what a network computes with the stored values."""
+    """Compare the statistics of a network's forward and backward pass with the stored reference values."""
     expected = read_json(STORED).get(name, {}).get(f"{size[0]}x{size[1]}")
     if expected is None:
         return "no stored values; create them with python -m supcore.installation", True
@@ -286,12 +287,12 @@ def _check_network(name: str, size: tuple[int, int], device: str) -> tuple[str, 
 
 
 def statistics(name: str, size: tuple[int, int], device: str = "cpu") -> dict[str, float]:
-    """Run the published network forward and backward on one random pair, with random weights.
+    """Run a full-size network with random weights forward and backward on one random pair, and return statistics.
 
-    Weights and images come from NumPy, so that they do not depend on the processor or on PyTorch's version.
+    Weights and images are generated with NumPy, so that they do not depend on the CPU or on PyTorch's version.
 
     Args:
-        name: the name of the network; iterative ones run :data:`ITERATIONS`.
+        name: the name of the network. Iterative networks run :data:`ITERATIONS` iterations.
         size: (H, W) of the pair.
         device: the device to compute on.
 
@@ -324,20 +325,20 @@ def statistics(name: str, size: tuple[int, int], device: str = "cpu") -> dict[st
 
 
 def _fill_parameters(network: StereoNetwork, random: np.random.Generator) -> None:
-    """Give a network random weights, so small that rounding errors do not grow from layer to layer."""
+    """Initialize a network with random weights small enough that rounding errors do not grow from layer to layer."""
     for name, parameter in network.named_parameters():
         if parameter.dim() > 1:
             scale = 0.5 / np.sqrt(parameter[0].numel())
         elif name.endswith("bias"):
             scale = 0.1
         else:
-            continue  # scales of normalizations stay 1
+            continue  # the scale parameters of normalization layers stay 1
         values = scale * random.standard_normal(tuple(parameter.shape), np.float32)
         parameter.data.copy_(torch.from_numpy(values.astype(np.float32)))
 
 
 def store(names: Sequence[str]) -> None:
-    """Store the statistics of networks, and forget those of networks that are gone."""
+    """Store the reference statistics of the named networks, and remove the entries of networks that no longer exist."""
     for name in names:
         entry = {}
         for height, width in SIZES:

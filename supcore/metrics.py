@@ -9,7 +9,7 @@ __all__ = ["bad_pixels", "d1_error", "end_point_error", "mean_over_pixels", "tar
 
 
 def valid_pixels(reference: Tensor, mask: Tensor | None = None) -> Tensor:
-    """The pixels that errors are measured at: a positive, finite reference, and inside ``mask`` if given. N×1×H×W bool.
+    """Return an N×1×H×W bool mask of the pixels whose reference is positive and finite, within the optional ``mask``.
 
     Examples:
         >>> valid_pixels(torch.tensor([[[[0.0, 5.0, float("nan")]]]])).tolist()
@@ -20,21 +20,21 @@ def valid_pixels(reference: Tensor, mask: Tensor | None = None) -> Tensor:
 
 
 def d1_error(disparity: Tensor, reference: Tensor, mask: Tensor | None = None) -> Tensor:
-    """Percentage of valid pixels off by more than 3 px and more than 5 % of the reference.
+    """Compute D1: the percentage of valid pixels whose error exceeds both 3 px and 5 % of the reference.
 
     Args:
         disparity: N×1×H×W, pixels.
-        reference: N×1×H×W, pixels; ground truth or a clean prediction. Values <= 0 and NaN do not count.
-        mask: N×1×H×W bool, restricts the valid pixels further.
+        reference: N×1×H×W, pixels; ground truth or a clean prediction. Values <= 0 and NaN are ignored.
+        mask: N×1×H×W bool. Pixels outside the mask are ignored.
 
     Returns:
         N values in percent; 0 for an image without a valid pixel, see :func:`valid_pixels`.
 
     Raises:
-        InputError: maps of another type or shape.
+        InputError: a map has the wrong type or shape.
 
     Examples:
-        Off by 4 px: wrong at 10 px, within 5 % at 100 px. The last pixel has no ground truth.
+        An error of 4 px exceeds 5 % of a disparity of 10 px, but not of 100 px. The last pixel has no ground truth.
 
         >>> truth = torch.tensor([10.0, 100.0, 50.0, 50.0, 0.0]).view(1, 1, 1, 5)
         >>> disparity = torch.tensor([14.0, 104.0, 50.0, 50.0, 9.0]).view(1, 1, 1, 5)
@@ -46,14 +46,14 @@ def d1_error(disparity: Tensor, reference: Tensor, mask: Tensor | None = None) -
 
 
 def wrong_pixels(disparity: Tensor, reference: Tensor) -> Tensor:
-    """The pixels that D1 counts, valid or not: N×1×H×W bool. Arguments as for :func:`d1_error`."""
+    """Return an N×1×H×W bool mask of the pixels, valid or not, whose error exceeds the limits of :func:`d1_error`."""
     error = (disparity - reference).abs()
-    right = (error <= 3) | (error <= 0.05 * reference)  # NaN is neither, so it counts as wrong
+    right = (error <= 3) | (error <= 0.05 * reference)  # NaN fails both comparisons, so it counts as wrong
     return ~right
 
 
 def end_point_error(disparity: Tensor, reference: Tensor, mask: Tensor | None = None) -> Tensor:
-    """Mean absolute disparity error over the valid pixels: N values in pixels. Arguments as for :func:`d1_error`.
+    """Compute the mean absolute error over the valid pixels: N values in pixels. Arguments as for :func:`d1_error`.
 
     Examples:
         >>> truth = torch.tensor([10.0, 20.0, 0.0]).view(1, 1, 1, 3)
@@ -68,7 +68,7 @@ def end_point_error(disparity: Tensor, reference: Tensor, mask: Tensor | None = 
 
 
 def bad_pixels(disparity: Tensor, reference: Tensor, limit: float, mask: Tensor | None = None) -> Tensor:
-    """Percentage of valid pixels off by more than ``limit`` pixels ("bad-1" for 1): N values.
+    """Compute the percentage of valid pixels whose error exceeds ``limit`` pixels ("bad-1" for 1): N values.
 
     The other arguments are those of :func:`d1_error`.
 
@@ -84,7 +84,7 @@ def bad_pixels(disparity: Tensor, reference: Tensor, limit: float, mask: Tensor 
 
 
 def target_success(disparity: Tensor, target: Tensor) -> Tensor:
-    """Percentage of the pixels with a positive target disparity that are within 3 px of it: N values.
+    """Compute the percentage of pixels within 3 px of ``target``, among the pixels with a positive target: N values.
 
     Examples:
         >>> target = torch.tensor([10.0, 20.0, 30.0, -1.0]).view(1, 1, 1, 4)
@@ -97,5 +97,5 @@ def target_success(disparity: Tensor, target: Tensor) -> Tensor:
 
 
 def mean_over_pixels(values: Tensor, chosen: Tensor) -> Tensor:
-    """Mean of N×1×H×W values over the chosen pixels of each image: N float64 values, 0 where none is chosen."""
+    """Average N×1×H×W values over the mask ``chosen`` of each image: N float64 values, 0 where the mask is empty."""
     return torch.where(chosen, values, 0).to(torch.float64).flatten(1).sum(1) / chosen.flatten(1).sum(1).clamp(min=1)

@@ -1,4 +1,4 @@
-"""The stereoscopic universal perturbation: one pair of tiles, repeated over any stereo pair, and its files.
+"""The stereoscopic universal perturbation (SUP), a pair of tiles repeated over any stereo pair, and its file formats.
 
 "The authors" are those of "Stereoscopic Universal Perturbations across Different Architectures and Datasets".
 """
@@ -28,12 +28,13 @@ class StereoPerturbation:
     """Two independent tiles, for the left and the right view, bounded by epsilon.
 
     Args:
-        size: (h, w) of a tile, at most ``image_size``; the last tiles are cut off. ``"full"`` means the whole image.
+        size: (h, w) of a tile, at most ``image_size``. Tiles are cropped at the image border. ``"full"`` selects the
+            size of the whole image.
         image_size: (H, W) of the images to optimize on.
         epsilon: bound of every element, in the images' intensity units, in (0, 1].
 
     Attributes:
-        left: 3×h×w tile of the left view, zero at first.
+        left: 3×h×w tile of the left view, initially zero.
         right: 3×h×w tile of the right view.
         train_step: number of optimization steps; None if unknown.
 
@@ -46,7 +47,8 @@ class StereoPerturbation:
         (0.02, 0.0)
     """
 
-    # If it was loaded from a benchmark's proof: the header that describes its stripes or signs, if any.
+    # Set only for a worst-case perturbation saved by the benchmark: the header of its compact file, or an empty mapping
+    # if the file is not compact.
     _proof_header: Mapping[str, Any] | None = None
 
     def __init__(self, size: Size, image_size: tuple[int, int], epsilon: float) -> None:
@@ -70,7 +72,7 @@ class StereoPerturbation:
     def random_signs(
         cls, size: Size, image_size: tuple[int, int], epsilon: float, generator: torch.Generator
     ) -> "StereoPerturbation":
-        """Random noise to compare SUPs with: each element is +epsilon or -epsilon.
+        """Create random noise as a baseline for SUPs: each element is +epsilon or -epsilon.
 
         Examples:
             >>> generator = torch.Generator().manual_seed(0)
@@ -88,9 +90,10 @@ class StereoPerturbation:
         """Clip the tiles to ±epsilon, repeat them from the top left corner, add them, and clamp the sum to [0, 1].
 
         Args:
-            left: N×3×H×W in [0, 1], at least as large as a tile; tiles are cut off at the right and lower border. A
-                perturbation of whole images only fits images of its size and whole multiples of it. A benchmark's
-                proof fits any size: its stripes are drawn at that size, and its tiles are repeated or cut down.
+            left: N×3×H×W in [0, 1], at least as large as a tile. Tiles are cropped at the right and bottom edges. A
+                full-size perturbation only fits images of its own size or integer multiples of it. A worst-case
+                perturbation saved by the benchmark fits any size: stripes are redrawn, and tiles are repeated or
+                cropped.
             right: the same shape.
 
         Returns:
@@ -101,13 +104,13 @@ class StereoPerturbation:
         return fitted._apply(left, fitted.left), fitted._apply(right, fitted.right)
 
     def _fitted(self, image_size: tuple[int, int]) -> "StereoPerturbation":
-        """A proof as the benchmark adds it to images of this (H, W). Any other perturbation stays as it is."""
+        """Adapt a saved worst-case perturbation to ``image_size`` (H, W). Return other perturbations unchanged."""
         header = self._proof_header
         if header is None or image_size == self.image_size:
             return self
         tiles = torch.stack((self.left, self.right))
         if "wave" in header:
-            # The numbers in the header no longer describe tiles that were changed, or are being optimized.
+            # The wave parameters in the header do not describe tiles that were modified or are being optimized.
             if tiles.requires_grad or not torch.equal(tiles.cpu(), unpacked({}, header, self.size)):
                 return self
             tiles = unpacked({}, header, image_size).to(tiles.device)
@@ -123,16 +126,16 @@ class StereoPerturbation:
         self.right = self.right.clamp(-self.epsilon, self.epsilon)
 
     def to(self, device: torch.device | str) -> "StereoPerturbation":
-        """Move the tiles; returns itself."""
+        """Move the tiles to a device, and return ``self``."""
         self.left, self.right = self.left.to(device), self.right.to(device)
         return self
 
     def cuda(self) -> "StereoPerturbation":
-        """Move the tiles to the current GPU; returns itself."""
+        """Move the tiles to the current GPU, and return ``self``."""
         return self.to("cuda")
 
     def cpu(self) -> "StereoPerturbation":
-        """Move the tiles to the CPU; returns itself."""
+        """Move the tiles to the CPU, and return ``self``."""
         return self.to("cpu")
 
     def __repr__(self) -> str:
@@ -144,7 +147,7 @@ class StereoPerturbation:
         )
 
     def state_dict(self) -> dict[str, Any]:
-        """Tiles, epsilon, image size and step, for :meth:`load_state_dict`.
+        """Return the tiles, epsilon, image size and step count, for :meth:`load_state_dict`.
 
         Examples:
             >>> sup = StereoPerturbation(size=(16, 16), image_size=(32, 64), epsilon=0.02)
@@ -160,7 +163,7 @@ class StereoPerturbation:
         }
 
     def load_state_dict(self, state: Mapping[str, Any]) -> None:
-        """Load the :meth:`state_dict` of a perturbation with tiles of this size; the device stays."""
+        """Load the :meth:`state_dict` of a perturbation with the same tile size. The device does not change."""
         if set(state) != set(self.state_dict()):
             raise SupError(
                 f"a perturbation's state has the entries {', '.join(self.state_dict())}, "
@@ -176,7 +179,7 @@ class StereoPerturbation:
         self.image_size, self.epsilon, self.train_step = other.image_size, other.epsilon, state["train_step"]
 
     def tiled(self, tile: Tensor, height: int, width: int) -> Tensor:
-        """The projected ``tile`` repeated from the top left corner: 3×height×width."""
+        """Clip ``tile`` to ±epsilon, and repeat it from the top left corner to the size 3×height×width."""
         h, w = tile.shape[-2:]
         fits_evenly = height % h == 0 and width % w == 0
         is_full_size = self.size == self.image_size
@@ -194,7 +197,7 @@ class StereoPerturbation:
 
         Args:
             path: a ``.safetensors`` file, or a ``.pth`` file in the format of the authors' code.
-            metadata: entries for the header of a ``.safetensors`` file. The other format has none.
+            metadata: entries for the header of a ``.safetensors`` file. A ``.pth`` file has no header.
         """
         is_ours = Path(path).suffix == ".safetensors"
         if not is_ours and Path(path).suffix != ".pth":
@@ -208,7 +211,7 @@ class StereoPerturbation:
             return
         views = {f"perturb{number}_state_dict": {"weights": tile} for number, tile in enumerate(tiles.values())}
         buffer = io.BytesIO()  # if torch.save cannot write to a file, it raises a RuntimeError instead of an OSError
-        # The authors' reader needs a step, and ignores further keys.
+        # The authors' code requires `train_step`, and ignores additional keys.
         torch.save({**header, "train_step": self.train_step or 0, **views}, buffer)
         with atomic_path(path) as temporary:
             temporary.write_bytes(buffer.getvalue())
@@ -217,20 +220,21 @@ class StereoPerturbation:
     def load(
         cls, path: str | Path, *, image_size: tuple[int, int] | None = None, epsilon: float | None = None
     ) -> "StereoPerturbation":
-        """Read a perturbation from a safetensors file, whatever its suffix, or from a ``.pth`` file of the authors.
+        """Read a perturbation from a safetensors file with any suffix, or from a ``.pth`` file in the authors' format.
 
         Args:
             path: the file.
-            image_size: by default that of the file; 256×640 if it does not state one, like the authors'.
-            epsilon: by default that of the file. If it does not state one, 0.02 for ``norm002`` in the path, else the
-                largest element.
+            image_size: (H, W). Defaults to the size stored in the file, or to 256×640 if the file stores no size, as is
+                the case for the published SUPs.
+            epsilon: defaults to the value stored in the file. If the file stores none, epsilon is inferred from the
+                path (0.02 for ``norm002``), or else from the largest absolute element.
 
         Examples:
             >>> sup = StereoPerturbation("full", image_size=(32, 64), epsilon=0.02)
             >>> sup.save("sup.safetensors")
             >>> StereoPerturbation.load("sup.safetensors").epsilon
             0.02
-            >>> sup.save("sup.pth")  # what the authors' code reads
+            >>> sup.save("sup.pth")  # the format that the authors' code reads
             >>> StereoPerturbation.load("sup.pth").image_size
             (32, 64)
         """
@@ -253,7 +257,7 @@ class StereoPerturbation:
     def from_tiles(
         cls, left: Tensor, right: Tensor, image_size: tuple[int, int], epsilon: float
     ) -> "StereoPerturbation":
-        """A perturbation of given tiles, 3×h×w each."""
+        """Create a perturbation from a left and a right tile, 3×h×w each."""
         if not (left.is_floating_point() and right.is_floating_point()):
             raise SupError(f"tiles are of {left.dtype} and {right.dtype}; save them as torch.float32")
         if left.dim() != 3 or left.shape[0] != 3 or left.shape != right.shape or not left.numel():
@@ -295,7 +299,8 @@ def _two_sides(name: str, sides: Any) -> tuple[int, int]:
 
 
 # ---- files -----------------------------------------------------------------------------------------------------------
-# Tiles and, where the file states them, number of steps, (H, W) and epsilon; and the header, if it is a proof.
+# The left and right tiles; the step count, image size (H, W) and epsilon, if the file stores them; and the header, if
+# the file is a worst-case perturbation saved by the benchmark.
 _Content = tuple[Tensor, Tensor, int | None, tuple[int, int] | None, float | None, Mapping[str, Any] | None]
 
 
@@ -311,7 +316,7 @@ def _read_safetensors(path: str | Path, image_size: tuple[int, int] | None = Non
             tensors["left"], tensors["right"] = unpacked(tensors, header, _size(image_size or header["image_size"]))
             proof_header = header
         elif Path(path).stem.endswith(digest_of(tensors, header)):
-            proof_header = {}  # a winner from the pool keeps its content, so only its name marks it as a proof
+            proof_header = {}  # the hash in its name identifies a saved worst-case perturbation in the regular format
         step = header.get("train_step")
         train_step = None if step is None else int(step)
         facts = (train_step, _size(header["image_size"]), float(header["epsilon"]))
@@ -347,7 +352,7 @@ def _size(values: Any) -> tuple[int, int]:
 
 
 def _guess_epsilon(path: str | Path, left: Tensor, right: Tensor) -> float:
-    """Epsilon of a file that does not state it: 0.02 for ``norm002`` in its path, else the largest element."""
+    """Infer epsilon from the path (0.02 for ``norm002``), or else from the largest absolute element of the tiles."""
     if found := re.findall(r"norm0(\d+)", str(path)):
         return float(f"0.{found[-1]}")
     elements = torch.cat((left.flatten(), right.flatten())).float().abs()

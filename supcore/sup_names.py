@@ -7,7 +7,7 @@ from supcore.errors import SupError
 
 
 class SupName(NamedTuple):
-    """One SUP of a source.
+    """The size, epsilon and seed that identify a SUP among the SUPs optimized on the same source networks.
 
     Attributes:
         size: ``tile64``, ``tile32x64`` (height, width) or ``full``.
@@ -21,17 +21,17 @@ class SupName(NamedTuple):
 
     @property
     def folder(self) -> str:
-        """Its path in the folder of its source and weights."""
+        """The SUP's path, relative to the folder of its source network and weights."""
         return f"{self.size}_eps{self.epsilon}/seed{self.seed}"
 
 
 def epsilon_text(epsilon: float) -> str:
-    """Epsilon as text: the shortest decimal, without exponent, with at most ten decimals."""
+    """Format epsilon as a decimal number with at most ten decimals, and without an exponent or trailing zeros."""
     return f"{epsilon:.10f}".rstrip("0").rstrip(".")
 
 
 def size_text(size: tuple[int, int], image_size: tuple[int, int]) -> str:
-    """The name of a tile's (h, w).
+    """Return the name of the tile size (h, w), such as ``tile32`` or ``full``.
 
     Examples:
         >>> [size_text(size, (64, 128)) for size in ((64, 128), (32, 32), (32, 64))]
@@ -44,7 +44,7 @@ def size_text(size: tuple[int, int], image_size: tuple[int, int]) -> str:
 
 
 def canonical_size(size: str, image_size: tuple[int, int] | None = None) -> str:
-    """The one name that a size has in paths and tables.
+    """Normalize the name of a tile size to the spelling that paths and tables use.
 
     Examples:
         >>> canonical_size("tile64x64"), canonical_size("tile256x640", (256, 640)), canonical_size("tile32x64")
@@ -57,7 +57,7 @@ def canonical_size(size: str, image_size: tuple[int, int] | None = None) -> str:
 
 
 def tile_size(size: str, image_size: tuple[int, int]) -> tuple[int, int]:
-    """(h, w) in pixels of ``tile64``, ``tile32x64`` or ``full``."""
+    """Convert a size name such as ``tile64``, ``tile32x64`` or ``full`` to (h, w) in pixels."""
     if size == "full":
         return image_size
     match = re.fullmatch(r"tile([1-9]\d*)(?:x([1-9]\d*))?", size)
@@ -67,10 +67,10 @@ def tile_size(size: str, image_size: tuple[int, int]) -> tuple[int, int]:
 
 
 def check_tile(key: str, size: str, image_size: tuple[int, int]) -> None:
-    """Check that a tile of a size fits into an image.
+    """Check that a tile of the named size fits into an image.
 
     Raises:
-        SupError: it does not; the message begins with ``key``.
+        SupError: the name is invalid, or the tile is too large. The message begins with ``key``.
     """
     try:
         height, width = tile_size(size, image_size)
