@@ -1,8 +1,8 @@
 """Attacks on stereo networks.
 
-There are three kinds: ``sup/`` is the paper's universal attack, ``stripe/`` a universal one without gradients, and
-``image_specific/`` attacks every pair by itself. Begin with ``sup/universal.py``. The files here serve all three:
-``options``, ``attacked_networks``, ``crops`` and ``predictions``.
+``sup/`` contains the paper's universal attack, ``stripe/`` a gradient-free universal attack, and ``image_specific/``
+the attacks that perturb each pair separately. Start reading at ``sup/universal.py``. All three packages share the
+modules ``options``, ``attacked_networks``, ``crops`` and ``predictions``.
 """
 
 from typing import TYPE_CHECKING

@@ -1,4 +1,4 @@
-"""Networks under attack: which ones can be attacked, their gradients, and how an attack leaves them as they were."""
+"""Check that networks can be attacked, compute their input gradients, and freeze them during an attack."""
 
 import logging
 from collections.abc import Iterator, Sequence
@@ -24,8 +24,8 @@ def as_networks(network: StereoNetwork | Sequence[StereoNetwork]) -> tuple[Stere
     """Return one or several networks as a tuple.
 
     Raises:
-        ValueError: no network at all.
-        SupError: one of them is another module, or has no gradients, see :func:`check_gradients`.
+        ValueError: the sequence is empty.
+        SupError: an item is not a ``StereoNetwork`` or provides no gradients, see :func:`check_gradients`.
     """
     networks = (network,) if isinstance(network, nn.Module) else tuple(network)
     if not networks:
@@ -39,7 +39,7 @@ def as_networks(network: StereoNetwork | Sequence[StereoNetwork]) -> tuple[Stere
 
 
 def check_gradients(network: StereoNetwork) -> None:
-    """Raise if the class or the weights of a network say that it has no gradients."""
+    """Raise a SupError if a network is marked ``target_only``, or was created in ``torch.inference_mode()``."""
     if network.target_only:
         raise NoGradientError(f"{describe(network)}: has no gradients (target_only); {_WITHOUT_GRADIENT}")
     if any(tensor.is_inference() for tensor in (*network.parameters(), *network.buffers())):
@@ -50,12 +50,12 @@ def check_gradients(network: StereoNetwork) -> None:
 
 
 def describe(network: StereoNetwork) -> str:
-    """The network in messages, such as ``network psmnet``."""
+    """Return the label of a network for messages, such as ``network psmnet``."""
     return f"network {network.architecture or type(network).__name__}"
 
 
 def with_gradients(images: Tensor) -> Tensor:
-    """The same images as a tensor that requires gradients, also if they were read in ``torch.inference_mode()``."""
+    """Return the images as a leaf tensor that requires gradients, even if they come from ``torch.inference_mode()``."""
     detached = images.detach()
     if detached.is_inference():
         detached = detached.clone()
@@ -63,13 +63,13 @@ def with_gradients(images: Tensor) -> Tensor:
 
 
 def own_loss(network: StereoNetwork, output: StereoOutput, target: Tensor) -> Tensor:
-    """The loss of a network in evaluation mode, for an N×1×H×W target in pixels.
+    """Compute a network's training loss in evaluation mode, for an N×1×H×W target in pixels.
 
-    Many networks return further maps only in training mode, and their loss fails without these. The smooth L1 error of
-    the finest map then takes its place.
+    Many networks return auxiliary disparity maps only in training mode, and their loss fails without these maps. In
+    that case, the smooth L1 error of the finest map is used instead.
     """
     try:
-        with network._foreign.surrounded(network):  # the loss of a subclass is a user's code, too
+        with network._foreign.surrounded(network):  # a subclass may implement its loss in user code
             return network.loss(output, target)
     except (IndexError, ValueError):
         if output.auxiliary:
@@ -87,16 +87,16 @@ def _warn_once(message: str) -> None:
 
 
 def gradients_of(loss: Tensor, images: Sequence[Tensor], network: StereoNetwork) -> list[Tensor]:
-    """The gradients of a network's loss with respect to the images; zero for images that the network ignores.
+    """Compute the gradients of a loss with respect to the images. Images that the network ignores get zeros.
 
     Args:
         loss: a scalar.
         images: tensors that require gradients.
-        network: the network that the error names.
+        network: the network that produced the loss; its name appears in error messages.
 
     Raises:
-        SupError: the loss has no gradient, because a part of the network is not differentiable. Or the loss is finite,
-            but its gradient is not. Attacks take the sign of NaN for 0, and would leave the images as they are.
+        SupError: a part of the network is not differentiable, or the loss is finite but its gradient is not. Attacks
+            would treat the sign of NaN as 0, and leave the images unchanged.
     """
     gradients: Sequence[Tensor | None] = [None] * len(images)
     if loss.requires_grad:
@@ -115,13 +115,13 @@ def gradients_of(loss: Tensor, images: Sequence[Tensor], network: StereoNetwork)
 
 @contextmanager
 def frozen(*networks: StereoNetwork, pixels: int = 0) -> Iterator[None]:
-    """Within the block, networks keep their batch-norm statistics, and weights get no gradients.
+    """Freeze the weights and batch-norm statistics of networks within the context.
 
-    Images can have gradients, even if the caller has switched them off by ``torch.no_grad()``.
+    Gradients with respect to the images are enabled, even inside ``torch.no_grad()``.
 
-    With many pixels, the backward pass also saves memory by
-    :class:`~supcore.networks.fast.saved_tensors.MemorySavingBackward`. With few pixels it would be up to a tenth
-    slower, and is left out. Networks from elsewhere are left alone: they may recompute or compile parts of their
+    For large inputs, the backward pass saves memory with
+    :class:`~supcore.networks.fast.saved_tensors.MemorySavingBackward`. This optimization is skipped for small inputs,
+    where it would be up to 10 % slower, and for third-party networks, which may recompute or compile parts of their
     backward pass.
 
     Args:

@@ -1,4 +1,4 @@
-"""Random crops of stereo pairs. A small tile needs no whole frame, and a step on a crop costs a part of the time."""
+"""Random crops of stereo pairs. A small tile can be optimized on crops, which is faster than on whole images."""
 
 from collections.abc import Sequence
 
@@ -13,16 +13,16 @@ Sides = tuple[int, int]
 
 
 class RandomCrops:
-    """One window for each pair of a batch, at a random place. Both views have the same window, which keeps disparities.
+    """A random crop window for each pair of a batch. Both views share the window, which preserves disparities.
 
-    A window is never larger than the images, and never smaller than a tile. So a perturbation of whole images gets
-    whole images.
+    A window is never larger than the images, and never smaller than a tile. Images are therefore not cropped for a
+    full-size perturbation.
 
     Args:
         shape: (N, C, H, W) of the images.
         crop_size: (h, w) of the windows in pixels.
         tile_size: (h, w) of the perturbation's tiles.
-        generator: draws the places; on the CPU.
+        generator: a CPU generator for sampling the window positions.
 
     Examples:
         >>> images = torch.zeros(2, 3, 100, 200)
@@ -42,7 +42,7 @@ class RandomCrops:
         self.lefts = _places(image_width - self.width, count, generator)
 
     def __call__(self, maps: Tensor) -> Tensor:
-        """The windows of N×C×H×W images or disparity maps: N×C×h×w."""
+        """Crop N×C×H×W images or disparity maps to N×C×h×w."""
         windows = []
         for whole, top, left in zip(maps, self.tops, self.lefts, strict=True):
             windows.append(whole[:, top : top + self.height, left : left + self.width])
@@ -50,9 +50,9 @@ class RandomCrops:
 
 
 def usable_crop_size(crop_size: Sides | None, networks: Sequence[StereoNetwork]) -> Sides | None:
-    """The crop size, or None (whole pairs) if one of the networks has a fixed size.
+    """Return ``crop_size``, or None (no cropping) if any network has a fixed input size.
 
-    Such a network would stretch a crop, and see tiles and disparities at another scale than in whole pairs.
+    A network with a fixed input size would resize the crop, which changes the scale of tiles and disparities.
     """
     if crop_size is not None:
         _check_crop_size(crop_size)
@@ -62,14 +62,14 @@ def usable_crop_size(crop_size: Sides | None, networks: Sequence[StereoNetwork])
 
 
 def _places(last: int, count: int, generator: torch.Generator | None) -> list[int]:
-    """Random numbers from 0 to ``last``. Without a choice nothing is drawn, so that a whole image is no crop at all."""
+    """Sample offsets from 0 to ``last``. If ``last`` is 0, the generator does not advance, as without cropping."""
     if last == 0:
         return [0] * count
     return torch.randint(last + 1, (count,), generator=generator).tolist()
 
 
 def _check_crop_size(crop_size: object) -> None:
-    """Raise an error unless a value is a height and a width."""
+    """Raise a SupError unless ``crop_size`` is a pair of positive integers."""
     sides = crop_size if isinstance(crop_size, tuple | list) else ()
     if len(sides) != 2 or not all(isinstance(side, int) and side > 0 for side in sides):
         raise SupError(f"crop_size must be (height, width) in pixels, got {crop_size!r}")

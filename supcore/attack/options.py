@@ -1,4 +1,4 @@
-"""Options of the attacks. Without PyTorch, so that checking a configuration is quick."""
+"""Options of the attacks. This module does not import PyTorch, so that configurations can be validated quickly."""
 
 from __future__ import annotations
 
@@ -18,11 +18,11 @@ Norm = Literal["linf", "l2"]
 
 @dataclass(frozen=True)
 class Goal:
-    """The disparity that a targeted SUP leads to, computed from a network's clean prediction.
+    """The target disparity of a targeted SUP, defined as a shift or scaling of the network's clean prediction.
 
     Attributes:
-        shift: pixels to add; positive is nearer.
-        scale: factor; above 1 is nearer.
+        shift: the disparity to add, in pixels. Positive values make objects appear nearer.
+        scale: the factor applied to the disparity. Values above 1 make objects appear nearer.
 
     Examples:
         >>> Goal(shift=5.0).disparity(20.0), Goal(scale=0.5).disparity(20.0)
@@ -45,13 +45,13 @@ class Goal:
 
     @classmethod
     def of(cls, settings: Mapping[str, float] | None) -> Goal | None:
-        """The goal for the key ``target`` of a configuration, or None without one."""
+        """Create a goal from the configuration key ``target``. Return None if ``settings`` is None."""
         if settings is None:
             return None
         return cls(**{name: float(value) for name, value in settings.items()})
 
     def disparity(self, clean: Tensor) -> Tensor:
-        """The target for a clean prediction; it may lie outside the network's range."""
+        """Return the target disparity for a clean prediction. The target may lie outside the network's range."""
         return self.scale * clean + self.shift
 
     def __str__(self) -> str:
@@ -59,9 +59,9 @@ class Goal:
 
 
 def step_settings(alpha: float | None, step_rule: StepRule | None, momentum: float | None) -> tuple[StepRule, float]:
-    """Step rule and momentum, with defaults in place of None.
+    """Return the optimizer and its momentum, with defaults in place of None.
 
-    The default rule is ``clip``, the published one, if there is an alpha, and otherwise ``spectral``.
+    The default optimizer is ``clip``, as in the paper, if ``alpha`` is set, and ``spectral`` otherwise.
 
     Examples:
         >>> step_settings(None, None, None), step_settings(0.0001, None, None)
@@ -80,27 +80,27 @@ class SupOptions:
 
     Attributes:
         alpha: the step size, in intensity units. ``spectral``, ``two_stage`` and ``multistart`` do not use it.
-        step_rule: the optimizer. This is a step rule of :class:`~supcore.attack.UniversalAttack`, ``two_stage`` for
+        step_rule: the optimizer: a ``step_rule`` of :class:`~supcore.attack.UniversalAttack`, ``two_stage`` for
             :class:`~supcore.attack.TwoStageAttack`, or ``multistart``, which optimizes several initializations and
             keeps the SUP that is strongest on the validation pairs. None selects ``clip`` if ``alpha`` is set, and
             ``spectral`` otherwise.
-        momentum: decay of the accumulated directions; None is 0.95 for the rules without alpha and 0 for the others.
+        momentum: the decay factor of the accumulated gradient directions. None selects 0.95 for the optimizers that do
+            not use ``alpha``, and 0 for the others.
         batch: stereo pairs per step.
         steps: the number of steps. None selects one pass over the training pairs, as in the paper. With ``multistart``,
-            this is the total over all starts, and None selects 160.
+            this is the total over all initializations, and None selects 160.
         seed: the seed of the order of the pairs, their crops and the target noise.
-        checkpoint_every: steps between validations, rows of the history and checkpoints.
+        checkpoint_every: the number of steps between validations. Each one adds a history row and saves a checkpoint.
         snapshot_steps: also keep the SUPs after these steps, to show how the error grows with the number of pairs. For
             steps after the end of the run, the last SUP is kept.
-        selection: keep the SUP of the ``last`` step, or the ``best`` by validation D1 (as published) or, with a target,
-            by success. ``multistart`` always keeps the best.
-        target: the target of a targeted SUP, whose history has ``target_success``; None is untargeted.
-        workers: threads that decode images ahead; 0 for none.
-        crop_size: (h, w) of the random crop that a step takes of each pair; None takes whole pairs. The validation
-            always does.
-        second_start: also start from the strongest plain stripes, which about 60 predictions on training pairs choose,
-            and take up to 16 steps from them. The validation pairs then choose the result: the SUP of the first start,
-            the plain stripes, or the refined ones. So these pairs must not be those that are reported.
+        selection: ``last`` keeps the SUP of the last step. ``best`` keeps the SUP with the highest validation D1 (as in
+            the paper) or, if targeted, with the highest ``target_success``. ``multistart`` always keeps the best.
+        target: the target of a targeted SUP; adds ``target_success`` to the history. None is untargeted.
+        workers: the number of threads that decode images in advance; 0 disables prefetching.
+        crop_size: (h, w) of the random crops used in each step. None uses whole pairs, as validation always does.
+        second_start: add a second initialization: select the strongest single-wave stripe pattern with about 60
+            predictions on training pairs, and refine it for up to 16 steps. The result is the strongest of the regular
+            SUP, the stripes and the refined stripes on the validation pairs, so do not report results on these pairs.
     """
 
     alpha: float | None = None
@@ -118,7 +118,7 @@ class SupOptions:
     second_start: bool = False
 
     def length(self, count: int) -> int:
-        """Number of steps with ``count`` training pairs."""
+        """Return the number of optimization steps for ``count`` training pairs."""
         if self.steps is not None:
             return self.steps
         if self.step_rule == "multistart":
@@ -126,7 +126,7 @@ class SupOptions:
         return math.ceil(count / self.batch)
 
     def stage(self, step: int) -> str:
-        """Return the round of ``multistart`` that a step belongs to, for a log. It is empty for other optimizers.
+        """Return a log label for the ``multistart`` round that contains a step; empty for other optimizers.
 
         Examples:
             >>> SupOptions(step_rule="multistart").stage(1)
@@ -143,26 +143,26 @@ class SupOptions:
 
     @property
     def selects_on_validation(self) -> bool:
-        """Whether the validation pairs choose among several initializations, so that they must be held out."""
+        """Whether the validation pairs are used to select among initializations, and must therefore be held out."""
         return self.second_start or self.step_rule == "multistart"
 
 
 MULTISTART_STEPS = 160
 
-# The rounds of `multistart` before the last one, at its default budget: the fewest useful starts, the number of starts,
-# and the steps of each start. See supcore/attack/sup/_multistart.py.
+# For each `multistart` round except the last: the minimum useful number of initializations, their number at the default
+# budget, and the steps per initialization. See supcore/attack/sup/_multistart.py.
 _ROUNDS = {"screening": (1, 6, 8), "objectives": (2, 3, 10), "variations": (1, 3, 8), "finalists": (2, 2, 20)}
-_FEWEST_STEPS = 6  # a start needs about this many steps to settle on a frequency
+_FEWEST_STEPS = 6  # an optimization needs about this many steps to settle on a frequency
 
 
 def multistart_rounds(steps: int) -> dict[str, tuple[int, int]]:
     """Divide a budget of steps among the rounds of the optimizer ``multistart``.
 
-    Above the default budget, the number of starts and their lengths both grow with the square root of the budget. A
-    smaller budget omits the later rounds, except for the last one.
+    Above the default budget, the number of initializations and their step counts both grow with the square root of the
+    budget. A smaller budget omits the later rounds, except for the last one.
 
     Returns:
-        The number of starts and the steps of each start, by the name of the round, in the order of the rounds.
+        For each round, by name and in order: the number of initializations, and the steps per initialization.
 
     Examples:
         >>> multistart_rounds(64)
@@ -186,20 +186,21 @@ def multistart_rounds(steps: int) -> dict[str, tuple[int, int]]:
 
 
 def multistart_batches(steps: int) -> int:
-    """Return the number of different batches in this budget. All starts share them, with their clean predictions."""
+    """Return the number of distinct batches that the initializations of ``multistart`` share, for a step budget."""
     lengths = [length for _, length in multistart_rounds(steps).values()]
     return min(sum(lengths), 2 * max(lengths))
 
 
-# The number of pairs on which patterns of stripes are tried. With more pairs, there would be time for fewer patterns.
+# The number of pairs on which stripe patterns are evaluated. More pairs would leave time for fewer patterns.
 SEARCHED_PAIRS = 8
 
-# Of a second start: how many patterns each pair after the first one tries, and the most steps from the strongest.
+# For `second_start`: the number of stripe patterns evaluated on each pair after the first pair, and the maximum number
+# of steps that refine the strongest pattern.
 STRIPE_ROUNDS = (8, 5, 3, 2)
 REFINING_STEPS = 16
 
 
-# The length of all 40 steps of PGD (Madry et al., ICLR 2018) and of one of them, as shares of epsilon.
+# The total length of the 40 steps of PGD (Madry et al., ICLR 2018) and the size of one step, in units of epsilon.
 PGD_PATH = 2.5
 PGD_STEP = PGD_PATH / 40
 
@@ -210,26 +211,26 @@ class PerImageOptions:
 
     Attributes:
         steps: gradient steps per restart; with ``stripes``, the number of patterns to try.
-        alpha_of_epsilon: step length as a share of epsilon. None is the length that follows from the number of steps,
+        alpha_of_epsilon: the step size as a fraction of epsilon. None derives the step size from the number of steps,
             see :func:`~supcore.attack.image_specific.per_image.step_length`.
-        momentum: decay of the accumulated gradients, each divided by its L1 norm; 0 uses the last one only.
+        momentum: the decay factor of the accumulated L1-normalized gradients; 0 uses only the latest gradient.
         diversity_probability: the probability that a pair is resized and padded before a step.
         random_start: start from uniform noise within epsilon instead of the clean pair.
-        restarts: independent runs; the one with the highest loss counts. Stripes have no random start, and run once.
+        restarts: the number of independent runs; the run with the highest loss is kept. The stripe search runs once.
         adaptive: use the steps of Auto-PGD, see :func:`~supcore.attack.image_specific.apgd.ascend`, which ignore
             ``alpha_of_epsilon`` and ``momentum``.
         cosine_weights: weight pixels as CosPGD does, see
             :func:`~supcore.attack.image_specific.cospgd.cosine_similarity`.
-        path_of_epsilon: length of all steps together as a share of epsilon, unless ``alpha_of_epsilon`` has another
-            value than PGD's. None takes the length of the 40 steps of "Stereopagnosia".
-        draws: passes over which every gradient and every loss is averaged, for networks that draw random numbers
-            (expectation over transformation, Athalye et al., ICML 2018). Each pass draws new ones.
-        norm: what epsilon bounds. ``linf``: the change of every element. ``l2``: the root mean square of the changes,
-            over all elements of a view, so that single elements may change more. Every perturbation within the first
-            bound is also within the second. The L2 norm of a view's perturbation is then at most
-            epsilon · sqrt(3 · height · width).
-        stripes: try patterns of stripes by predictions alone instead of following gradients, see
-            :class:`~supcore.attack.image_specific.per_image_stripes.PerImageStripes`. Options of gradients are refused.
+        path_of_epsilon: the total length of all steps, in units of epsilon. An ``alpha_of_epsilon`` other than PGD's
+            default takes precedence. None uses the total length of the 40 steps of "Stereopagnosia".
+        draws: the number of passes over which each gradient and loss is averaged, for stochastic networks (expectation
+            over transformation, Athalye et al., ICML 2018). Each pass samples new random numbers.
+        norm: the norm that epsilon bounds. ``linf`` bounds the change of every element. ``l2`` bounds the root mean
+            square of the changes over all elements of a view, so that single elements may change more. Every
+            perturbation within the ``linf`` bound is also within the ``l2`` bound. The L2 norm of a view's perturbation
+            is at most epsilon · sqrt(3 · height · width).
+        stripes: use the gradient-free :class:`~supcore.attack.image_specific.per_image_stripes.PerImageStripes` search.
+            Setting an option of the gradient-based attacks then raises an error.
     """
 
     steps: int = 40
@@ -261,7 +262,7 @@ class PerImageOptions:
                 f"momentum and diversity_probability must be in [0, 1], got {self.momentum} "
                 f"and {self.diversity_probability}"
             )
-        # The lengths of PGD may stay, so that `replace` makes an adaptive attack of its options.
+        # Accept PGD's default step sizes, so that `replace` can turn the PGD options into an adaptive attack.
         has_length = self.alpha_of_epsilon not in (None, PGD_STEP) or self.path_of_epsilon not in (None, PGD_PATH)
         if self.adaptive and (self.momentum or has_length):
             raise ValueError(
@@ -271,7 +272,7 @@ class PerImageOptions:
             self._refuse_options_of_gradients()
 
     def _refuse_options_of_gradients(self) -> None:
-        """Stop if an option was given that stripes would ignore."""
+        """Raise a ValueError if an option is set that the stripe search would ignore."""
         ignored = []
         for field in fields(self):
             if field.name not in ("steps", "stripes", "restarts") and getattr(self, field.name) != field.default:
@@ -302,13 +303,13 @@ PER_IMAGE_ATTACKS = {
 def per_image_options(
     name: str, steps: int | None = None, draws: int | None = None, norm: Norm | None = None
 ) -> PerImageOptions:
-    """Options of one of :data:`PER_IMAGE_ATTACKS`, optionally with other steps, draws or another norm.
+    """Return an entry of :data:`PER_IMAGE_ATTACKS`, optionally overriding ``steps``, ``draws`` or ``norm``.
 
-    FGSM keeps its single step. Stripes keep their options, whatever is given here, and are within both norms.
+    FGSM keeps its single step. The stripe search ignores all overrides; its stripes satisfy both norms.
 
     Args:
         name: the name of the attack.
-        steps: the number of steps. Fewer than 40 are longer.
+        steps: the number of steps. With fewer than 40 steps, the step size grows.
         draws: see :class:`PerImageOptions`.
         norm: see :class:`PerImageOptions`.
     """

@@ -1,4 +1,4 @@
-"""The predictions that a search goes by: seeded, on a few pairs, and compared with those that are reported."""
+"""Helpers for attack searches: seeded predictions, pair selection, and a consistency check against the evaluation."""
 
 from collections.abc import Sequence
 
@@ -16,12 +16,12 @@ MOST_CHANGED_BY_KERNELS = 1.0  # D1 in percent
 
 
 def seeded_prediction(network: StereoNetwork, seed: int, left: Tensor, right: Tensor, **options: bool) -> Tensor:
-    """N×1×H×W disparities in pixels for N×3×H×W views; a network that takes a generator gets one with this seed."""
+    """Predict N×1×H×W disparities in pixels for N×3×H×W views, seeding a stochastic network with ``seed``."""
     return network.predict(left, right, **network.random_options(torch.Generator().manual_seed(seed)), **options)
 
 
 def compare_with_search(network: StereoNetwork, left: Tensor, right: Tensor) -> None:
-    """Doubt an attack whose searches saw other disparities for its N×3×H×W perturbed views than are reported."""
+    """Report a failed plausibility check if the attack's fast kernels change the prediction for N×3×H×W views."""
     if not network._foreign.search_options:
         return
     reported = repeatable_prediction(network, left, right)
@@ -37,7 +37,7 @@ def compare_with_search(network: StereoNetwork, left: Tensor, right: Tensor) -> 
 
 
 def spread(indices: Sequence[int], count: int) -> list[int]:
-    """Up to ``count`` of some indices, spread evenly over all.
+    """Select up to ``count`` evenly spaced items of ``indices``.
 
     Examples:
         >>> spread(range(10, 20), 4), spread(range(2), 4)

@@ -1,4 +1,4 @@
-"""The steps of Auto-PGD (Croce and Hein, ICML 2020): each point shortens its steps when they lead nowhere."""
+"""Auto-PGD (Croce and Hein, ICML 2020), which halves the step size of each sample when its loss stops improving."""
 
 import math
 from collections.abc import Callable
@@ -17,13 +17,13 @@ Progress = Callable[[int, Tensor], object]
 
 
 def checkpoints(steps: int) -> list[int]:
-    """Steps after which the step length is checked: rarely at first, every 6 % of the run at the end.
+    """Return the steps after which the step size is checked. The intervals shrink from 22 % to 6 % of ``steps``.
 
     Examples:
         >>> checkpoints(100)
         [22, 41, 57, 70, 80, 87, 93, 99]
     """
-    # In percent, because rounding errors of 0.22 + 0.19 would add a step.
+    # Use integer percentages, because floating-point rounding in 0.22 + 0.19 would delay a checkpoint by one step.
     previous = 0
     share = 22
     shares = []
@@ -45,36 +45,36 @@ def ascend(
     direction: Direction = torch.sign,
     progress: Progress = lambda step, points: None,
 ) -> Tensor:
-    """Auto-PGD: maximize the losses of N points, each with its own step length.
+    """Maximize the losses of N points with Auto-PGD, using a separate step size for each point.
 
-    The first steps have length 2 epsilon. At a checkpoint a point halves its step length and returns to its best place
-    if fewer than 75 % of the steps since the last checkpoint raised its loss, or if neither its best loss nor its step
-    length changed since then.
+    The initial step size is 2 epsilon. At a checkpoint, a point's step size is halved and the point is reset to its
+    best iterate if fewer than 75 % of the steps since the last checkpoint increased its loss, or if neither its best
+    loss nor its step size has changed since that checkpoint.
 
     Args:
-        start: N×….
-        steps: number of gradients.
+        start: the N initial points, N×….
+        steps: the number of gradient steps.
         epsilon: bound of the perturbation.
         gradients: returns the N losses and their gradients.
-        losses: returns the N losses alone, for the last points.
+        losses: returns the N losses without gradients; used after the last step.
         project: projects points onto the allowed set.
-        direction: makes steps of length 1 from gradients; by default their signs.
-        progress: called after every step with its number and the best point so far on each path.
+        direction: converts gradients to step directions of unit norm; by default, their signs.
+        progress: called after every step with the step number and the best iterate of each point so far.
 
     Returns:
-        The best point on each path, N×….
+        The iterate with the highest loss for each point, N×….
     """
     points = start
     previous_points = start
     length = torch.full((len(start),), 2 * epsilon, dtype=start.dtype, device=start.device)
     loss, gradient = gradients(points)
 
-    # The best place on each path, to which a point may return.
+    # The best iterate of each point, to which the point may be reset.
     best_loss = loss
     best_points = points
     best_gradient = gradient
 
-    # What has happened since the last checkpoint.
+    # Statistics since the last checkpoint.
     last_checkpoint = 0
     rises = torch.zeros_like(loss)
     best_loss_then = best_loss
@@ -93,7 +93,7 @@ def ascend(
         if step < steps:
             loss, gradient = gradients(points)
         else:
-            loss = losses(points)  # the last points need no gradient
+            loss = losses(points)  # no gradient is needed after the last step
         rises = rises + (loss > previous_loss)
 
         is_best = loss > best_loss
@@ -105,7 +105,7 @@ def ascend(
         if step not in steps_to_check or step == steps:
             continue
 
-        # A checkpoint: points that make no progress halve their steps and return to their best place.
+        # At a checkpoint, halve the step size of points without progress, and reset them to their best iterate.
         rises_rarely = rises < RISING_SHARE * (step - last_checkpoint)
         is_stuck = ~was_halved & (best_loss == best_loss_then)
         halves = rises_rarely | is_stuck
@@ -122,6 +122,6 @@ def ascend(
 
 
 def _each(values: Tensor, points: Tensor) -> Tensor:
-    """N values in a shape that broadcasts over N points."""
+    """Reshape N values so that they broadcast against ``points``."""
     ones = [1] * (points.dim() - 1)
     return values.view(-1, *ones)

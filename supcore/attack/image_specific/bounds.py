@@ -1,4 +1,4 @@
-"""The two bounds of per-image attacks, L∞ and L2: the direction of a step, and how to stay within the bound.
+"""The L∞ and L2 constraints of per-image attacks, each with its step direction and its projection.
 
 All tensors are N×2×3×H×W: the left and the right views of N pairs. Each view has its own bound.
 """
@@ -12,12 +12,12 @@ from torch import Tensor
 
 from supcore.attack.options import Norm
 
-_VIEW = (-3, -2, -1)  # the dimensions of a view: its colors, rows and columns
+_VIEW = (-3, -2, -1)  # the channel, row and column dimensions of a view
 
 
 @dataclass(frozen=True)
 class Bound(ABC):
-    """The base class of both bounds.
+    """The base class of the L∞ and L2 constraints.
 
     Attributes:
         epsilon: the largest change, in intensity units.
@@ -27,14 +27,14 @@ class Bound(ABC):
 
     @abstractmethod
     def direction(self, gradients: Tensor) -> Tensor:
-        """The direction of a step.
+        """Return the step direction for the gradients.
 
-        Its size for each view, measured like the bound, is 1, or 0 for a view without a gradient.
+        Each view's direction has size 1 in the norm of this bound, or size 0 if the view's gradient is zero.
         """
 
     @abstractmethod
     def project(self, views: Tensor, clean: Tensor) -> Tensor:
-        """Bring views within the bound of the clean ones, and into [0, 1]."""
+        """Project the views to within epsilon of the ``clean`` views, and clamp them to [0, 1]."""
 
 
 class LinfBound(Bound):
@@ -51,7 +51,7 @@ class L2Bound(Bound):
     """The root mean square of the changes, over all elements of a view, is at most epsilon."""
 
     def direction(self, gradients: Tensor) -> Tensor:
-        # The gradients are divided by their largest element first, because the squares of small ones would vanish.
+        # Divide the gradients by their largest element first, because the squares of small values would underflow.
         smallest = torch.finfo(gradients.dtype).tiny
         scaled = gradients / gradients.abs().amax(dim=_VIEW, keepdim=True).clamp(min=smallest)
         return scaled / _root_mean_square(scaled).clamp(min=smallest)
@@ -66,5 +66,5 @@ BOUNDS: dict[Norm, type[Bound]] = {"linf": LinfBound, "l2": L2Bound}
 
 
 def _root_mean_square(changes: Tensor) -> Tensor:
-    """The root mean square of every view, N×2×1×1×1."""
+    """Return the root mean square of each view, N×2×1×1×1."""
     return changes.square().mean(dim=_VIEW, keepdim=True).sqrt()

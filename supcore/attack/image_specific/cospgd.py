@@ -1,4 +1,4 @@
-"""The pixel weights of CosPGD (Agnihotri et al., ICML 2024): pixels that are still right count most."""
+"""The pixel weights of CosPGD (Agnihotri et al., ICML 2024), which emphasize pixels that are still correct."""
 
 from dataclasses import replace
 
@@ -11,7 +11,7 @@ from supcore.networks.base import StereoOutput
 
 
 def cosine_similarity(disparity: Tensor, target: Tensor) -> Tensor:
-    """Similarity of a prediction and its target at every pixel, in (0, 1]: (1 + e) exp(-e) for an error of e pixels.
+    """Compute the per-pixel similarity of prediction and target, in (0, 1]: (1 + e) exp(-e) for an error of e pixels.
 
     CosPGD (Agnihotri et al., ICML 2024) takes the cosine between softmaxes over channels, which is 1 everywhere for the
     one channel of a disparity map. Here the softmax is over all candidate disparities k, with the scores -abs(k - d),
@@ -30,17 +30,17 @@ def cosine_similarity(disparity: Tensor, target: Tensor) -> Tensor:
 
 
 def weighted(output: StereoOutput, target: Tensor, *, towards: bool = False) -> StereoOutput:
-    """The maps of a network, with the gradient of each pixel scaled by its :func:`cosine_similarity`.
+    """Return the network's output with the gradient of each pixel scaled by its :func:`cosine_similarity`.
 
-    An attack that leads to the target scales by one minus the similarity: pixels that are still far from it count most.
+    A targeted attack scales by one minus the similarity, which emphasizes pixels that are still far from the target.
 
-    The similarity is that of the finest map to the target. Smaller maps get its mean over the area that a pixel covers.
-    For a loss that is a sum over pixels, this equals CosPGD's scaling of each pixel's loss.
+    The similarity is computed between the finest map and the target, and is area-averaged for lower-resolution maps.
+    For a loss that is a sum over pixels, this is equivalent to CosPGD's scaling of each pixel's loss.
 
     Args:
         output: the output of a network.
         target: N×1×H×W, pixels; invalid pixels keep their gradient.
-        towards: whether the attack leads towards the target instead of away from it.
+        towards: whether the attack moves the prediction toward the target instead of away from it.
     """
     weight = cosine_similarity(output.disparity.detach(), target)
     if towards:
@@ -52,7 +52,7 @@ def weighted(output: StereoOutput, target: Tensor, *, towards: bool = False) -> 
 
 
 def _scale_gradient(disparity: Tensor, weight: Tensor) -> Tensor:
-    """The same values, whose gradient is multiplied by the weight."""
+    """Return ``disparity`` with unchanged values, but with its gradient multiplied by ``weight``."""
     if weight.shape[-2:] != disparity.shape[-2:]:
         weight = F.interpolate(weight, disparity.shape[-2:], mode="area")
     fixed = disparity.detach()

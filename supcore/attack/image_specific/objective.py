@@ -1,6 +1,6 @@
-"""What the per-image attacks maximize: the network's loss, with input diversity and pixel weights.
+"""The objective that per-image attacks maximize: the network's loss, with input diversity and pixel weights.
 
-Attacks that lead to a target maximize minus the loss.
+Targeted attacks maximize the negative loss.
 """
 
 from collections.abc import Sequence
@@ -20,16 +20,16 @@ from supcore.networks.base import StereoOutput
 
 @dataclass(frozen=True)
 class Objective:
-    """The losses of N stereo pairs that an attack maximizes, and their gradients. No pair influences another one.
+    """The losses that an attack maximizes for N stereo pairs, and their gradients. The pairs are independent.
 
     Attributes:
-        network: the network to attack. One that draws random numbers takes one pair only, since it draws them for a
-            whole batch.
-        targets: N×1×H×W disparity in pixels to move away from, or to lead to.
-        images: indices of the pairs in their data set, for messages.
-        generators: a generator of random numbers for each pair.
+        network: the network to attack. A stochastic network requires N = 1, because it samples its random numbers for
+            the whole batch.
+        targets: N×1×H×W disparities in pixels, which the attack moves the predictions away from or toward.
+        images: the indices of the pairs in their dataset, for error messages.
+        generators: a random number generator for each pair.
         options: the options of the attack.
-        towards: whether the attack leads to the targets. Then it maximizes minus the loss.
+        towards: whether the attack moves the predictions toward the targets, by maximizing the negative loss.
     """
 
     network: StereoNetwork
@@ -40,14 +40,14 @@ class Objective:
     towards: bool = False
 
     def losses(self, views: Tensor) -> Tensor:
-        """The N losses of N×2×3×H×W views, without input diversity. Each is a mean over all draws."""
+        """Compute the N losses of N×2×3×H×W views without input diversity, averaged over ``options.draws`` passes."""
         draws = [self._losses(views, self.targets) for _ in range(self.options.draws)]
         return torch.stack(draws).mean(dim=0)
 
     def gradients(self, views: Tensor) -> tuple[Tensor, Tensor]:
-        """The N losses of N×2×3×H×W views, and the gradients with respect to the views, with input diversity.
+        """Compute the N losses of N×2×3×H×W views and their gradients with respect to the views, with input diversity.
 
-        Both are means over all draws. Each draw has its own backward pass, so that more of them need no more memory.
+        Both are averaged over ``options.draws`` passes. Each pass is backpropagated separately to limit memory use.
         """
         losses = []
         gradients = []
@@ -58,16 +58,16 @@ class Objective:
         return torch.stack(losses).mean(dim=0), torch.stack(gradients).mean(dim=0)
 
     def _draw_gradients(self, views: Tensor) -> tuple[Tensor, Tensor]:
-        """Losses and gradients with one draw of all random numbers."""
+        """Compute the losses and gradients in one pass, with newly sampled random numbers."""
         views = with_gradients(views)
         diverse_views, diverse_targets = self._diversified(views)
         losses = self._losses(diverse_views, diverse_targets)
-        # Each loss depends on its own pair only, so the gradient of their sum has the gradients of all.
+        # Each loss depends only on its own pair, so one backward pass through the sum yields all gradients.
         (gradients,) = gradients_of(losses.sum(), [views], self.network)
         return losses.detach(), gradients
 
     def _diversified(self, views: Tensor) -> tuple[Tensor, Tensor]:
-        """Resize and pad some of the pairs, and their targets with them."""
+        """Resize and pad each pair and its target, with probability ``options.diversity_probability``."""
         pairs = list(views)
         targets = list(self.targets.split(1))
         for number, generator in enumerate(self.generators):
@@ -76,14 +76,14 @@ class Objective:
         return torch.stack(pairs), torch.cat(targets)
 
     def _losses(self, views: Tensor, targets: Tensor) -> Tensor:
-        """The N losses of the views, with one draw of the network's random numbers."""
+        """Compute the N losses of the views in a single forward pass."""
         left, right = views.unbind(1)
-        # One generator is enough: a network that uses it gets one pair only.
+        # The first generator is sufficient, because a stochastic network receives only one pair at a time.
         output = self.network(left, right, **self.network.random_options(self.generators[0]))
         if self.options.cosine_weights:
             output = weighted(output, targets, towards=self.towards)
 
-        # A network's loss is a mean over its batch, so each pair gets a call of its own.
+        # A network's loss averages over its batch, so compute the loss separately for each pair.
         losses = []
         for number, image in enumerate(self.images):
             pair = slice(number, number + 1)
@@ -99,7 +99,7 @@ class Objective:
 
 
 def resize_and_pad(views: Tensor, target: Tensor, generator: torch.Generator) -> tuple[Tensor, Tensor]:
-    """:func:`~supcore.data.augmentation.diversify` for a pair, 2×3×H×W, and its target, 1×1×H×W."""
+    """Apply :func:`~supcore.data.augmentation.diversify` to a pair, 2×3×H×W, and its target, 1×1×H×W."""
 
     def draw(low: int, high: int) -> int:
         return int(torch.randint(low, high + 1, (), generator=generator))

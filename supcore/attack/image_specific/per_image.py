@@ -1,8 +1,8 @@
 """Attacks that optimize a separate perturbation for every stereo pair.
 
-These are the fast gradient sign method with its iterative, momentum and diverse-input versions, as "Stereopagnosia"
-(Wong et al., AAAI 2021) applies them to both views; and projected gradient descent (PGD, Madry et al., ICLR 2018),
-optionally with the steps of Auto-PGD or the pixel weights of CosPGD. Stripes need no gradient.
+The module implements the fast gradient sign method with its iterative, momentum and diverse-input variants, applied to
+both views as in "Stereopagnosia" (Wong et al., AAAI 2021), and projected gradient descent (PGD, Madry et al., ICLR
+2018), optionally with Auto-PGD's step sizes or CosPGD's pixel weights. It also offers a gradient-free stripe search.
 """
 
 from collections.abc import Callable, Collection, Sequence
@@ -31,9 +31,9 @@ Progress = Callable[[int, Tensor], object]
 
 
 def published_alpha(epsilon: float) -> float:
-    """Step length of the iterative attacks: the paper's for its four epsilons, otherwise epsilon / 40.
+    """Return the step size of "Stereopagnosia" for the four epsilons in that paper, and epsilon / 40 otherwise.
 
-    That is the paper's share for all but the largest epsilon: 40 steps in one direction just reach epsilon.
+    That paper also uses epsilon / 40, except for its largest epsilon: 40 steps in one direction just reach epsilon.
 
     Examples:
         >>> published_alpha(0.01), published_alpha(0.04)
@@ -43,10 +43,10 @@ def published_alpha(epsilon: float) -> float:
 
 
 def step_length(options: PerImageOptions, epsilon: float) -> float:
-    """Length of a step of the iterative attacks, in intensity units.
+    """Return the step size of an iterative attack, in intensity units.
 
-    The attacks of ``PER_IMAGE_ATTACKS`` have their published length with 40 steps or more. Fewer steps are longer, so
-    that they reach epsilon, too. An own ``alpha_of_epsilon`` or ``path_of_epsilon`` is taken as it is.
+    With 40 or more steps, the attacks in ``PER_IMAGE_ATTACKS`` use their published step size. With fewer steps, the
+    step size grows to still reach epsilon. A custom ``alpha_of_epsilon`` or ``path_of_epsilon`` is not adjusted.
 
     Examples:
         >>> [step_length(PerImageOptions(steps=steps), epsilon=0.02) for steps in (10, 40, 200)]
@@ -56,7 +56,7 @@ def step_length(options: PerImageOptions, epsilon: float) -> float:
     steps_up_to_published = min(options.steps, PUBLISHED_STEPS)
     if (share, path) == (PGD_STEP, PGD_PATH):
         return PGD_PATH / steps_up_to_published * epsilon
-    # PGD's step stays in the options when `replace` gives them an own path.
+    # A custom `path_of_epsilon` overrides PGD's default step size, which `replace` leaves in the options.
     if share is not None and (share != PGD_STEP or path is None):
         return share * epsilon
     if path is not None:
@@ -65,25 +65,26 @@ def step_length(options: PerImageOptions, epsilon: float) -> float:
 
 
 class PerImageAttack:
-    """Perturbs every stereo pair by itself: so that the network's loss rises, or by the strongest stripes.
+    """Perturbs each stereo pair separately, by maximizing the network's loss or by searching for stripe patterns.
 
     The result for a pair does not depend on its batch, up to rounding: each pair follows its own gradient, and its
-    random numbers come from the seed and its index. Networks that draw random numbers get one pair at a time, because
-    they draw for a whole batch.
+    random numbers depend on the seed and its index. Stochastic networks receive one pair at a time, because they sample
+    random numbers for a whole batch.
 
     Args:
         network: the network to attack. Its weights and batch-norm statistics do not change.
         epsilon: bound of the perturbation, in intensity units, in (0, 1]. By default it bounds every element; see
             ``norm`` of :class:`PerImageOptions`.
-        options: one of ``PER_IMAGE_ATTACKS``, or your own.
-        seed: the seed of all random numbers, except those of networks that draw from no seed.
-        goal: the disparity to lead to, as for :class:`~supcore.attack.UniversalAttack`; None moves away from the clean
-            prediction. Pairs at which it is positive nowhere are not attacked. Stripes lead to no goal.
+        options: an entry of ``PER_IMAGE_ATTACKS``, or custom options.
+        seed: the seed of all random numbers, except for those of networks that accept no generator.
+        goal: the target of a targeted attack, as for :class:`~supcore.attack.UniversalAttack`. None moves the
+            prediction away from the clean prediction. Pairs without any positive target disparity are not attacked. The
+            stripe search does not support a goal.
 
     Examples:
         >>> from supcore.attack import PER_IMAGE_ATTACKS
         >>> from supcore.networks import build_network
-        >>> _ = torch.manual_seed(0)  # some of the random weights have no gradient
+        >>> _ = torch.manual_seed(0)  # some random initializations yield a zero gradient
         >>> network = build_network("psmnet", base_channels=4, pooling_sizes=(8, 4, 2, 1), max_disparity=16)
         >>> attack = PerImageAttack(network, epsilon=0.02, options=PER_IMAGE_ATTACKS["fgsm"])
         >>> left, right = torch.rand(2, 1, 3, 32, 64, generator=torch.Generator().manual_seed(0))
@@ -123,14 +124,14 @@ class PerImageAttack:
         Args:
             left: N×3×H×W in [0, 1].
             right: the same shape.
-            images: N indices of the pairs in their data set.
-            target: N×1×H×W disparity in pixels, <= 0 where it does not count. Without a goal, the attack moves away
-                from it. The published attacks take the ground truth. The default is the clean prediction, for attacks
-                by gradients plus unit Gaussian noise, as in the universal attack. With a goal, the attack leads to this
-                target, in place of the goal's own disparity.
+            images: the N indices of the pairs in their dataset.
+            target: N×1×H×W disparities in pixels; values <= 0 are ignored. An untargeted attack moves the prediction
+                away from this map; the published attacks use the ground truth. The default is the clean prediction, to
+                which gradient-based attacks add unit Gaussian noise. A targeted attack moves the prediction toward this
+                map, instead of toward the disparity computed from ``goal``.
 
         Returns:
-            The perturbed pairs, within epsilon of the clean ones and in [0, 1].
+            The perturbed pairs, within epsilon of the clean pairs and in [0, 1].
         """
         last = self.options.steps
         return self.snapshots([last], left, right, images, target)[last]
@@ -138,19 +139,19 @@ class PerImageAttack:
     def snapshots(
         self, steps: Collection[int], left: Tensor, right: Tensor, images: Sequence[int], target: Tensor | None = None
     ) -> dict[int, Views]:
-        """Perturb a batch of pairs, and also return the results after some of the steps.
+        """Perturb a batch of pairs, and return the intermediate results after the given steps.
 
-        They show whether the attack has converged. The last one is that of a call without snapshots.
+        The snapshots show whether the attack has converged. Taking snapshots does not change the final result.
 
         Args:
-            steps: numbers of steps, from 1 to ``options.steps``; with stripes, numbers of patterns.
-            left: as for a call.
-            right: as for a call.
-            images: as for a call.
-            target: as for a call.
+            steps: step numbers from 1 to ``options.steps``. For the stripe search, a step is one pattern.
+            left: see :meth:`__call__`.
+            right: see :meth:`__call__`.
+            images: see :meth:`__call__`.
+            target: see :meth:`__call__`.
 
         Returns:
-            The perturbed pairs by number of steps, in rising order.
+            The perturbed pairs by step number, in ascending order.
         """
         if not steps or min(steps) < 1 or max(steps) > self.options.steps:
             raise ValueError(f"snapshots must be after steps 1 to {self.options.steps}, got {sorted(steps)}")
@@ -182,7 +183,7 @@ class PerImageAttack:
     def _striped(
         self, steps: Collection[int], left: Tensor, right: Tensor, images: Sequence[int], target: Tensor | None
     ) -> dict[int, Views]:
-        """For each number in ``steps``, the pairs under the strongest of so many patterns of stripes."""
+        """For each n in ``steps``, return the pairs perturbed by the strongest of the first n stripe patterns."""
         snapshots = {}
 
         def keep(number: int, striped_left: Tensor, striped_right: Tensor) -> None:
@@ -197,7 +198,7 @@ class PerImageAttack:
     def _perturb(
         self, steps: Collection[int], clean: Tensor, images: Sequence[int], target: Tensor | None
     ) -> dict[int, Tensor]:
-        """The perturbed N×2×3×H×W pairs after each of ``steps``, each from the restart with its highest loss."""
+        """Return the perturbed N×2×3×H×W pairs after each of ``steps``, using the best restart for each pair."""
         generators = [torch_generator(self.seed, "per-image attack", image) for image in images]
         if target is None:
             target = self._target(clean, generators)
@@ -209,16 +210,16 @@ class PerImageAttack:
             self._run(clean, objective, partial(_keep, snapshots, steps))
             restarts.append(snapshots)
 
-        # The last step comes first. Its choice then draws the same random numbers, however many snapshots there are.
+        # Select the restart for the last step first, so that its random numbers do not depend on the other snapshots.
         strongest = {}
         for step in sorted(steps, reverse=True):
             strongest[step] = _strongest([snapshots[step] for snapshots in restarts], objective)
         return strongest
 
     def _target(self, clean: Tensor, generators: Sequence[torch.Generator]) -> Tensor:
-        """The disparity of the goal, or the clean prediction plus unit Gaussian noise.
+        """Return the disparity of ``goal``, or without a goal, the clean prediction plus unit Gaussian noise.
 
-        Each pair draws the noise from its own generator.
+        The noise of each pair is sampled from that pair's generator.
         """
         left, right = clean.unbind(1)
         prediction = self.network.predict(left, right, **self.network.random_options(generators[0]))
@@ -230,7 +231,7 @@ class PerImageAttack:
         return prediction + noise.to(prediction.device)
 
     def _run(self, clean: Tensor, objective: Objective, progress: Progress) -> None:
-        """Take all steps of one restart, and report the pairs after each of them."""
+        """Run all steps of one restart, and pass the perturbed pairs to ``progress`` after each step."""
         views = clean
         if self.options.random_start:
             views = self._random_start(clean, objective.generators)
@@ -251,26 +252,26 @@ class PerImageAttack:
         velocity = torch.zeros_like(clean)
         for step in range(1, self.options.steps + 1):
             _, gradients = objective.gradients(views)
-            directions = divide_by_l1_norm(gradients.flatten(0, 1)).view_as(gradients)  # each view by itself
+            directions = divide_by_l1_norm(gradients.flatten(0, 1)).view_as(gradients)  # one norm per view
             velocity = self.options.momentum * velocity + directions
             views = self._bound.project(views + self.alpha * self._bound.direction(velocity), clean)
             progress(step, views)
 
     def _random_start(self, clean: Tensor, generators: Sequence[torch.Generator]) -> Tensor:
-        """The pairs with uniform noise within ±epsilon. Each pair has its own generator."""
+        """Add uniform noise within ±epsilon to the pairs, using a separate generator for each pair."""
         uniform = torch.stack([torch.rand(clean.shape[1:], generator=generator) for generator in generators])
         noise = self.epsilon * (2 * uniform.to(clean.device) - 1)
         return self._bound.project(clean + noise, clean)
 
 
 def _keep(snapshots: dict[int, Tensor], steps: Collection[int], step: int, views: Tensor) -> None:
-    """Add the views after a step to the snapshots, if it is one of those that are asked for."""
+    """Store ``views`` in ``snapshots`` if ``step`` is one of the requested ``steps``."""
     if step in steps:
         snapshots[step] = views
 
 
 def _strongest(restarts: Sequence[Tensor], objective: Objective) -> Tensor:
-    """For each of N pairs, the result of the restart with its highest loss.
+    """For each of N pairs, return the result of the restart with the highest loss.
 
     Args:
         restarts: the N×2×3×H×W views of each restart.

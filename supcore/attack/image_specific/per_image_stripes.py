@@ -1,4 +1,4 @@
-"""The strongest stripes for every single pair, found by predictions alone."""
+"""A gradient-free search for the strongest stripe pattern on each individual pair."""
 
 import math
 from collections.abc import Callable, Sequence
@@ -18,17 +18,17 @@ Progress = Callable[[int, Tensor, Tensor], object]
 
 
 class PerImageStripes:
-    """Tries the same list of patterns on every pair, and keeps the one with the highest error for each.
+    """Tries a fixed list of stripe patterns on every pair, and keeps the pattern with the highest error for each pair.
 
-    It needs no gradient, and takes one prediction for each pattern and pair. :class:`~supcore.attack.PerImageAttack`
-    does the same with the options ``PER_IMAGE_ATTACKS["stripes"]``.
+    The attack needs no gradients, and costs one prediction per pattern and pair. It is also available through
+    :class:`~supcore.attack.PerImageAttack` with the options ``PER_IMAGE_ATTACKS["stripes"]``.
 
     Args:
         network: the network to attack.
         epsilon: the stripes are this much darker or brighter than the images, in intensity units, in (0, 1].
         patterns: the number of patterns to try.
-        tile: (h, w) in pixels after which the stripes repeat. The disparities that they pretend are below w.
-        seed: the seed of networks that draw random numbers.
+        tile: (h, w) in pixels after which the stripes repeat. The false disparities that they induce are below w.
+        seed: the seed for stochastic networks.
 
     Examples:
         >>> from supcore.networks import build_network
@@ -74,13 +74,13 @@ class PerImageStripes:
         Args:
             left: N×3×H×W in [0, 1].
             right: the same shape.
-            images: N indices of the pairs in their data set; the result does not depend on them.
-            target: N×1×H×W disparity in pixels to move away from, <= 0 where it does not count; by default the clean
-                prediction.
+            images: the N indices of the pairs in their dataset; the result does not depend on them.
+            target: N×1×H×W reference disparities in pixels, against which the error is measured; values <= 0 are
+                ignored. The default is the clean prediction.
             progress: called after every pattern with its number, from 1, and the strongest result so far.
 
         Returns:
-            The perturbed pairs, within epsilon of the clean ones and in [0, 1].
+            The perturbed pairs, within epsilon of the clean pairs and in [0, 1].
         """
         self._check_pair(left, right)
         if target is not None:
@@ -103,16 +103,16 @@ class PerImageStripes:
         return strongest_left, strongest_right
 
     def _predict(self, left: Tensor, right: Tensor) -> Tensor:
-        """Disparities, N×1×H×W in pixels, with the same random numbers in every call."""
+        """Predict N×1×H×W disparities in pixels, using the same random numbers in every call."""
         generator = torch_generator(self.seed, "stripes on single pairs")
         return self.network.predict(left, right, **self.network.random_options(generator))
 
     def _striped(self, number: int, left: Tensor, right: Tensor) -> tuple[Tensor, Tensor]:
-        """The pairs under a pattern of the list."""
+        """Add the stripe pattern at index ``number`` of the fixed list to the pairs."""
         pattern = [fixed_stripes(number, self.tile)]
         tiles = draw_stripes(pattern, self.tile, self.epsilon).to(left)
 
-        # Repeat both tiles beyond the size of the images, and cut off what is too much.
+        # Repeat both tiles to cover the images, and crop the excess.
         height, width = left.shape[-2:]
         rows = math.ceil(height / self.tile[0])
         columns = math.ceil(width / self.tile[1])

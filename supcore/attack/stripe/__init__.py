@@ -1,6 +1,6 @@
-"""Universal stripes, which are found by predictions alone. They also attack a matcher without gradients.
+"""Gradient-free search for universal stripe patterns, which can also attack non-differentiable stereo methods.
 
-``stripes`` draws them, ``stripe_patterns`` chooses the next ones to try, ``stripe_search`` keeps the strongest, and
-``stripe_run`` searches on a data set. ``plain_stripes`` has single waves, also horizontal ones, as a control and as a
-start for gradients.
+``stripes`` draws the patterns, ``stripe_patterns`` proposes the next pattern, ``stripe_search`` keeps the strongest,
+and ``stripe_run`` runs the search on a dataset. ``plain_stripes`` provides single-wave patterns, including horizontal
+stripes, as a baseline and as an initialization for gradient-based attacks.
 """

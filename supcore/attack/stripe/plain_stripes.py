@@ -1,7 +1,7 @@
-"""Plain stripes: one wave, slanted or horizontal, which needs no optimization.
+"""Plain stripes: slanted or horizontal patterns that consist of a single wave and need no optimization.
 
-Slanted stripes pretend a disparity. Horizontal stripes that are opposite in the two views pretend none, but spoil every
-match. Their effect depends on their phase wherever their period fits the stride of a network.
+Slanted stripes induce a false disparity. Horizontal stripes with opposite signs in the two views induce no particular
+disparity, but corrupt every match. If their period aligns with a network's stride, their effect depends on their phase.
 
 A pattern is a mapping, as in configurations and in the headers of SUPs:
 
@@ -23,25 +23,25 @@ from supcore.attack.stripe.stripes import Stripes, draw_stripes
 
 _Pattern = Mapping[str, Any]
 
-_SLANTED = 12  # the first of the fixed list
+_SLANTED = 12  # the number of slanted patterns, taken from the beginning of `fixed_stripes`
 _PERIODS = (4, 6, 8, 10, 12, 16, 24, 32)  # px
 _LEADING_PERIODS = 2
-_MOST_PHASES = 16  # longer periods take every second pixel
+_MOST_PHASES = 16  # the limit on offsets per period; longer periods use every second offset
 
 
 def draw_pattern(pattern: _Pattern, size: tuple[int, int], epsilon: float) -> Tensor:
-    """The tiles of plain stripes.
+    """Draw the left and right tiles of a single-wave stripe pattern.
 
-    Horizontal stripes begin with a bright half in the left view, and are moved up by their offset. If their period does
-    not fit into the tile, they take the nearest period that does.
+    Horizontal stripes begin with a bright half period in the left view, and are shifted up by their offset. If their
+    period does not divide the tile height, the nearest period that does is used.
 
     Args:
-        pattern: the stripes; see the module.
+        pattern: the parameters of the stripes; see the module docstring.
         size: (h, w) of a tile in pixels.
         epsilon: every element is -epsilon or +epsilon, in intensity units.
 
     Returns:
-        2×3×h×w, the left and the right tile; all colors are equal.
+        The left and the right tile, 2×3×h×w. All color channels are equal.
 
     Examples:
         >>> draw_pattern({"period": 4, "offset": 1}, (4, 1), 1.0)[:, 0, :, 0].tolist()
@@ -50,7 +50,7 @@ def draw_pattern(pattern: _Pattern, size: tuple[int, int], epsilon: float) -> Te
     if "period" not in pattern:
         return draw_stripes([Stripes(**pattern)], size, epsilon)
     height, width = size
-    # In whole numbers, so that rounding moves no edge.
+    # Use integer arithmetic, so that rounding cannot move the edge of a stripe.
     centers = 2 * (torch.arange(height) + pattern.get("offset", 0)) + 1
     is_bright = centers * _periods_in(height, pattern["period"]) % (2 * height) < height
     rows = torch.where(is_bright, epsilon, -epsilon)
@@ -58,19 +58,19 @@ def draw_pattern(pattern: _Pattern, size: tuple[int, int], epsilon: float) -> Te
 
 
 def _periods_in(height: int, period: float) -> int:
-    """How many periods of about this length fit into a tile: at least one, and of at least two rows."""
+    """Return how many periods of about this length fit into a tile: at least one, each at least two rows high."""
     return max(1, min(round(height / period), height // 2))
 
 
 def strongest_pattern(error: Callable[[_Pattern, int], float], size: tuple[int, int]) -> dict[str, Any]:
-    """The strongest plain stripes, by about 60 predictions on five pairs.
+    """Find the strongest single-wave stripe pattern, using about 60 predictions on five pairs.
 
-    The first pair tries 12 slanted patterns and 8 horizontal periods at two phases, and then the two leading periods at
-    every phase. Each further pair tries the leaders so far, of which there are ever fewer.
+    On the first pair, evaluate 12 slanted patterns, 8 horizontal periods at two phases, and then the two best periods
+    at every phase. On each subsequent pair, evaluate a shrinking set of the best patterns so far.
 
     Args:
-        error: measures a pattern on the pair with a number from 0 to 4; higher is stronger. The order of its calls
-            depends only on its earlier results, so that a search can be repeated from stored ones.
+        error: returns the error of a pattern on the pair with the given index (0 to 4); higher is stronger. The
+            sequence of calls depends only on earlier results, so a search can be replayed from stored results.
         size: (h, w) of a tile in pixels.
     """
     height, _ = size
@@ -86,7 +86,7 @@ def strongest_pattern(error: Callable[[_Pattern, int], float], size: tuple[int, 
     def leaders(numbers: list[int]) -> list[int]:
         return sorted(numbers, key=lambda number: -totals[number])
 
-    # The first pair.
+    # Evaluate all candidate patterns on the first pair.
     for period in periods:
         enter({"period": period, "offset": 0})
         enter({"period": period, "offset": round(period / 4)})
@@ -97,7 +97,7 @@ def strongest_pattern(error: Callable[[_Pattern, int], float], size: tuple[int, 
     for number in range(_SLANTED):
         enter(asdict(fixed_stripes(number, size)))
 
-    # The further pairs.
+    # Evaluate only the best patterns on the remaining pairs.
     remaining = list(range(len(patterns)))
     for pair, kept in enumerate(STRIPE_ROUNDS, start=1):
         remaining = leaders(remaining)[:kept]

@@ -1,4 +1,4 @@
-"""Which stripes a search tries next: first a fixed list, then changes of the strongest pattern so far."""
+"""Propose patterns for the stripe search: first a fixed list, then mutations of the strongest pattern so far."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -8,17 +8,17 @@ import numpy as np
 from supcore.attack.stripe.stripes import Stripes
 from supcore.running.seeding import numpy_generator
 
-# The first patterns are the same for every matcher, so that their errors can be compared.
+# The first patterns are the same for every network, so that errors can be compared across networks.
 FIXED_PATTERNS = 25
 # Stripes that are narrower than this vanish in the features of most networks.
 _SMALLEST_PERIOD = (6, 8)  # px, from top to bottom and from left to right
-_MOST_WAVES = 3  # in a pattern
-_PATIENCE = 10  # patterns without an improvement, after which the changes get half as large
+_MOST_WAVES = 3  # per pattern
+_PATIENCE = 10  # the mutation size is halved after this many patterns without an improvement
 
 
 @dataclass(frozen=True)
 class Attempt:
-    """A pattern that was tried.
+    """A stripe pattern that was evaluated, with its errors.
 
     Attributes:
         waves: one wave of stripes, or the sum of up to three.
@@ -36,10 +36,10 @@ class Attempt:
 
 
 def strongest(attempts: Sequence[Attempt]) -> Attempt:
-    """The attempt with the highest mean error; the first of equal ones. Only attempts on all pairs count.
+    """Return the first attempt with the highest mean error, among the attempts that were evaluated on all pairs.
 
     Args:
-        attempts: the attempts of one search. The first of them was tried on all pairs.
+        attempts: the attempts of one search. The first attempt must have been evaluated on all pairs.
     """
     pairs = len(attempts[0].errors)
     complete = [attempt for attempt in attempts if len(attempt.errors) == pairs]
@@ -47,25 +47,25 @@ def strongest(attempts: Sequence[Attempt]) -> Attempt:
 
 
 def next_pattern(attempts: Sequence[Attempt], size: tuple[int, int], seed: int) -> tuple[Stripes, ...]:
-    """The pattern to try next. It depends on the arguments alone, so that an interrupted search goes on as before.
+    """Return the next pattern to try. The result depends only on the arguments, so a resumed search is reproducible.
 
     Args:
         attempts: all attempts of the search so far.
         size: (h, w) of a tile in pixels.
-        seed: the seed of the changes.
+        seed: the seed of the mutations.
     """
     number = len(attempts)
     if number < FIXED_PATTERNS:
         return (fixed_stripes(number, size),)
 
-    # Change the strongest pattern: add a wave, replace one, or change one a little.
+    # Mutate the strongest pattern: add a wave, replace a wave, or slightly change a wave.
     generator = numpy_generator(seed, "stripes", number)
     waves = list(strongest(attempts).waves)
     chance = generator.random()
     if len(waves) < _MOST_WAVES and chance < 0.5:
         waves.append(random_stripes(generator, size))
     elif len(waves) == _MOST_WAVES and chance < 0.2:
-        replaced = int(generator.integers(1, _MOST_WAVES))  # the first wave is the strongest alone
+        replaced = int(generator.integers(1, _MOST_WAVES))  # keep the first wave, the strongest single wave
         waves[replaced] = random_stripes(generator, size)
     else:
         chosen = int(generator.integers(len(waves)))
@@ -74,16 +74,16 @@ def next_pattern(attempts: Sequence[Attempt], size: tuple[int, int], seed: int) 
 
 
 def fixed_stripes(number: int, size: tuple[int, int]) -> Stripes:
-    """One entry of an endless list of stripes.
+    """Return one pattern of an infinite, fixed sequence of stripe patterns.
 
-    However many entries are taken from its beginning, they are spread evenly over all widths, slants and shifts.
+    Every prefix of the sequence covers the range of widths, slants and shifts evenly.
 
-    The list has only stripes that mislead networks of all families, and semi-global matching. They repeat every 7 to
-    16 px from top to bottom and every 12 px or more from left to right. In the right view they are moved by 0.4 to 0.9
-    of their period from left to right, which a matcher takes for a disparity.
+    The sequence contains only stripes that mislead all network families and semi-global matching. Their period is 7 to
+    16 px vertically and at least 12 px horizontally. In the right view, they are shifted by 0.4 to 0.9 horizontal
+    periods, which a stereo method interprets as a disparity.
 
     Args:
-        number: the place in the list, from 0.
+        number: the index in the sequence, from 0.
         size: (h, w) of a tile in pixels.
 
     Examples:
@@ -103,7 +103,7 @@ def fixed_stripes(number: int, size: tuple[int, int]) -> Stripes:
 
 
 def _halton(number: int, base: int) -> float:
-    """An element of the Halton sequence, in [0, 1): the number's digits in reverse order, behind a decimal point."""
+    """Return an element of the Halton sequence, in [0, 1): the digits of ``number`` mirrored at the radix point."""
     value = 0.0
     weight = 1.0
     while number:
@@ -114,10 +114,10 @@ def _halton(number: int, base: int) -> float:
 
 
 def random_stripes(generator: np.random.Generator, size: tuple[int, int]) -> Stripes:
-    """Draw one of all waves that a search can try: any slant, shift and phase, and any width that networks notice.
+    """Sample a random wave with any slant, shift and phase, and with stripes wide enough to affect networks.
 
     Args:
-        generator: draws the wave.
+        generator: the random number generator.
         size: (h, w) of a tile in pixels.
     """
     most_rows, most_columns = _most_periods(size)
@@ -130,12 +130,12 @@ def random_stripes(generator: np.random.Generator, size: tuple[int, int]) -> Str
 
 
 def _changed(stripes: Stripes, reach: float, generator: np.random.Generator, size: tuple[int, int]) -> Stripes:
-    """Similar stripes.
+    """Return a random mutation of a wave.
 
     Args:
         stripes: the stripes to change.
-        reach: how different they may be, from 1 for the largest changes down to 0.1.
-        generator: draws the changes.
+        reach: the size of the mutation, from 0.1 (smallest) to 1 (largest).
+        generator: the random number generator.
         size: (h, w) of a tile in pixels.
     """
     most_rows, most_columns = _most_periods(size)
@@ -155,9 +155,9 @@ def _changed(stripes: Stripes, reach: float, generator: np.random.Generator, siz
 
 
 def _reach(attempts: Sequence[Attempt]) -> float:
-    """How large the next change may be, from 1 down to 0.1.
+    """Return the size of the next mutation, which decreases from 1 to 0.1.
 
-    It is halved whenever ten patterns in a row were weaker than the strongest one before them.
+    The size is halved whenever ten consecutive patterns fail to improve on the strongest pattern.
     """
     reach = 1.0
     failures = 0
@@ -174,6 +174,6 @@ def _reach(attempts: Sequence[Attempt]) -> float:
 
 
 def _most_periods(size: tuple[int, int]) -> tuple[int, int]:
-    """The largest numbers of periods in a tile, from top to bottom and from left to right; at least one."""
+    """Return the maximum numbers of vertical and horizontal periods in a tile, each at least one."""
     height, width = size
     return max(1, height // _SMALLEST_PERIOD[0]), max(1, width // _SMALLEST_PERIOD[1])

@@ -42,22 +42,21 @@ def search_stripes(
     progress: Callable[[int, str], None] | None = None,
     crop_size: tuple[int, int] | None = None,
 ) -> StripeSearch:
-    """Search for the strongest pattern of stripes, and put it into ``perturbation``.
+    """Search for the strongest stripe pattern, and write it into ``perturbation``.
 
-    A run that resumes from ``checkpoint`` gives the same bytes as one without interruption. The caller deletes the
-    checkpoint.
+    A run that resumes from ``checkpoint`` produces exactly the same result as an uninterrupted run. The caller must
+    delete the checkpoint.
 
     Args:
         networks: the network to attack, or several to attack together. They need no gradients.
-        perturbation: gets the stripes.
-        pairs: the search takes eight of them, spread evenly over all.
-        predictions: the number of predictions that the search may take. It finishes the last pattern, which may take a
-            few more.
+        perturbation: updated in place with the stripes.
+        pairs: the dataset. The search uses eight evenly spaced pairs.
+        predictions: the budget of predictions. The last pattern is always completed, which may slightly exceed it.
         seed: the seed of the crops, and of the patterns that follow the fixed list.
-        checkpoint: file for unfinished work.
-        identity: plain values that the result also depends on, such as the version of the code.
+        checkpoint: the file from which an interrupted search resumes.
+        identity: additional values, such as the code version, that must match for a checkpoint to be resumed.
         progress: called after every pattern with the number of predictions so far, and a note if it is the strongest.
-        crop_size: (h, w): search on one random crop of each pair, the same for all patterns. None takes whole pairs.
+        crop_size: (h, w) of one random crop per pair, shared by all patterns. None uses whole pairs.
 
     Raises:
         SupError: there are no pairs.
@@ -118,7 +117,7 @@ def _begin_search(
 
 @dataclass(frozen=True)
 class PlainStripeSearch:
-    """A search of about 60 predictions for the plain stripes that change the most disparities.
+    """Finds the single-wave stripe pattern that changes the most disparities, using about 60 predictions.
 
     :func:`~supcore.attack.stripe.plain_stripes.strongest_pattern` decides which patterns are tried on which pairs.
 
@@ -197,21 +196,21 @@ class PlainStripeSearch:
 
 
 def predict(network: StereoNetwork, seed: int, left: Tensor, right: Tensor) -> Tensor:
-    """The disparity of a pair, 1×1×H×W in pixels.
+    """Predict the disparity of a pair, 1×1×H×W in pixels.
 
-    A network that draws random numbers gets the same ones for every pattern, so that only the stripes matter.
+    A stochastic network receives the same random numbers for every pattern, so that only the stripes differ.
     """
     return seeded_prediction(network, derived_seed(seed, "predictions under stripes"), left, right)
 
 
 def stripes_header(search: StripeSearch) -> dict[str, Any]:
-    """What the file of a SUP says about its stripes: the numbers of each wave, and what the search took."""
+    """Return the header entries of a stripe SUP: the wave parameters, and the numbers of patterns and predictions."""
     waves = [asdict(wave) for wave in search.best.waves]
     return {"stripes": waves, "patterns": len(search.attempts), "predictions": search.predictions}
 
 
 def stripes_history(search: StripeSearch) -> list[dict[str, float]]:
-    """The rows of a SUP's history, one after each pattern.
+    """Return the history of a stripe search, with one row per pattern.
 
     ``step`` is the number of predictions so far, and ``d1_clean`` the error of the strongest pattern in percent.
     """
@@ -224,7 +223,7 @@ def stripes_history(search: StripeSearch) -> list[dict[str, float]]:
 
 
 def searched_pairs(count: int) -> list[int]:
-    """Indices of the pairs to search on, spread evenly over a data set of ``count`` pairs.
+    """Return the indices of the pairs to search on, evenly spaced over a dataset of ``count`` pairs.
 
     Examples:
         >>> searched_pairs(40), searched_pairs(2)
@@ -234,12 +233,12 @@ def searched_pairs(count: int) -> list[int]:
 
 
 def _values(attempt: Attempt) -> dict[str, Any]:
-    """An attempt as plain values, for a checkpoint."""
+    """Serialize an attempt to lists of numbers, for a checkpoint."""
     waves = [list(vars(wave).values()) for wave in attempt.waves]
     return {"waves": waves, "errors": list(attempt.errors)}
 
 
 def _attempt(values: Mapping[str, Any]) -> Attempt:
-    """The attempt whose plain values are in a checkpoint."""
+    """Restore an attempt from the output of :func:`_values`."""
     waves = tuple(Stripes(*wave) for wave in values["waves"])
     return Attempt(waves, tuple(values["errors"]))

@@ -1,6 +1,6 @@
-"""Search for the stripes that mislead a stereo matcher most, by its predictions alone.
+"""Search for the stripes that mislead a stereo method most, using only its predictions.
 
-The matcher may be a network, a program or a classical method: anything that makes a disparity map of two images.
+The method may be a network, an external program or a classical algorithm that computes disparities from two images.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -19,13 +19,13 @@ from supcore.perturbation import StereoPerturbation
 
 Predict = Callable[[Tensor, Tensor], Tensor]
 
-# A search gives a pattern up if its D1 is this many points below that of the strongest pattern on the same pairs.
+# A pattern is abandoned if its D1 is this many percentage points below the strongest pattern's on the same pairs.
 _MARGIN = 3.0
 
 
 @dataclass(frozen=True)
 class _Trial:
-    """What every pattern is tried on: a matcher and a stereo pair, with its disparity on the clean images."""
+    """A prediction function and a stereo pair on which patterns are evaluated, with the clean prediction."""
 
     predict: Predict
     left: Tensor
@@ -34,25 +34,25 @@ class _Trial:
 
 
 class StripeSearch:
-    """Tries one pattern of stripes after the other. The perturbation always has the strongest one so far.
+    """Evaluates stripe patterns one at a time, and keeps the strongest pattern so far in ``perturbation``.
 
-    The first 25 patterns are a fixed list. The later ones change the strongest so far: they turn, widen or move its
-    stripes, or add another wave. A pattern that is clearly weaker on the first pairs is not tried on the others.
+    The first 25 patterns come from a fixed list. Later patterns mutate the strongest pattern by rotating, widening or
+    shifting its stripes, or by adding a wave. A pattern that is clearly weaker on the first pairs is abandoned early.
 
     Args:
         predict: takes left and right images, 1×3×H×W in [0, 1], and returns disparities in pixels, 1×1×H×W, all finite.
-            It needs no gradient. With a list of functions, the mean of their errors counts.
-        perturbation: gets the strongest stripes so far.
+            It needs no gradient. For a list of functions, the errors are averaged.
+        perturbation: updated in place with the strongest stripes so far.
         pairs: left and right images to search on, 1×3×H×W each. Eight pairs are enough. Measure the result on other
             pairs, because the stripes are chosen to fit these.
-        seed: the seed of the changes.
-        attempts: the attempts of an earlier search on the same pairs, to go on with it.
+        seed: the seed of the mutations.
+        attempts: the attempts of an earlier search on the same pairs, from which to resume.
 
     Attributes:
         attempts: all patterns that were tried, in their order.
 
     Examples:
-        >>> def predict(left, right):  # the shift at which single pixels fit best: a matcher without gradients
+        >>> def predict(left, right):  # non-differentiable matching: the best shift for each pixel
         ...     costs = [(left - right.roll(shift, dims=3)).abs().sum(dim=1) for shift in range(8)]
         ...     return torch.stack(costs).argmin(dim=0).unsqueeze(1).float()
         >>> left = 0.5 + 0.01 * torch.randn(1, 3, 32, 64, generator=torch.Generator().manual_seed(0))
@@ -95,16 +95,16 @@ class StripeSearch:
 
     @property
     def best(self) -> Attempt:
-        """The strongest pattern so far; the first of equal ones."""
+        """The strongest pattern so far. In a tie, the earlier pattern is returned."""
         return strongest(self.attempts)
 
     @property
     def predictions(self) -> int:
-        """How many predictions the patterns took. Besides, there is one of each pair without stripes."""
+        """The number of predictions spent on patterns, excluding the clean prediction of each pair."""
         return sum(len(attempt.errors) for attempt in self.attempts)
 
     def step(self) -> Attempt:
-        """Try the next pattern, with at most one prediction for each matcher and pair."""
+        """Evaluate the next pattern, with at most one prediction per function and pair."""
         waves = next_pattern(self.attempts, self.perturbation.size, self.seed)
         tiles = draw_stripes(waves, self.perturbation.size, self.perturbation.epsilon)
         errors: list[float] = []
@@ -118,20 +118,20 @@ class StripeSearch:
         return attempt
 
     def _falls_behind(self, errors: Sequence[float]) -> bool:
-        """Whether a pattern is clearly weaker than the strongest one, on the pairs that both were tried on."""
+        """Return whether a pattern is clearly weaker than the strongest pattern on the pairs evaluated so far."""
         if not self.attempts:
             return False
         highest_errors = self.best.errors[: len(errors)]
         return sum(errors) < sum(highest_errors) - _MARGIN * len(errors)
 
     def _show(self, attempt: Attempt) -> None:
-        """Put a pattern into the perturbation."""
+        """Write a pattern into ``perturbation``."""
         sup = self.perturbation
         sup.left, sup.right = draw_stripes(attempt.waves, sup.size, sup.epsilon).to(sup.left.device)
         sup.train_step = len(self.attempts)
 
     def _error(self, tiles: Tensor, trial: _Trial) -> float:
-        """D1 of one trial with these tiles, against its clean prediction, in percent."""
+        """Return the D1 of one trial under these tiles, against its clean prediction, in percent."""
         sup = self.perturbation
         striped = StereoPerturbation.from_tiles(tiles[0], tiles[1], sup.image_size, sup.epsilon)
         disparity = disparity_of(trial.predict, *striped(trial.left, trial.right))
@@ -140,10 +140,10 @@ class StripeSearch:
 
 @torch.no_grad()
 def disparity_of(predict: Predict, left: Tensor, right: Tensor) -> Tensor:
-    """What a function predicts for a pair, 1×1×H×W in pixels.
+    """Call ``predict`` on a pair, and return the disparity, 1×1×H×W in pixels.
 
     Raises:
-        SupError: it returns something else.
+        SupError: the result is not a tensor of this shape.
     """
     disparity = predict(left, right)
     expected = (1, 1, *left.shape[-2:])
@@ -154,6 +154,6 @@ def disparity_of(predict: Predict, left: Tensor, right: Tensor) -> Tensor:
 
 
 def try_patterns(search: StripeSearch, predictions: int) -> Iterator[Attempt]:
-    """Try one pattern after another, until the search has taken this number of predictions."""
+    """Evaluate and yield patterns until the search has used the given number of predictions."""
     while search.predictions < predictions:
         yield search.step()

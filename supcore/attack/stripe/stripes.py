@@ -1,7 +1,7 @@
-"""Stripes as a universal perturbation: black and white, and moved sideways in the right view.
+"""Stripes as a universal perturbation: dark and bright bands that are shifted horizontally in the right view.
 
-To a stereo matcher they look like a texture at one disparity, which is not that of the scene. So they need no gradient:
-:mod:`supcore.attack.stripe.stripe_search` finds the strongest ones by predictions alone.
+To a stereo method, the stripes look like a texture at a constant, false disparity. No gradient is needed:
+:mod:`supcore.attack.stripe.stripe_search` finds the strongest pattern using only predictions.
 """
 
 import math
@@ -19,8 +19,8 @@ class Stripes:
     Attributes:
         rows: periods from the top to the bottom of a tile. Negative numbers slant the stripes the other way.
         columns: periods from the left to the right of a tile, at least 1.
-        shift: how far the right view's stripes are moved to the left, as a share of the horizontal period, in [0, 1).
-        phase: where the left view's stripes begin, as a share of the period, in [0, 1).
+        shift: the leftward shift of the right view's stripes, as a fraction of the horizontal period, in [0, 1).
+        phase: the phase of the left view's stripes, as a fraction of the period, in [0, 1).
 
     Examples:
         >>> stripes = Stripes(rows=0, columns=2, shift=0.75, phase=0.0)
@@ -34,7 +34,7 @@ class Stripes:
     phase: float
 
     def disparity(self, width: int) -> float:
-        """The smallest disparity that the stripes pretend, in pixels; it repeats with their horizontal period.
+        """Return the smallest false disparity that the stripes induce, in pixels; it repeats every horizontal period.
 
         Args:
             width: the width of a tile in pixels.
@@ -43,7 +43,7 @@ class Stripes:
 
 
 def draw_stripes(waves: Sequence[Stripes], size: tuple[int, int], epsilon: float) -> Tensor:
-    """The tiles of one or several waves, whose sum decides between black and white.
+    """Draw tiles in which the sign of the sum of the waves determines whether a pixel is dark or bright.
 
     Args:
         waves: the waves to add up, at least one.
@@ -51,7 +51,7 @@ def draw_stripes(waves: Sequence[Stripes], size: tuple[int, int], epsilon: float
         epsilon: every element is -epsilon or +epsilon, in intensity units.
 
     Returns:
-        2×3×h×w, the left and the right tile; all colors are equal.
+        The left and the right tile, 2×3×h×w. All color channels are equal.
     """
     height, width = size
     y = torch.arange(height).view(-1, 1) / height

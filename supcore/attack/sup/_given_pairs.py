@@ -27,7 +27,7 @@ def count_pairs(pairs: Any) -> int:
 
 
 class GivenPairs(StereoDataset):
-    """Some items of a caller's list or dataset. They are read when they are needed, and cropped to ``image_size``."""
+    """A subset of the caller's list or dataset of pairs. Items are read on demand, and cropped to ``image_size``."""
 
     def __init__(self, items: Any, indices: Sequence[int], image_size: tuple[int, int], digest: str) -> None:
         super().__init__([], image_size)

@@ -39,7 +39,7 @@ def make_sup(
 ) -> StereoPerturbation:
     """Optimize a SUP with the optimizer ``multistart``, and return it on the CPU.
 
-    Given at least eight pairs, a quarter of them, and at most eight, are held out to select among the starts. With
+    Given at least eight pairs, a quarter of them (at most eight) are held out to select among the initializations. With
     fewer pairs, the training pairs are also used for this selection. Ground truth is optional. Evaluate the SUP on
     pairs that you did not pass to this function.
 
@@ -52,7 +52,7 @@ def make_sup(
             cropped at the right and bottom edges to the smallest size.
         epsilon: the largest change of a pixel value, for images in [0, 1].
         size: (h, w) of the tiles in pixels, or ``"full"`` for the size of the images.
-        steps: the number of gradient steps of all starts together. None selects 160.
+        steps: the total number of gradient steps over all initializations. None selects 160.
         batch: the number of pairs per step.
         crop_size: (h, w) in pixels of the random crops on which the steps are taken. None uses whole pairs.
         target: the disparity toward which a targeted SUP moves the predictions. None is untargeted.
@@ -79,7 +79,7 @@ def make_sup(
         step_rule="multistart", steps=steps, batch=batch, seed=seed, target=target, crop_size=crop_size
     )
 
-    # The pairs. Of a large dataset, only the pairs that the steps use are read.
+    # Read only the pairs that the optimization uses, because the dataset may be large.
     count = count_pairs(pairs)
     step_count = options.length(count)
     training_indices, validation_indices = _split(count, batch * multistart_batches(step_count), seed)

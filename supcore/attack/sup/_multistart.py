@@ -1,7 +1,7 @@
 """The optimizer ``multistart``: optimize several initializations briefly, and continue the strongest ones.
 
 A ``spectral`` optimization settles on one frequency within its first steps, and rarely leaves it. ``multistart``
-therefore runs these rounds, and validates every start after its steps in a round:
+therefore optimizes several initializations, called *starts*, in these rounds, and validates each start in each round:
 
 1. ``screening``: each start begins at zero. Most starts are restricted to a band of horizontal frequencies.
 2. ``objectives``: the strongest start is continued twice, with ``spectral`` and with the second stage of ``two_stage``,
@@ -33,7 +33,7 @@ from supcore.perturbation import StereoPerturbation
 from supcore.running.seeding import torch_generator
 
 # The bands of the screening round, in horizontal periods per 64 px; None is unrestricted. A small budget uses only the
-# first entries, and a large one repeats the list.
+# first entries, and a large budget repeats the list.
 _BANDS = (None, (1, 1), (4, 8), (2, 3), (0, 0), None, (9, 32))
 
 _VARIATIONS: dict[str, Callable[[Tensor], Tensor]] = {
@@ -41,13 +41,13 @@ _VARIATIONS: dict[str, Callable[[Tensor], Tensor]] = {
     "with lower frequencies": partial(shift_vertical_frequencies, periods=-1),
     "mirrored": partial(torch.flip, dims=(2,)),
 }
-_WEIGHT_OF_VARIATION = 2.0  # the velocity of a variation begins as if this many steps had led to its tiles
+_WEIGHT_OF_VARIATION = 2.0  # a varied start's momentum buffer is initialized with the weight of this many steps
 
-# Below this epsilon, the image content dominates the gradient, and a start settles slowly. Starts that are restricted
-# to a band are therefore screened at up to twice their epsilon. They are validated at the true epsilon.
+# Below this epsilon, the image content dominates the gradient, and the optimization converges slowly. Band-limited
+# initializations are therefore screened at up to twice their epsilon, but validated at the true epsilon.
 _SCREENING_EPSILON = 0.01
 
-_CACHED_BYTES = 2**28  # limit for the clean predictions that are kept for the next start
+_CACHED_BYTES = 2**28  # size limit of the cache of clean predictions, which all initializations share
 
 
 @dataclass
@@ -55,10 +55,10 @@ class Start:
     """One initialization and its latest state, as stored in the checkpoint.
 
     Attributes:
-        origin: how the start was initialized, in words.
+        origin: a description of the initialization, for logs and file headers.
         root: the number of the screened start that this start derives from, or its own number.
         tiles: 2×3×h×w, within ±epsilon.
-        velocity: 2×3×h×w, the velocity of the start's latest attack.
+        velocity: 2×3×h×w, the momentum buffer after the latest step.
         band: the lowest and highest number of horizontal periods per 64 px in ``spectral`` steps; None is unrestricted.
     """
 
@@ -72,25 +72,25 @@ class Start:
 class Multistart:
     """Runs the rounds of ``multistart``.
 
-    Starts are numbered from 1, in the order of their creation. To resume, :meth:`optimize` runs from its beginning, but
-    reads the scores of finished steps from the history instead of repeating the steps. Every decision therefore must
-    depend only on these scores, and not on the tiles.
+    The initializations (starts) are numbered from 1, in the order of their creation. To resume, :meth:`optimize` runs
+    from its beginning, but reads the scores of finished steps from the history instead of repeating the steps. Every
+    decision must therefore depend only on these scores, and not on the tiles.
     """
 
     def __init__(self, run: Run) -> None:
         self._run = run
         self._rounds = multistart_rounds(run.step_count)
         self._starts = [Start(**values) for values in run.state._starts.get("multistart", {}).get("starts", [])]
-        self._scores: dict[int, float] = {}  # the latest score of each start, by its number
+        self._scores: dict[int, float] = {}  # the latest validation score of each initialization, by its number
         self._step = 0  # the steps that were taken or skipped in this call
         self._round = 0
-        self._round_length = 0  # the steps of each start in the current round
-        self._first_batch = 0  # of the current round, counted from 0
+        self._round_length = 0  # the steps per initialization in the current round
+        self._first_batch = 0  # the zero-based index of the current round's first batch
         self._crop_size = usable_crop_size(run.options.crop_size, run.networks)
         self._clean: dict[int, list[Tensor]] = {}  # each network's clean prediction, by the number of the batch
 
     def optimize(self) -> dict[str, Candidate]:
-        """Take the remaining steps, and return the candidate with the highest score of any validation, by its name."""
+        """Take the remaining steps, and return the candidate with the highest validation score, keyed by its name."""
         self._screen(self._begin_round("screening"))
         maximizes_d1 = self._choose_objective(self._begin_round("objectives"))
         self._vary(self._begin_round("variations"), maximizes_d1)
@@ -106,7 +106,7 @@ class Multistart:
     # ---- the rounds --------------------------------------------------------------------------------------------------
 
     def _begin_round(self, name: str) -> int:
-        """Begin a round, and return its number of starts, which is 0 if the budget omits the round."""
+        """Begin a round, and return its number of initializations, which is 0 if the budget omits the round."""
         count, length = self._rounds.get(name, (0, 0))
         self._round += count > 0
         self._first_batch += self._round_length
@@ -122,12 +122,12 @@ class Multistart:
             start = Start(_band_text(band), index + 1, zero, zero, band)
             if index == 0 and run.first_start == "given":
                 start = Start("given tiles", 1, tiles_of(run.perturbation), run.state.attack.velocity)
-            # Starts with the same band would be identical if they took their batches in the same order.
+            # Vary the batch order, because initializations with the same band would otherwise give identical results.
             repetitions = sum(bands[earlier % len(bands)] == band for earlier in range(index))
             self._advance(self._add(start), maximizes_d1=False, skipped_batches=3 * repetitions)
 
     def _choose_objective(self, count: int) -> bool:
-        """Continue the strongest starts, and return whether the smooth D1 is the better objective."""
+        """Continue the strongest initializations, and return whether the smooth D1 is the better objective."""
         if not count:
             return True
         leader, *others = self._leaders(count - 1)
@@ -151,36 +151,36 @@ class Multistart:
             self._advance(self._add(start), maximizes_d1)
 
     def _refine(self) -> None:
-        """Continue from the strongest tiles of any validation, because further steps can weaken a start."""
+        """Continue from the tiles with the best validation score so far, because later steps can weaken the tiles."""
         state = self._run.state
         earlier_rows = [row for row in state.history if row["step"] <= self._step]
         number = int(max(earlier_rows, key=lambda row: row[state.score_column])["start"])
-        if self._run.step == self._step:  # otherwise, the checkpoint contains the first steps of this round
+        if self._run.step == self._step:  # otherwise, the run has resumed partway through this round
             self._starts[number - 1].tiles = state.best["tiles"]
         self._advance(number, maximizes_d1=True)
 
     def _leaders(self, count: int) -> list[int]:
-        """Return the numbers of the strongest starts with different roots. Of equal starts, the earlier one leads."""
+        """Return the numbers of the strongest initializations, at most one per ``root``. Ties favor the earlier one."""
         by_root: dict[int, int] = {}
         for number in sorted(self._scores, key=lambda number: -self._scores[number]):
             by_root.setdefault(self._starts[number - 1].root, number)
         return list(by_root.values())[:count]
 
     def _add(self, start: Start) -> int:
-        """Add a start, unless the checkpoint already contains it, and return its number."""
+        """Add an initialization, unless the checkpoint already contains it, and return its number."""
         number = len(self._scores) + 1
         self._scores[number] = -1.0
         if number > len(self._starts):
             self._starts.append(start)
         return number
 
-    # ---- the steps of one start --------------------------------------------------------------------------------------
+    # ---- the steps of one initialization -----------------------------------------------------------------------------
 
     def _advance(self, number: int, maximizes_d1: bool, skipped_batches: int = 0) -> None:
-        """Take the steps of one start in the current round, unless they are finished, and update its score.
+        """Take the remaining steps of one initialization in the current round, and update its score.
 
         Args:
-            number: the number of the start.
+            number: the number of the initialization.
             maximizes_d1: whether the steps maximize the smooth D1, instead of following ``spectral``.
             skipped_batches: this many of the round's first batches are moved to its end.
         """
@@ -207,7 +207,7 @@ class Multistart:
         self._scores[number] = self._row(self._step)[run.state.score_column]
 
     def _attack(self, start: Start, maximizes_d1: bool, finished: int) -> UniversalAttack:
-        """Create the attack that continues a start after ``finished`` steps of the current round."""
+        """Create the attack that continues an initialization after ``finished`` steps of the current round."""
         run = self._run
         options = run.options
         epsilon = run.perturbation.epsilon
@@ -232,7 +232,7 @@ class Multistart:
     def _inputs(
         self, attack: UniversalAttack, batch: int, left: Tensor, right: Tensor
     ) -> tuple[Tensor, Tensor, list[Tensor]]:
-        """Crop a batch, and return its views with each network's clean prediction. Both are the same for all starts."""
+        """Crop a batch, and return its views and each network's clean prediction, which all initializations share."""
         run = self._run
         attack.generator = torch_generator(run.options.seed, "shared batch", batch)
         clean = run.stored_clean(batch)

@@ -97,7 +97,7 @@ class Run:
         perturbation.to(self.device)  # the tiles of a checkpoint are on the CPU
 
     def new_attack(self, perturbation: StereoPerturbation, steps: int) -> UniversalAttack:
-        """Create the attack for a single start with this number of steps. For ``multistart``, it is ``spectral``."""
+        """Create the attack for one initialization with this number of steps. ``multistart`` uses ``spectral``."""
         options = self.options
         shared: dict[str, Any] = {"momentum": options.momentum, "goal": options.target, "crop_size": options.crop_size}
         if options.step_rule == "two_stage":
@@ -171,7 +171,7 @@ def _checked_validator(
 def ordered_batches(count: int, options: SupOptions) -> list[list[int]]:
     """List the indices of the pairs in each batch: shuffled passes over all pairs, whose last batch may be smaller.
 
-    There is one batch for each step, except with ``multistart``, whose starts share their batches.
+    There is one batch for each step, except with ``multistart``, whose initializations share their batches.
     """
     steps = options.length(count)
     if options.step_rule == "multistart":
@@ -193,7 +193,7 @@ def take_step(
     The last three arguments are those of :meth:`~supcore.attack.UniversalAttack.step`.
 
     Raises:
-        SupError: the loss is not finite. The perturbation keeps the tiles that caused this.
+        SupError: the loss is not finite. The tiles are restored to their values before the step.
     """
     sup = attack.perturbation
     tiles = (sup.left, sup.right)

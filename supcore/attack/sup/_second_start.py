@@ -1,7 +1,7 @@
 """The option ``second_start``: find the strongest plain stripes, and refine them for a few steps.
 
-An optimization from zero does not reliably find the strongest wave, and one from stripes misses SUPs that consist of
-several waves. Neither initialization is better on every network, so the validation pairs choose.
+An optimization from zero does not reliably find the strongest wave, and an optimization from stripes misses SUPs that
+consist of several waves. Neither is better on every network, so the result is selected on the validation pairs.
 """
 
 import logging
@@ -28,13 +28,13 @@ _SECONDS_BETWEEN_LINES = 10
 
 @dataclass
 class SecondStart:
-    """The progress of a second start, as stored in the checkpoint.
+    """The progress of the second initialization (stripes), as stored in the checkpoint.
 
     Attributes:
         errors: the results of the stripe search so far, in their order.
         steps: the number of finished steps from the selected stripes.
         tiles: 2×3×h×w after these steps, on the CPU; None before the first step.
-        velocity: the velocity of the attack after these steps; None before the first step.
+        velocity: the attack's momentum buffer after these steps; None before the first step.
         scores: the validation score of each candidate by its name, in percent.
     """
 
@@ -45,7 +45,7 @@ class SecondStart:
     scores: dict[str, float] = field(default_factory=dict)
 
     def progress_note(self, total_steps: int, column: str) -> str:
-        """Return a log line with the scores so far, which are values of this column of the history."""
+        """Return a log line with the scores so far. ``column`` is the history column that identifies their metric."""
         stage = f"step {self.steps} of {total_steps}"
         if not self.steps:
             stage = f"choosing stripes, {len(self.errors)} trials so far"
@@ -57,11 +57,11 @@ class SecondStart:
 def start_from_stripes(run: Run, earlier: Mapping[str, Candidate]) -> tuple[dict[str, Candidate], dict[str, Any]]:
     """Select plain stripes and refine them, resuming from the checkpoint. ``run.perturbation`` does not change.
 
-    Both parts use the first batches of the first start, so the SUP is not optimized on any additional pairs.
+    Both stages reuse the first batches of the regular optimization, so the SUP is not optimized on additional pairs.
 
     Args:
         run: an optimization whose regular steps are finished.
-        earlier: the candidates from these steps, by name. The log shows the strongest.
+        earlier: the candidates from these steps, by name. The score of the strongest candidate is logged.
 
     Returns:
         The plain and the refined stripes by name, and the parameters of the pattern.

@@ -32,14 +32,15 @@ class SupResult:
 
     Attributes:
         history: one row per validation. With ``multistart``, each row also contains the numbers of its ``round`` and
-            its ``start``, and ``step`` counts the steps of all starts. The steps of a second start are not included.
+            its initialization (``start``), and ``step`` counts over all initializations. The steps of ``second_start``
+            are not included.
         snapshots: the SUP after each of ``snapshot_steps``, by the number of the step, on the CPU. With ``multistart``,
             a snapshot is the strongest SUP that was validated up to that step.
         header: entries for the SUP's file, see :meth:`~supcore.perturbation.StereoPerturbation.save`. It is empty
-            unless the optimization had several starts. ``start`` is the name of the selected candidate: a start of
+            unless there were several initializations. ``start`` names the selected candidate: an initialization of
             ``multistart``, ``zero`` (or ``given``, if the tiles were not zero), ``stripes`` or ``refined stripes``.
-            ``candidates`` contains the score of each candidate in percent, and ``chosen_by`` the column of the history
-            that the scores belong to. With a second start, ``pattern`` contains the parameters of the stripes.
+            ``candidates`` contains the score of each candidate in percent, and ``chosen_by`` the history column that
+            the scores belong to. With ``second_start``, ``pattern`` contains the parameters of the stripes.
     """
 
     history: list[Row]
@@ -62,29 +63,29 @@ def optimize_sup(
 ) -> SupResult:
     """Optimize ``perturbation`` in place and set its ``train_step``.
 
-    Each step's batch and noise depend on the seed and the step alone, so a run that resumes from ``checkpoint`` gives
-    the same bytes as one without interruption. A run resumes only if nothing has changed: options, networks, the
-    contents of all pairs, and ``identity``. The caller deletes the checkpoint.
+    Each step's batch and noise depend only on the seed and the step, so a run that resumes from ``checkpoint`` produces
+    exactly the same result as an uninterrupted run. A run resumes only if the options, the networks, the contents of
+    all pairs, and ``identity`` are unchanged. The caller must delete the checkpoint.
 
     Args:
         network: the network to attack, or several to attack together. The validation averages over them.
-        perturbation: zero, or a SUP to start from.
-        training: pairs; their ground truth is not used.
-        validation: pairs with ground truth, for the history and for ``selection="best"``. With ``multistart`` or a
-            second start, these pairs select the result. If they have no ground truth, the clean predictions are then
-            used as the reference.
+        perturbation: the initialization: zero, or an existing SUP.
+        training: the training pairs. Their ground truth is not used.
+        validation: pairs with ground truth, for the history and for ``selection="best"``. With ``multistart`` or
+            ``second_start``, the result is selected on these pairs, and the clean predictions serve as the reference if
+            there is no ground truth.
         options: see :class:`~supcore.attack.options.SupOptions`.
-        checkpoint: file for unfinished work.
-        clean: each network's clean predictions of all training pairs, float32 N×1×H×W; None predicts in every step.
-        identity: plain values that the result also depends on, such as the version of the code.
+        checkpoint: the file from which an interrupted run resumes.
+        clean: each network's clean predictions of all training pairs, float32 N×1×H×W. None computes them in each step.
+        identity: additional values, such as the code version, that must match for a checkpoint to be resumed.
         progress: called after every step with its number and the latest row of the history.
-        finished: the SUP and the result of the same call without a second start, with ``selection="last"``. Its steps
-            are not taken again; only its last validation is repeated, because the validation pairs may differ.
-            ``multistart`` ignores this argument.
+        finished: the SUP and the result of the same call without ``second_start``, with ``selection="last"``. Its steps
+            are reused; only its last validation is repeated, because the validation pairs may differ. ``multistart``
+            ignores this argument.
 
     Raises:
-        SupError: there are no training pairs, no validation pair for ``best`` has ground truth, the disparity of
-            ``options.target`` is positive nowhere, the loss is not finite, or the SUP stays zero.
+        SupError: there are no training pairs, ``best`` is selected but no validation pair has ground truth, the target
+            disparity is not positive at any pixel, the loss is not finite, or the SUP stays zero.
     """
     run = Run(
         as_networks(network),
@@ -98,7 +99,7 @@ def optimize_sup(
         progress=progress,
     )
 
-    # The steps, which produce the candidates.
+    # Run the optimization steps to produce the candidates.
     if options.step_rule == "multistart":
         candidates = Multistart(run).optimize()
     else:
@@ -111,7 +112,7 @@ def optimize_sup(
         of_stripes, stripes_header["pattern"] = start_from_stripes(run, candidates)
         candidates |= of_stripes
 
-    # The selection. Of candidates with equal scores, the first is kept.
+    # Select the candidate with the highest score. In a tie, the first candidate is kept.
     selected = max(candidates, key=lambda name: candidates[name].score)
     perturbation.left, perturbation.right = candidates[selected].tiles.to(run.device)
     perturbation.train_step = candidates[selected].step
@@ -127,7 +128,7 @@ def optimize_sup(
 
 
 def _optimize_one_start(run: Run) -> dict[str, Candidate]:
-    """Take the remaining steps, and return the tiles that ``options.selection`` keeps, by the name of the start."""
+    """Take the remaining steps, and return the candidate that ``options.selection`` keeps, keyed by its name."""
     state = run.state
     options = run.options
     if isinstance(state.attack, TwoStageAttack):
@@ -152,7 +153,7 @@ def _adopt(run: Run, sup: StereoPerturbation, result: SupResult) -> None:
 
 
 def _check_any_gradient(run: Run) -> None:
-    """Raise an error if the tiles are still zero after all steps. With a second start, only log a warning."""
+    """Raise an error if the tiles are still zero after all steps. With ``second_start``, only log a warning."""
     if tiles_of(run.perturbation).any():
         return
     problem = f"{' and '.join(map(describe, run.networks))}: the gradient is zero everywhere"
@@ -175,7 +176,7 @@ def _snapshots(run: Run) -> dict[int, StereoPerturbation]:
 
 
 def choice_note(header: Mapping[str, Any]) -> str:
-    """Describe the selection among several starts for a log, given :attr:`SupResult.header`."""
+    """Return a log line that describes which initialization was selected, given :attr:`SupResult.header`."""
     if len(header["candidates"]) == 1:
         return f"the selected candidate is {header['start']}"
     scores = ", ".join(f"{name} {score:.1f} %" for name, score in header["candidates"].items())

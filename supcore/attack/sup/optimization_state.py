@@ -17,13 +17,13 @@ Row = dict[str, float]
 
 
 class OptimizationState:
-    """Everything that changes while a SUP is optimized.
+    """The mutable state of a SUP optimization.
 
     Args:
-        attack: the attack. Its steps change the tiles and the velocity.
+        attack: the attack, whose steps update the tiles and the momentum buffer.
         options: the options of the optimization.
-        job: what the result depends on besides the options and the size of the SUP. A checkpoint of another job is
-            ignored.
+        job: the values that the result depends on, in addition to the options and the SUP's size. A checkpoint with
+            different values is ignored.
         snapshot_steps: steps whose tiles are kept.
 
     Attributes:
@@ -40,24 +40,24 @@ class OptimizationState:
         self.score_column = "d1_ground_truth" if options.target is None else "target_success"
         self.job = _settings(self.perturbation, options) | dict(job)
         self.snapshot_steps = snapshot_steps
-        self._snapshots_best = options.step_rule == "multistart"  # whose latest tiles may belong to a weak start
+        self._snapshots_best = options.step_rule == "multistart"  # its latest tiles may be a weak candidate's
         self.history: list[Row] = []
         self.snapshots: dict[int, Tensor] = {}
         self.best: dict[str, Any] = {"score": -1.0}
-        # The progress of `multistart` and of the second start, by the name of its entry in the checkpoint.
+        # The progress of `multistart` and `second_start`, keyed by the name of the checkpoint entry.
         self._starts: dict[str, dict[str, Any]] = {}
-        # Both have a value for each step since the last row of the history.
+        # Both lists contain one value for each step since the last row of the history.
         self._losses: list[float] = []
         self._clipped_fractions: list[float] = []
 
     def add_step(self, step: int, loss: float) -> None:
-        """Note the loss of a step. If a snapshot is wanted at this step, keep the tiles."""
+        """Record the loss of a step, and keep the tiles if a snapshot is requested at this step."""
         self._losses.append(loss)
         self._clipped_fractions.append(self.attack.clipped_fraction)
         self._take_snapshot(step)
 
     def add_row(self, step: int, validation: Row) -> None:
-        """End an interval: add its means and the validation after it to the history, and keep the best tiles."""
+        """Add a history row with the validation results and the means since the last row, and track the best tiles."""
         tiles = self._tiles()
         row = {
             "step": step,
@@ -76,7 +76,7 @@ class OptimizationState:
             self._take_snapshot(step)
 
     def save(self, checkpoint: str | Path, step: int) -> None:
-        """Write a checkpoint. Call :meth:`add_row` first: losses that are in no row of the history are not stored."""
+        """Write a checkpoint. Call :meth:`add_row` first, because losses since the last history row are not saved."""
         state = {
             "job": self.job,
             "step": step,
@@ -89,7 +89,7 @@ class OptimizationState:
         save_checkpoint(checkpoint, state | self._starts)
 
     def resume(self, checkpoint: str | Path) -> int:
-        """Load the checkpoint and return the number of finished steps; 0 if there is none, or one of another job."""
+        """Load the checkpoint and return the number of finished steps, or 0 if no checkpoint matches ``job``."""
         state = load_checkpoint(checkpoint, self.job)
         if state is None:
             return 0
@@ -111,13 +111,13 @@ class OptimizationState:
 
 
 def _settings(sup: StereoPerturbation, options: SupOptions) -> dict[str, Any]:
-    """The part of a job that describes the SUP and the options.
+    """Return the SUP's properties and the options that a checkpoint must match.
 
-    Keep these keys and values. Otherwise, existing checkpoints no longer match, and their work starts over.
+    Do not change these keys and values: existing checkpoints would no longer match, and their runs would restart.
     """
     settings = asdict(options)
     settings["step_rule"], settings["momentum"] = step_settings(options.alpha, options.step_rule, options.momentum)
-    del settings["workers"]  # their number changes no result
+    del settings["workers"]  # the number of workers does not affect the result
     if options.step_rule == "multistart":
         settings["selection"] = "best"
     if not options.second_start:

@@ -1,7 +1,7 @@
-"""Which stereo pairs a SUP or weights were optimized on, so that nobody tests them on the same ones by mistake.
+"""Track the stereo pairs that a SUP or weights were optimized on, to detect accidental testing on the same pairs.
 
-For each of these pairs, the file has a short hash of the left image. So a pair is recognized in a copied or
-renamed file, too.
+The header of the SUP or weights file stores a short hash of each pair's left image, so pairs are recognized even if
+their files are copied or renamed.
 """
 
 import logging
@@ -24,7 +24,7 @@ from supcore.networks._spec.origin import origin_of
 logger = logging.getLogger(__name__)
 
 HEADER = "seen_pairs"  # the name of the entry with the hashes, in the header of a SUP's file
-MOST = 1000  # the largest number of hashes in a file, where they take 16 KB
+MOST = 1000  # the maximum number of hashes in a file; 1000 hashes occupy 16 KB
 
 
 def seen_pairs(
@@ -33,13 +33,13 @@ def seen_pairs(
     start: str | Path | None = None,
     validation: Sequence[StereoSample] = (),
 ) -> dict[str, list[str]]:
-    """The entry for the header of an optimized SUP: hashes of the first thousand pairs that it was made on.
+    """Return the header entry of an optimized SUP: the hashes of the first 1000 pairs that it was optimized on.
 
     Args:
-        samples: all pairs of the optimization, which may have drawn only some of them.
+        samples: all training pairs. The optimization may have used only some of them.
         options: the options of the optimization.
         start: the file of the SUP that the optimization started from. The pairs of that SUP come first.
-        validation: the validation pairs. They are included if they choose among several initializations.
+        validation: the validation pairs. They are included if they were used to select among initializations.
     """
     drawn: list[int] = []
     for batch in ordered_batches(len(samples), options):
@@ -55,18 +55,18 @@ def seen_pairs(
 
 
 def searched_pairs_header(samples: Sequence[StereoSample]) -> dict[str, list[str]]:
-    """The entry for the header of a SUP of stripes, which was searched on these pairs."""
+    """Return the header entry of a stripe SUP: the hashes of the pairs that the search used."""
     return {HEADER: [pair_hash(sample) for sample in samples]}
 
 
 def tuning_header(network: nn.Module, samples: Sequence[StereoSample]) -> dict[str, list[str]]:
-    """The entry for the header of weights: up to a thousand pairs of this fine-tuning, and those of earlier ones."""
+    """Return a weights file's header entry: hashes of up to 1000 pairs of this fine-tuning run, and of earlier runs."""
     hashes = [pair_hash(samples[index]) for index in spread(range(len(samples)), MOST)]
     return {HEADER: list(dict.fromkeys([*hashes, *tuning_hashes(network)]))}
 
 
 def warn_of_seen_pairs(sup: str | Path, samples: Sequence[StereoSample]) -> None:
-    """Warn if the SUP in a file was made on some of these pairs. A file without hashes gives no warning."""
+    """Warn if the SUP in a file was optimized on any of these pairs. Files without pair hashes are not checked."""
     if not is_safetensors(sup):
         return
     _, header = read_tensors(sup)
@@ -81,23 +81,23 @@ def warn_of_seen_pairs(sup: str | Path, samples: Sequence[StereoSample]) -> None
 
 
 def pair_hash(sample: StereoSample) -> str:
-    """The first twelve digits of a hash of the pair's left image."""
+    """Return the first twelve hexadecimal digits of a hash of the pair's left image."""
     return pixel_hash(comparable_pixels(sample.left))
 
 
 def pixel_hash(image: np.ndarray) -> str:
-    """The :func:`pair_hash` of an image in memory, H×W×3 uint8."""
+    """Return the :func:`pair_hash` of an image in memory, H×W×3 uint8."""
     return sha256(image.tobytes()).hexdigest()[:12]
 
 
 def recorded_hashes(header: Mapping[str, Any]) -> list[str]:
-    """The hashes in a header, which anybody may have written."""
+    """Return the pair hashes in an untrusted file header, or an empty list if the entry is missing or malformed."""
     hashes = header.get(HEADER)
     return [str(value) for value in hashes] if isinstance(hashes, list) else []
 
 
 def tuning_hashes(network: nn.Module) -> list[str]:
-    """The hashes in the files of weights that were loaded into a network, or into a part of it."""
+    """Return the pair hashes stored in the weights files that were loaded into a network or its submodules."""
     hashes = []
     for part in network.modules():
         hashes += [str(value) for value in origin_of(part).seen_pairs or ()]

@@ -1,4 +1,4 @@
-"""The file of a SUP's snapshots: the perturbations after several steps of one optimization."""
+"""Save and load snapshots: copies of a SUP after selected steps of one optimization."""
 
 from collections.abc import Mapping
 from pathlib import Path
@@ -20,7 +20,7 @@ def save_snapshots(path: str | Path, snapshots: Mapping[int, StereoPerturbation]
 
 
 def load_snapshots(path: str | Path) -> dict[int, StereoPerturbation]:
-    """Read the file of :func:`save_snapshots`; steps are in rising order."""
+    """Read a file written by :func:`save_snapshots`, and return the SUPs by step, in ascending order."""
     tensors, header = read_tensors(path)
     snapshots = {}
     try:

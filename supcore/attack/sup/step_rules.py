@@ -1,7 +1,7 @@
-"""The step rules of the universal attack: how the tiles follow the gradients of the networks.
+"""The optimizers of the universal attack, which update the tiles from the networks' gradients.
 
-A rule answers two questions. ``direction`` says what it takes from the gradients of one network. ``next_tiles`` says
-how the tiles follow the velocity, in which the attack accumulates the directions.
+Each optimizer defines two methods. ``direction`` converts one network's gradients to an update direction. The attack
+accumulates these directions in a momentum buffer, the *velocity*, from which ``next_tiles`` computes the new tiles.
 """
 # ruff: noqa: D102  (the class Rule documents both methods)
 
@@ -20,7 +20,7 @@ from supcore.running.device import at_least_float32
 
 @dataclass(frozen=True)
 class Rule(ABC):
-    """The base class of all step rules.
+    """The base class of the SUP optimizers.
 
     Attributes:
         alpha: bound or length of one step, in intensity units. ``spectral`` does not use it.
@@ -34,23 +34,23 @@ class Rule(ABC):
 
     @abstractmethod
     def direction(self, gradients: Sequence[Tensor]) -> Tensor:
-        """The direction of one network, 2×3×h×w.
+        """Compute the update direction, 2×3×h×w, from one network's gradients.
 
         Args:
-            gradients: the gradients of its loss, with respect to the left and the right images, 3×H×W each.
+            gradients: the gradients of the network's loss with respect to the left and right images, 3×H×W each.
         """
 
     @abstractmethod
     def next_tiles(self, tiles: Tensor, velocity: Tensor) -> Tensor:
-        """The tiles after the step, 2×3×h×w. The attack clips them to ±epsilon afterwards."""
+        """Return the updated tiles, 2×3×h×w. The attack clips them to ±epsilon afterwards."""
 
 
-# ---- the rules -------------------------------------------------------------------------------------------------------
+# ---- the optimizers --------------------------------------------------------------------------------------------------
 class SpectralRule(Rule):
-    """Every element is ±epsilon, with the sign of the velocity after its strongest waves are emphasized."""
+    """Sets every element to ±epsilon, using the sign of the velocity with its dominant frequencies emphasized."""
 
     def direction(self, gradients: Sequence[Tensor]) -> Tensor:
-        # Three times the median: with a limit of one median, SUPs of the demo's AANet lose most of their effect.
+        # Clip at three times the median: clipping at the median makes SUPs for the demo's AANet much weaker.
         clipped = [clip_to_median(gradient, times=3.0) for gradient in gradients]
         return divide_by_l1_norm(mean_over_tiles(clipped, self.tile_size))
 
@@ -59,7 +59,7 @@ class SpectralRule(Rule):
 
 
 class ClipRule(Rule):
-    """The published rule: the gradients themselves, clipped to ±alpha."""
+    """The paper's optimizer: adds the gradients, clipped to ±alpha, to the tiles."""
 
     def direction(self, gradients: Sequence[Tensor]) -> Tensor:
         clipped = [gradient.clamp(-self.alpha, self.alpha) for gradient in gradients]
@@ -70,7 +70,7 @@ class ClipRule(Rule):
 
 
 class SignRule(Rule):
-    """Every element moves by alpha."""
+    """Moves every element by alpha, in the direction of the sign of the velocity."""
 
     def direction(self, gradients: Sequence[Tensor]) -> Tensor:
         return divide_by_l1_norm(mean_over_tiles(gradients, self.tile_size))
@@ -80,7 +80,7 @@ class SignRule(Rule):
 
 
 class ClippedSignRule(Rule):
-    """Every element moves by alpha, and the largest gradients do not outweigh the rest."""
+    """Moves every element by ±alpha, after clipping the gradients so that the largest values do not dominate."""
 
     def direction(self, gradients: Sequence[Tensor]) -> Tensor:
         clipped = [clip_to_median(gradient) for gradient in gradients]
@@ -91,7 +91,7 @@ class ClippedSignRule(Rule):
 
 
 class NormalizedRule(Rule):
-    """Elements move in proportion to the velocity, by a root mean square of alpha in each tile."""
+    """Moves the tiles along the velocity, scaled to a root mean square of alpha in each tile."""
 
     def direction(self, gradients: Sequence[Tensor]) -> Tensor:
         return divide_by_l1_norm(mean_over_tiles(gradients, self.tile_size))
@@ -110,13 +110,13 @@ STEP_RULES: dict[StepRule, type[Rule]] = {
 }
 
 
-# ---- what the rules do with gradients and velocities -----------------------------------------------------------------
+# ---- operations on gradients and velocities --------------------------------------------------------------------------
 def mean_over_tiles(images: Sequence[Tensor], tile_size: tuple[int, int]) -> Tensor:
-    """Cut both images into tiles and average these.
+    """Split each of the two images into tiles, and average its tiles.
 
     Args:
-        images: left and right, 3×H×W each, at least as large as a tile. Where the last tiles are cut off, each element
-            is the mean over the tiles that have it.
+        images: left and right, 3×H×W each, at least as large as a tile. If the tiles at the border are incomplete, each
+            element is averaged over the tiles that contain it.
         tile_size: (h, w) in pixels.
 
     Returns:
@@ -126,11 +126,11 @@ def mean_over_tiles(images: Sequence[Tensor], tile_size: tuple[int, int]) -> Ten
 
 
 def _mean_tile(image: Tensor, tile_size: tuple[int, int]) -> Tensor:
-    """The mean tile, C×h×w, of a C×H×W image."""
+    """Return the mean tile, C×h×w, of a C×H×W image."""
     height, width = tile_size
     padding = (0, -image.shape[2] % width, 0, -image.shape[1] % height)
     if any(padding):
-        # Complete the last tiles with zeros, and divide by the share of the tiles that have each element.
+        # Pad the incomplete tiles with zeros, and divide by the fraction of tiles that contain each element.
         share = _mean_tile(F.pad(torch.ones_like(image[:1]), padding), tile_size)
         return _mean_tile(F.pad(image, padding), tile_size) / share
     tiles = image.unflatten(2, (-1, width)).unflatten(1, (-1, height))  # C × rows × h × columns × w
@@ -138,14 +138,14 @@ def _mean_tile(image: Tensor, tile_size: tuple[int, int]) -> Tensor:
 
 
 def clip_to_median(gradient: Tensor, times: float = 1.0) -> Tensor:
-    """Limit the size of every element to a multiple of the median size. Zeros do not count for the median.
+    """Clip every element to a multiple of the median absolute value of the nonzero elements.
 
-    In the gradient of a released network on a photograph, the largest 1 % of the elements make a fifth of the sum.
-    Without a limit they would outweigh the rest.
+    In the gradient of a pretrained network on a real image, the largest 1 % of the elements account for a fifth of the
+    L1 norm. Without clipping, they would dominate the update.
     """
     flat_sizes = at_least_float32(gradient.detach()).abs().flatten()
     if gradient.device.type != "cpu":
-        # The lower median, behind the zeros, without a number that the CPU has to wait for.
+        # Find the lower median of the nonzero values on the device, which avoids synchronizing with the CPU.
         place = (flat_sizes == 0).sum() + ((flat_sizes > 0).sum() - 1) // 2
         limit = (times * flat_sizes.sort().values.gather(0, place[None])).to(gradient.dtype)
         return gradient.clamp(-limit, limit)
@@ -154,30 +154,31 @@ def clip_to_median(gradient: Tensor, times: float = 1.0) -> Tensor:
     positive_count = np.count_nonzero(sizes > 0)
     if not positive_count:
         return gradient
-    # On a CPU, NumPy finds that median in a tenth of PyTorch's time.
+    # On a CPU, NumPy finds the median ten times faster than PyTorch.
     rank = np.count_nonzero(sizes == 0) + (positive_count - 1) // 2
     bound = times * float(np.partition(sizes, rank)[rank])
     return gradient.clamp(-bound, bound)
 
 
 def divide_by_l1_norm(gradients: Tensor) -> Tensor:
-    """Each of the N×3×H×W gradients divided by the sum of its absolute values, as in MI-FGSM; zero stays zero."""
+    """Divide each of the N×3×H×W gradients by its L1 norm, as in MI-FGSM. A zero gradient stays zero."""
     norms = gradients.abs().sum(dim=(1, 2, 3), keepdim=True)
     return gradients / norms.clamp(min=_smallest(gradients))
 
 
 def emphasize_waves(velocity: Tensor) -> Tensor:
-    """Multiply each wave of each view by the square root of its amplitude over all colors.
+    """Scale each Fourier component of each view by the square root of its relative amplitude over all color channels.
 
-    A small perturbation moves disparities by the square of its size, not in proportion. Gradients are then the product
-    of the perturbation with a matrix that all images share. For a convolutional network the eigenvectors of this matrix
-    are waves. Adding up gradients finds the strongest wave, like a power iteration. Emphasizing it finds it sooner.
+    The effect of a small perturbation on the disparities is quadratic, not linear. The gradient is then the product of
+    the perturbation and a matrix that all images share. For a convolutional network, the eigenvectors of this matrix
+    are sinusoids. Accumulating gradients finds the dominant sinusoid, like a power iteration, and emphasizing it speeds
+    up convergence.
 
     Args:
         velocity: 2×3×h×w.
 
     Returns:
-        2×3×h×w. The strongest wave of each view keeps its amplitude, and the others get smaller.
+        2×3×h×w. The strongest component of each view keeps its amplitude, and the others are attenuated.
     """
     waves = torch.fft.fft2(velocity)
     amplitude = waves.abs().square().sum(dim=1, keepdim=True).sqrt()
@@ -186,5 +187,5 @@ def emphasize_waves(velocity: Tensor) -> Tensor:
 
 
 def _smallest(values: Tensor) -> float:
-    """The smallest positive number of the tensor's type: a divisor of at least this is never zero."""
+    """Return the smallest positive normal number of the tensor's dtype, as a lower bound for divisors."""
     return torch.finfo(values.dtype).tiny

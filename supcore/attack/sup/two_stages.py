@@ -1,4 +1,4 @@
-"""The attack of the benchmark: find stripes on a square tile, then let every row of a tall tile go its own way."""
+"""The benchmark's attack: find stripes on a square tile, then optimize every row of a tall tile independently."""
 
 from collections.abc import Sequence
 
@@ -13,27 +13,27 @@ from supcore.networks import StereoNetwork
 from supcore.networks.base import StereoOutput
 from supcore.perturbation import StereoPerturbation
 
-FIRST_SHARE = 0.25  # of the steps
+FIRST_SHARE = 0.25  # the fraction of the steps spent in the first stage
 SECOND_MOMENTUM = 0.7
 LONGEST_STEP = 2.0  # root mean square of the first step of the second stage, in units of epsilon
 _THRESHOLD = 3.0  # px, as in D1
 
 
 class TwoStageAttack(UniversalAttack):
-    """The step rule ``two_stage``. Give it a tile as tall as the images.
+    """The optimizer ``two_stage``. Use it with a tile as tall as the images.
 
-    1. The first quarter of the steps follows the rule ``spectral``. A tall tile is one square, repeated from top to
-       bottom, so that all of its rows help to find the stripes that mislead the network.
-    2. The other steps ascend :func:`smooth_d1` on the whole tile, and get shorter until the last one. Rows of an image
-       differ in their typical disparity and texture, and each gets the pattern that suits it.
+    1. The first quarter of the steps uses ``spectral`` on a square that is repeated vertically to fill the tile, so
+       that all image rows contribute to finding the stripes that mislead the network.
+    2. The remaining steps maximize :func:`smooth_d1` on the whole tile, with a decreasing step size. Each image row
+       thus receives a pattern that suits its typical disparity and texture.
 
     Args:
         network: as for :class:`~supcore.attack.UniversalAttack`.
-        perturbation: updated in place. Tiles that are not zero take the place of the first stage.
+        perturbation: updated in place. If its tiles are not zero, the first stage is skipped.
         steps: the number of steps of both stages together.
-        generator: as for :class:`~supcore.attack.UniversalAttack`, like the following arguments.
-        momentum: of the first stage.
-        goal: the disparity to lead to.
+        generator: as for :class:`~supcore.attack.UniversalAttack`.
+        momentum: the momentum of the first stage.
+        goal: the target disparity of a targeted attack.
         crop_size: (h, w) in pixels; a crop is at least as tall as the tile.
 
     Attributes:
@@ -69,7 +69,7 @@ class TwoStageAttack(UniversalAttack):
     def step(
         self, left: Tensor, right: Tensor, target: Tensor | None = None, *, clean: Sequence[Tensor] | None = None
     ) -> Tensor:
-        """Take the next step, see :meth:`supcore.attack.UniversalAttack.step`. Each stage has a loss of its own."""
+        """Take the next step, see :meth:`supcore.attack.UniversalAttack.step`. The two stages use different losses."""
         if self.finished_steps >= self.steps:
             raise ValueError(
                 f"the attack has already completed its {self.steps} steps; create an attack with more steps"
@@ -100,7 +100,7 @@ class TwoStageAttack(UniversalAttack):
 
 
 class _RepeatedSquareRule(SpectralRule):
-    """``spectral`` on the square at the top of a tall tile, which is repeated down to its bottom."""
+    """Applies ``spectral`` to the top square of a tall tile, and repeats the square vertically to fill the tile."""
 
     @property
     def _on_square(self) -> SpectralRule:
@@ -117,7 +117,7 @@ class _RepeatedSquareRule(SpectralRule):
 
 
 class _RefiningRule(SpectralRule):
-    """Elements follow the velocity, with its strongest waves emphasized, by a root mean square of alpha."""
+    """Moves the tiles along the velocity, with its dominant frequencies emphasized, by a root mean square of alpha."""
 
     def next_tiles(self, tiles: Tensor, velocity: Tensor) -> Tensor:
         change = emphasize_waves(velocity)
@@ -126,19 +126,19 @@ class _RefiningRule(SpectralRule):
 
 
 def repeated_down(tiles: Tensor, height: int) -> Tensor:
-    """2×3×h×w tiles, repeated from the top down to a height in pixels: 2×3×height×w."""
+    """Repeat 2×3×h×w tiles vertically, and crop them to 2×3×height×w."""
     repeats = -(-height // tiles.shape[2])
     return tiles.repeat(1, 1, repeats, 1)[:, :, :height]
 
 
 def smooth_d1(disparity: Tensor, reference: Tensor, softness: float = 1.0) -> Tensor:
-    """The share of pixels that are more than 3 px off, from 0 to 1, with a sigmoid in place of the threshold.
+    """Compute a differentiable D1: the fraction of pixels with an error above 3 px, using a sigmoid as the threshold.
 
-    It counts errors in both directions, and has no gradient where a pixel is clearly wrong already.
+    Errors in both directions are included. The gradient vanishes at pixels that are already clearly wrong.
 
     Args:
         disparity: N×1×H×W, pixels.
-        reference: N×1×H×W, pixels; where it is not positive, pixels do not count.
+        reference: N×1×H×W, pixels. Pixels without a positive reference are ignored.
         softness: the width of the sigmoid in pixels.
 
     Examples:

@@ -20,7 +20,7 @@ from supcore.networks.output_checks import check_finite, network_name
 from supcore.perturbation import StereoPerturbation
 
 _UNIT = 3.0  # px, as the absolute threshold of D1
-_WEIGHT_OF_GIVEN_TILES = 4.0  # the velocity starts as if so many steps had led to the given tiles
+_WEIGHT_OF_GIVEN_TILES = 4.0  # the velocity is initialized as if this many steps had produced the given tiles
 
 
 class UniversalAttack:
@@ -28,50 +28,50 @@ class UniversalAttack:
 
     Each step has three parts:
 
-    1. Each network gives a direction, a pair of tiles: the gradient of its loss with respect to the images, averaged
-       over all places where a tile is repeated. Except with ``clip``, it is divided by its L1 norm, so that no network
-       of an ensemble dominates by the scale of its loss.
-    2. The velocity accumulates the mean direction, as in MI-FGSM (Dong et al., CVPR 2018): velocity = momentum ·
-       velocity + mean.
-    3. The tiles follow the velocity, within ±epsilon.
+    1. Each network yields a direction, a pair of tiles: the gradient of its loss with respect to the images, averaged
+       over all repetitions of the tile. Except with ``clip``, the direction is divided by its L1 norm, so that no
+       network of an ensemble dominates because of the scale of its loss.
+    2. A momentum buffer, the velocity, accumulates the mean direction, as in MI-FGSM (Dong et al., CVPR 2018): velocity
+       = momentum · velocity + mean.
+    3. The tiles are updated from the velocity, and clipped to ±epsilon.
 
-    The step rule says how the tiles follow. ``spectral``, the default, needs few steps. It makes disparities larger,
-    as if the scene were nearer to the camera (see :func:`nearness`). The rule emphasizes the strongest frequencies of
-    the velocity (see :func:`~supcore.attack.sup.step_rules.emphasize_waves`), and sets the tiles to epsilon times the
-    sign of the result. The other rules ascend the networks' own losses in steps of ``alpha``:
+    ``step_rule`` selects the optimizer that updates the tiles. The default, ``spectral``, converges in few steps. It
+    increases disparities, as if the scene were nearer to the camera (see :func:`nearness`). It emphasizes the dominant
+    frequencies of the velocity (see :func:`~supcore.attack.sup.step_rules.emphasize_waves`), and sets the tiles to
+    epsilon times the sign of the result. The other optimizers maximize the networks' training losses with the step size
+    ``alpha``:
 
-    - ``clip``, the rule of the paper that introduced SUPs, clips the image gradient to ±alpha, averages it over the
-      tiles and adds the velocity itself;
+    - ``clip``, the optimizer of the paper that introduced SUPs, clips the image gradient to ±alpha, averages it over
+      the tiles, and adds the unscaled velocity;
     - ``sign`` adds alpha times the sign of every element;
     - ``clipped_sign`` does the same, but clips the image gradient to its median absolute value first, so that its
       largest elements do not outweigh the rest;
     - ``normalized`` scales the velocity to a root mean square of alpha. It moves the tiles as far as ``sign``, but in
       proportion to the gradient, like an L2-bounded attack.
 
-    With a goal, every rule descends the networks' losses towards the goal instead.
-    :class:`~supcore.attack.TwoStageAttack` goes on from ``spectral``, with a taller tile.
+    With a ``goal``, every optimizer instead minimizes the networks' losses against the target disparity.
+    :class:`~supcore.attack.TwoStageAttack` extends ``spectral`` with a second stage on a taller tile.
 
     Args:
         network: the network to attack, or a sequence of networks to attack together. Their weights and batch-norm
             statistics do not change.
-        perturbation: updated in place by :meth:`step`. If its tiles are not zero, ``spectral`` starts from their signs,
-            at ±epsilon right away.
-        alpha: bound (``clip``) or length of one step, in intensity units; ``spectral`` needs none.
-        generator: draws the crops, the target noise, and the random numbers of networks that need some. It is on the
-            CPU, and may be replaced between steps.
-        step_rule: how steps follow the gradient; by default ``spectral``, or ``clip`` if there is an alpha.
-        momentum: decay of the velocity, in [0, 1]; by default 0.95 for ``spectral`` and 0, as published, for the
-            others. With ``clip`` an element moves by up to alpha / (1 - momentum).
-        goal: the disparity to lead to; None moves away from the clean prediction.
-        crop_size: (h, w) in pixels: each step takes a random crop of every pair, which costs less than the whole pair.
-            See :class:`~supcore.attack.crops.RandomCrops`. None takes whole pairs, and so does a network with a
-            fixed size.
+        perturbation: updated in place by :meth:`step`. With ``spectral``, nonzero tiles are first rounded to ±epsilon.
+        alpha: the step size, or the gradient bound of ``clip``, in intensity units. ``spectral`` does not use it.
+        generator: a CPU generator for the crops, the target noise, and the random numbers of stochastic networks. It
+            may be replaced between steps.
+        step_rule: the optimizer. The default is ``spectral``, or ``clip`` if ``alpha`` is set.
+        momentum: the decay factor of the velocity, in [0, 1]. The default is 0.95 for ``spectral``, and 0 for the other
+            optimizers, as in the paper. With ``clip``, an element moves by up to alpha / (1 - momentum).
+        goal: the target disparity of a targeted attack. None moves the prediction away from the clean prediction.
+        crop_size: (h, w) in pixels of the random crops used in each step, which are cheaper than whole pairs, see
+            :class:`~supcore.attack.crops.RandomCrops`. Whole pairs are used if this is None, or if a network has a
+            fixed input size.
 
     Attributes:
         velocity: 2×3×h×w, accumulated directions of the left and the right tile; zero before the first step, unless
             ``spectral`` starts from given tiles.
-        clipped_fraction: share of gradient elements beyond ±alpha in the last step, over all networks. ``clip`` clips
-            them. For the other rules this only compares alpha with the gradient. It is 0 without alpha.
+        clipped_fraction: the fraction of gradient elements beyond ±alpha in the last step, over all networks. Only
+            ``clip`` clips these elements; for other optimizers, the value is a diagnostic. It is 0 without ``alpha``.
 
     Examples:
         >>> from supcore.networks import build_network
@@ -130,7 +130,7 @@ class UniversalAttack:
             self._start_from_given_tiles()
 
     def _start_from_given_tiles(self) -> None:
-        """Move the given tiles to ±epsilon, and the velocity with them; zero stays zero."""
+        """Round the initial tiles to ±epsilon, and initialize the velocity in their direction. Zeros stay zero."""
         sup = self.perturbation
         signs = torch.stack((sup.left, sup.right)).sign()
         sup.left, sup.right = sup.epsilon * signs
@@ -144,34 +144,34 @@ class UniversalAttack:
         Args:
             left: N×3×H×W in [0, 1].
             right: the same shape.
-            target: N×1×H×W disparity, the same for all networks. Without a goal, the step moves away from it. With a
-                goal, the step moves towards it, in place of the goal's own disparity. By default each network has a
-                target of its own, see :meth:`clean_targets`.
-            clean: N×1×H×W clean prediction of each network, if known; this saves a third of the step's work, unless the
-                step takes crops.
+            target: N×1×H×W disparities, shared by all networks. An untargeted step moves the predictions away from this
+                map. A targeted step moves them toward this map, instead of toward the disparity computed from ``goal``.
+                By default, each network has its own target, see :meth:`clean_targets`.
+            clean: each network's N×1×H×W clean prediction, if available. This saves a third of the computation, unless
+                ``crop_size`` is set.
 
         Returns:
-            The loss that the step changes, as it was before the step: a scalar, the mean over the networks.
+            The scalar loss before the update, averaged over the networks.
         """
         self._check_inputs(left, right, target, clean)
         sup = self.perturbation
         rule = self._rule_of_next_step()
 
-        # A crop takes the place of its pair: tiles begin at its corner, as they will at that of every image.
-        crop_size = vars(self).get("crop_size")  # a constant, a property or a single side is a subclass's own matter
+        # Treat each crop as a whole image: the tiles start at its top left corner, as they do for every image.
+        crop_size = vars(self).get("crop_size")  # ignore a class attribute or property defined by a subclass
         if isinstance(crop_size, Sequence):
             crop = RandomCrops(left.shape, tuple(crop_size), sup.size, self.generator)
             left = crop(left)
             right = crop(right)
             target = None if target is None else crop(target)
-            clean = None  # the prediction for a crop is no crop of a prediction, least of all at its left border
+            clean = None  # predicting on a crop differs from cropping a prediction, especially at the left edge
 
-        # The loss of each network, and its gradients with respect to both images.
+        # Compute each network's loss, and its gradients with respect to both images.
         losses = []
         gradients = []
         with frozen(*self.networks):
             targets = self.clean_targets(left, right, clean) if target is None else [target] * len(self.networks)
-        # With many pixels, `frozen` also saves memory in the backward pass, which costs time in every call of PyTorch.
+        # Pass `pixels` only for the gradient pass, because the memory-saving mode slows down every PyTorch call.
         with frozen(*self.networks, pixels=left[:, 0].numel()):
             for network, network_target in zip(self.networks, targets, strict=True):
                 loss, left_and_right = self._loss_and_gradients(network, left, right, network_target)
@@ -179,13 +179,13 @@ class UniversalAttack:
                 gradients.append(left_and_right)
         self.clipped_fraction = _share_beyond(self.alpha, gradients)
 
-        # The mean of the networks' directions: up their losses, or down towards a goal.
+        # Average the networks' directions. A targeted attack descends the loss instead of ascending it.
         directions = [rule.direction(left_and_right) for left_and_right in gradients]
         direction = sum(directions) / len(directions)
         if self.goal is not None:
             direction = -direction
 
-        # The velocity accumulates the directions, and the tiles follow it within ±epsilon.
+        # Accumulate the direction in the velocity, update the tiles, and clip them to ±epsilon.
         self.velocity = self.momentum * self.velocity.to(left.device) + direction
         tiles = torch.stack((sup.left, sup.right)).to(left.device)
         tiles = rule.next_tiles(tiles, self.velocity)
@@ -194,7 +194,7 @@ class UniversalAttack:
         return torch.stack(losses).mean()
 
     def _rule_of_next_step(self) -> Rule:
-        """The rule of the next step."""
+        """Return the optimizer for the next step."""
         return STEP_RULES[self.step_rule](self.alpha, self.perturbation.epsilon, self.perturbation.size)
 
     def _check_inputs(self, left: Tensor, right: Tensor, target: Tensor | None, clean: Sequence[Tensor] | None) -> None:
@@ -211,15 +211,15 @@ class UniversalAttack:
 
     @property
     def _ascends_nearness(self) -> bool:
-        """Whether :func:`nearness` takes the place of the networks' own losses."""
+        """Whether the attack maximizes :func:`nearness` instead of the networks' training losses."""
         return self.step_rule == "spectral" and self.goal is None
 
     def clean_targets(self, left: Tensor, right: Tensor, clean: Sequence[Tensor] | None = None) -> list[Tensor]:
-        """The target of each network, N×1×H×W, made from its clean prediction.
+        """Compute each network's target, N×1×H×W, from its clean prediction.
 
-        With a goal it is the goal's disparity for this prediction. ``spectral`` takes the prediction as it is. The
-        other rules add unit Gaussian noise to it: at zero perturbation the prediction would meet its target, and the
-        network's loss would have no gradient there.
+        With a ``goal``, the target is the shifted or scaled prediction. Otherwise, ``spectral`` uses the prediction
+        itself. The other optimizers add unit Gaussian noise to the prediction, because the loss would have no gradient
+        where prediction and target coincide, as they do at zero perturbation.
 
         Args:
             left: N×3×H×W in [0, 1].
@@ -232,7 +232,7 @@ class UniversalAttack:
             return [self.goal.disparity(prediction) for prediction in clean]
         if self._ascends_nearness:
             return list(clean)
-        # The same noise for all networks, so that only the networks make their gradients differ.
+        # Use the same noise for all networks, so that differences between gradients are due to the networks alone.
         noise = torch.randn(clean[0].shape, generator=self.generator).to(clean[0].device)
         return [prediction + noise for prediction in clean]
 
@@ -244,7 +244,7 @@ class UniversalAttack:
     def _loss_and_gradients(
         self, network: StereoNetwork, left: Tensor, right: Tensor, target: Tensor
     ) -> tuple[Tensor, list[Tensor]]:
-        """The loss under the perturbation, and its gradients, summed over the batch.
+        """Compute the loss under the perturbation, and its gradients, summed over the batch.
 
         Returns:
             A scalar, and the gradients with respect to the left and the right images, 3×H×W each.
@@ -264,8 +264,8 @@ class UniversalAttack:
 
 
 def _share_beyond(alpha: float, gradients: Sequence[Sequence[Tensor]]) -> float:
-    """The share of elements beyond ±alpha, over both gradients of all networks."""
-    if alpha == math.inf:  # no need to wait for a GPU
+    """Return the fraction of gradient elements beyond ±alpha, averaged over both views and all networks."""
+    if alpha == math.inf:  # avoids a GPU synchronization
         return 0.0
     shares = []
     for left_and_right in gradients:
@@ -275,17 +275,17 @@ def _share_beyond(alpha: float, gradients: Sequence[Sequence[Tensor]]) -> float:
 
 
 def nearness(disparity: Tensor, clean: Tensor) -> Tensor:
-    """How much larger disparities are than in the clean prediction, as if the scene were nearer to the camera.
+    """Measure how much the disparities exceed the clean prediction, as if the scene were nearer to the camera.
 
     This is the mean of log(1 + x) over the valid pixels, where x is the change of a disparity in units of 3 px.
 
-    All pixels are pushed the same way, because pixels that are pushed both ways cancel each other out in a gradient
-    that all images share. They are pushed to larger disparities, which have more room than those towards 0. The
-    logarithm favors pixels that have not moved yet. Where the disparity gets smaller, x itself counts.
+    All pixels are pushed in the same direction, because opposite directions would cancel in a gradient that all images
+    share. Disparities are increased, because a decrease is limited by 0. The logarithm favors pixels that have not
+    moved yet. Where the disparity decreases, x is used instead of log(1 + x).
 
     Args:
         disparity: N×1×H×W, pixels.
-        clean: N×1×H×W, pixels; where it is not positive, pixels do not count.
+        clean: N×1×H×W, pixels. Pixels without a positive value are ignored.
 
     Examples:
         >>> round(float(nearness(torch.tensor([10.0, 16.0]), torch.tensor([10.0, 10.0]))), 3)
@@ -293,7 +293,7 @@ def nearness(disparity: Tensor, clean: Tensor) -> Tensor:
     """
     valid = valid_pixels(clean)
     change = torch.where(valid, disparity - clean, 0) / _UNIT
-    # Both branches of torch.where are computed, so the clamp keeps log1p finite in the unused one. It is at -0.5
-    # because every change starts at 0, and versions of PyTorch differ in the gradient of a clamp at its bound.
+    # torch.where evaluates both branches, so the clamp keeps log1p finite in the unused branch. The bound is -0.5 and
+    # not 0, where every change starts, because PyTorch versions differ in the gradient of a clamp at its bound.
     gains = torch.where(change >= 0, torch.log1p(change.clamp(min=-0.5)), change)
     return gains.sum() / valid.sum().clamp(min=1)

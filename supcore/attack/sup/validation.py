@@ -1,4 +1,4 @@
-"""How strong a SUP is on held-out pairs, while it is being optimized."""
+"""Measure the strength of a SUP on held-out pairs during its optimization."""
 
 import math
 from collections.abc import Sequence
@@ -16,8 +16,8 @@ from supcore.metrics import valid_pixels
 from supcore.networks import StereoNetwork
 from supcore.perturbation import StereoPerturbation
 
-# The columns of a SUP's history, in their order. Each is the mean of a metric. For each column: what predictions are
-# compared with, and the metric.
+# The columns of a SUP's history, in order. Each entry specifies the reference that predictions are compared with, and
+# the metric whose mean the column contains.
 ERRORS = {
     "d1_clean": ("clean", "d1"),
     "d1_ground_truth": ("ground_truth", "d1"),
@@ -29,11 +29,11 @@ TARGET_SUCCESS = {"target_success": ("goal", "success")}
 
 @earlier_members("members.EarlierValidator", "clean device")
 class SupValidator:
-    """Errors of the attacked networks on held-out pairs, against their clean predictions and ground truth.
+    """Measures the errors of the attacked networks on held-out pairs, against clean predictions and ground truth.
 
     Args:
-        networks: networks in evaluation mode. The errors are means over them.
-        pairs: the held-out pairs. Those without ground truth count only for the errors against clean predictions.
+        networks: networks in evaluation mode. The errors are averaged over them.
+        pairs: the held-out pairs. Pairs without ground truth are only compared with the clean predictions.
         goal: the goal of a targeted SUP.
         batch: pairs per forward pass.
 
@@ -60,9 +60,9 @@ class SupValidator:
                     self.has_target = True
 
     def __call__(self, perturbation: StereoPerturbation) -> dict[str, float]:
-        """Means over pairs and networks: ``d1_clean``, ``epe_clean``, ``d1_ground_truth``, ``epe_ground_truth``.
+        """Return ``d1_clean``, ``epe_clean``, ``d1_ground_truth`` and ``epe_ground_truth``, averaged over all pairs.
 
-        With a goal also ``target_success``, see :func:`~supcore.metrics.target_success`. Without pairs all are NaN.
+        A goal adds ``target_success``, see :func:`~supcore.metrics.target_success`. Without pairs, all values are NaN.
         """
         columns = dict(ERRORS)
         if self.goal is not None:
