@@ -1,4 +1,4 @@
-"""The errors of every image by semantic class, such as road, car and sky."""
+"""Compute the errors of every image by semantic class, such as road, car and sky."""
 
 from collections.abc import Sequence
 
@@ -16,19 +16,19 @@ from supcore.metrics import mean_over_pixels
 def evaluate_classes(
     target: Target, conditions: Sequence[Condition], *, min_pixels: int = 25, as_published: bool = False
 ) -> pd.DataFrame:
-    """Errors of every image and class under every condition, against ground truth and the clean prediction.
+    """Compute the errors of every image and class under every condition, against ground truth and clean predictions.
 
     Args:
         target: network, pairs with class maps of the left views, and clean predictions.
         conditions: perturbations of the images; clean images are compared with ground truth only.
-        min_pixels: an image counts for a class if at least so many of its pixels, at the evaluated size, show the class
-            (the paper: 25).
-        as_published: compute the EPE against the clean prediction as the release does, over all pixels of the class.
-            Both D1 and the usual EPE leave out pixels whose clean prediction is 0.
+        min_pixels: the minimum number of pixels, at the evaluated size, that a class must cover for an image to be
+            included. The paper uses 25.
+        as_published: compute the EPE against the clean prediction over all pixels of the class, as the paper's code
+            does. D1 and the regular EPE exclude pixels whose clean prediction is 0.
 
     Returns:
-        One row per condition, image, class in it and reference, as :func:`~supcore.evaluation.records.evaluate` has
-        them.
+        One row per condition, image, class and reference, in the format of
+        :func:`~supcore.evaluation.records.evaluate`.
 
     Raises:
         SupError: no pair has a class map.
@@ -42,7 +42,7 @@ def evaluate_classes(
     for prediction in predict_attacked(target, conditions):
         for class_id, class_name in enumerate(CLASSES):
             in_class = prediction.batch.classes == class_id
-            is_large = (in_class.flatten(1).sum(1) >= min_pixels).tolist()  # in each image
+            is_large = (in_class.flatten(1).sum(1) >= min_pixels).tolist()  # one flag per image
             if not any(is_large):
                 continue
             for reference in prediction.references:
@@ -62,5 +62,5 @@ def evaluate_classes(
 
 
 def _released_epe(disparity: Tensor, reference: Tensor, mask: Tensor) -> Tensor:
-    """Mean absolute error in pixels over all pixels of the mask, also where the reference is 0."""
+    """Compute the mean absolute error in pixels over the whole mask, including pixels where the reference is 0."""
     return mean_over_pixels((disparity - reference).abs(), mask)

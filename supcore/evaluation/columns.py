@@ -1,28 +1,28 @@
-"""The columns that name a measurement in records and tables, and the values in them that have a meaning."""
+"""The columns that identify a measurement in result tables, and the reserved values of these columns."""
 
 from typing import NamedTuple
 
 CONDITION = ("dataset", "target", "source", "size", "epsilon", "seed")
-"""The columns of records and tables that say which images a network saw."""
+"""The columns of result tables that identify the dataset, the network and the perturbation."""
 
 # Columns that identify an attack.
 ATTACK = ["source", "size", "epsilon"]
-# Columns that have the same value everywhere in a printed table. The other ones are its rows and columns.
+# Columns whose value is constant within one printed table. The remaining columns form its rows and columns.
 GRID = ["dataset", "reference", "size", "epsilon"]
 SOURCE = ["dataset", "reference", "source", "epsilon"]
 SETTING = ["dataset", "reference", *ATTACK]
 
-# Values of the column `source` that are no source of SUPs.
+# Reserved values of the column `source`, which otherwise names the networks that a SUP was optimized on.
 CLEAN = "none"  # images without a perturbation
 NOISE = "noise"  # random signs with the size and epsilon of a SUP
-OWN = "own"  # the SUPs that were made on the attacked network itself
-# The stripes that were searched on the attacked network itself, in printed tables. No configured name has a space.
+OWN = "own"  # white-box SUPs, optimized on the attacked network itself
+# Stripes searched on the attacked network itself, in printed tables. The space prevents clashes with configured names.
 SEARCHED = "searched stripes"
 
-# Value of the column `corruption` for images without one.
+# The value of the column `corruption` for uncorrupted images.
 NO_CORRUPTION = "none"
 
-# Values of the column `reference`: what predictions are compared with.
+# Values of the column `reference`, which identifies the disparity map that predictions are compared with.
 REFERENCES = ("ground_truth", "ground_truth_visible", "ground_truth_occluded", "clean")
 
 CLASSES = (
@@ -46,20 +46,20 @@ CLASSES = (
     "motorcycle",
     "bicycle",
 )
-"""Values of the column ``class``: the classes of Cityscapes by train id."""
+"""Values of the column ``class``: the Cityscapes classes, indexed by train id."""
 
 
 class PaperCell(NamedTuple):
-    """A measurement, under the names by which the paper may have a number for it.
+    """The key under which a measurement is looked up among the paper's published results.
 
     Attributes:
-        condition: the condition as the comparison with the paper names it, such as ``corruption jpeg``; empty for a
-            plain evaluation.
-        dataset: evaluated data set.
+        condition: the name of the condition in the comparison with the paper, such as ``corruption jpeg``; empty for a
+            standard evaluation.
+        dataset: the evaluated dataset.
         target: attacked network.
-        source: the source of the SUP; ``none`` for clean images, empty if the paper does not say.
-        size: ``tile64`` … or ``full``; empty for clean images and if the paper does not say.
-        epsilon: the bound as text; ``0`` for clean images, empty if the paper does not say.
+        source: the networks that the SUP was optimized on; ``none`` for clean images, empty if not stated in the paper.
+        size: ``tile64`` … or ``full``; empty for clean images, or if not stated in the paper.
+        epsilon: the bound as text; ``0`` for clean images, empty if not stated in the paper.
     """
 
     condition: str

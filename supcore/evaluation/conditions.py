@@ -1,7 +1,7 @@
-"""What an evaluated network sees: clean images, or images with a universal perturbation (SUP), noise or a corruption.
+"""Evaluation conditions: clean images, or images with a universal perturbation (SUP), noise or a corruption.
 
-A :class:`Condition` names such a change of the images. Its ``perturb`` takes a :class:`Batch` and returns the left and
-right views that the network sees.
+A :class:`Condition` describes one modification of the images. Its ``perturb`` function maps a :class:`Batch` to the
+left and right views that are passed to the network.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -15,7 +15,7 @@ from supcore.perturbation import StereoPerturbation
 from supcore.running.seeding import torch_generator
 from supcore.sup_names import tile_size
 
-if TYPE_CHECKING:  # attacks import this module, to validate their SUPs
+if TYPE_CHECKING:  # avoids a circular import: attacks import this module to validate their SUPs
     from supcore.attack.options import Goal
 
 # The left and the right images of a batch, each N×3×H×W in [0, 1].
@@ -24,10 +24,10 @@ Views = tuple[Tensor, Tensor]
 
 @dataclass(frozen=True)
 class Batch:
-    """Stereo pairs of a data set, on the network's device.
+    """A batch of stereo pairs from a dataset, on the network's device.
 
     Attributes:
-        images: their indices in the data set.
+        images: the indices of the pairs in the dataset.
         left: N×3×H×W in [0, 1].
         right: the same shape.
         truth: N×1×H×W ground truth in pixels; 0 where unknown.
@@ -46,17 +46,17 @@ Perturb = Callable[[Batch], Views]
 
 @dataclass(frozen=True)
 class Condition:
-    """A perturbation of the images, under the names that it has in records.
+    """A perturbation of the images, with the values that identify it in result tables.
 
     Attributes:
-        source: what the SUP was made on, usually the name of a network; ``noise``; or ``none`` for clean images.
+        source: the name of the network or networks that the SUP was optimized on, ``noise``, or ``none`` (clean).
         size: ``tile64`` … or ``full``; empty for clean images.
         epsilon: the bound as text; ``0`` for clean images.
         seed: the seed of the SUP or the noise; empty for clean images.
         perturb: changes the images; None for clean images.
-        labels: further columns of the records.
-        goal: the disparity that the SUPs lead to, if they are targeted.
-        against_itself: whether clean images also get the reference ``clean``, against which their errors are 0.
+        labels: additional columns for the result table.
+        goal: the target disparity, if the SUP is targeted.
+        against_itself: whether clean images are also compared with the reference ``clean``, which yields errors of 0.
     """
 
     source: str
@@ -70,17 +70,17 @@ class Condition:
 
 
 def unperturbed(batch: Batch) -> Views:
-    """Leave the pairs unchanged."""
+    """Return the views of a batch unchanged."""
     return batch.left, batch.right
 
 
 def universal(perturbation: StereoPerturbation) -> Perturb:
-    """Add one perturbation to every pair."""
+    """Return a function that adds the same perturbation to every pair of a batch."""
     return lambda batch: perturbation(batch.left, batch.right)
 
 
 def noise(seed: int, image_size: tuple[int, int], size: str, epsilon: str, sup_seed: int) -> StereoPerturbation:
-    """Random signs with a SUP's size and epsilon, the same for every network.
+    """Create random ±epsilon noise with a SUP's size and epsilon. The noise is the same for every network.
 
     Args:
         seed: the seed of the configuration.
@@ -96,9 +96,9 @@ def noise(seed: int, image_size: tuple[int, int], size: str, epsilon: str, sup_s
 def corrupted(
     perturb: Perturb, name: str, severity: int | None = None, *, seed: int = 0, shared_draws: bool = False
 ) -> Perturb:
-    """Corrupt the perturbed images.
+    """Return a function that perturbs a batch and then applies an image corruption.
 
-    The random numbers depend on seed, corruption and index of the pair, so every network sees the same images.
+    The random numbers depend only on the seed, the corruption and the pair, so all networks receive the same images.
 
     Args:
         perturb: the perturbation, which is added before the corruption.
@@ -107,7 +107,7 @@ def corrupted(
         seed: the seed of the random numbers.
         shared_draws: use the same random numbers for both views; the paper draws them independently.
     """
-    from supcore.corruptions import corrupt_pair  # loads SciPy, which would cost every evaluation half a second
+    from supcore.corruptions import corrupt_pair  # imported lazily, because SciPy takes half a second to load
 
     def perturb_and_corrupt(batch: Batch) -> Views:
         left_images = []

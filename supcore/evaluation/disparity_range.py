@@ -1,4 +1,4 @@
-"""Can a network reach the ground truth, or are some disparities beyond the range that it searches or has learned?"""
+"""Check whether the ground truth exceeds the disparity range that a network searches or was trained on."""
 
 import math
 from collections.abc import Sequence
@@ -9,23 +9,23 @@ from supcore.networks import StereoNetwork
 from supcore.networks._spec.architecture import Architecture
 from supcore.networks.base import stated
 
-MOST_PAIRS = 50  # that are looked at, spread over all
-# Of the known pixels of a pair. Stray values of a laser scanner stay below it, and an object near the camera does not.
+MOST_PAIRS = 50  # the number of evenly spaced pairs that are checked, at most
+# The tolerated fraction of a pair's ground truth beyond the range: enough for LiDAR outliers, but not for near objects.
 LARGEST_SHARE = 0.01
 
 
 def disparity_limit(network: StereoNetwork) -> float:
-    """The largest disparity that a network finds, in pixels; infinite if no limit is known.
+    """Return the largest disparity that a network can predict, in pixels, or infinity if no limit is known.
 
-    That is its option ``max_disparity``, unless its iterations leave that range, or its weights have learned less.
+    The limit is the smaller of the training range and ``max_disparity``. Iterative networks can exceed the latter.
     """
     return min(_searched(network), _learned(network))
 
 
 def range_remedy(network: StereoNetwork) -> str:
-    """What helps with disparities beyond the :func:`disparity_limit`, as the end of a warning."""
+    """Return advice on disparities beyond the :func:`disparity_limit`, for the end of a warning."""
     learned = _learned(network)
-    if stated(network, "fixed_image_size") is not None:  # it would enlarge smaller images again
+    if stated(network, "fixed_image_size") is not None:  # smaller images would be resized to the fixed size again
         return "raise its option max_disparity"
     if learned < math.inf and learned <= _searched(network):
         return "make the images smaller, since its weights were not trained on larger disparities"
@@ -45,19 +45,19 @@ def _learned(network: StereoNetwork) -> float:
 
 
 def check_range(network: StereoNetwork, pairs: StereoDataset | Sequence[StereoPair]) -> None:
-    """Report the :func:`range_warning` as a doubt, if there is one."""
+    """Report the :func:`range_warning`, if any, as a failed plausibility check."""
     warning = range_warning(network, pairs)
     if warning:
         report(Doubt(warning))
 
 
 def range_warning(network: StereoNetwork, pairs: StereoDataset | Sequence[StereoPair]) -> str | None:
-    """A line with its remedy if the ground truth of some pairs exceeds the network's :func:`disparity_limit`.
+    """Return a one-line warning with a remedy if the ground truth exceeds the network's :func:`disparity_limit`.
 
-    Such pixels are wrong with and without an attack, so they hide what the attack does.
+    Pixels beyond the limit are wrong with and without an attack, so they mask the attack's effect.
 
     Returns:
-        None if the range is large enough or unknown.
+        The warning, or None if the range is sufficient or unknown.
     """
     limit = disparity_limit(network)
     if limit == math.inf:
@@ -65,7 +65,7 @@ def range_warning(network: StereoNetwork, pairs: StereoDataset | Sequence[Stereo
     if isinstance(pairs, StereoDataset) and not any(sample.disparity for sample in pairs.samples):
         return None
 
-    # The share of each pair's ground truth that is beyond the range.
+    # Compute the fraction of each pair's ground truth that exceeds the range.
     count = min(len(pairs), MOST_PAIRS)
     fixed_size = stated(network, "fixed_image_size")
     shares = []
@@ -75,7 +75,7 @@ def range_warning(network: StereoNetwork, pairs: StereoDataset | Sequence[Stereo
         known = truth[truth > 0]
         if len(known) == 0:
             continue
-        if fixed_size is not None:  # the range is in pixels of that size
+        if fixed_size is not None:  # the limit refers to the network's fixed input size
             known = known * fixed_size[1] / truth.shape[-1]
         shares.append(float((known > limit).float().mean()))
         largest = max(largest, float(known.max()))

@@ -1,7 +1,7 @@
-"""What real pairs say about a range of values that the probe could only guess, and what depends on the guess.
+"""Check an input value range that auto-detection could only guess against real pairs, and report the effect.
 
-No test proves a range: a network may be a little better with a wrong one. So a range is only ruled out by a clearly
-larger error, and the clean error under each range that remains is told.
+No test can confirm a range, because a network may perform slightly better with a wrong range. A range is therefore
+ruled out only by a clearly larger error, and the clean error is reported for each remaining range.
 """
 
 import logging
@@ -24,17 +24,17 @@ from supcore.networks.repetition import repeatable_prediction
 
 logger = logging.getLogger(__name__)
 
-JUDGED_PAIRS = 3  # which rule ranges out
-MOST_PAIRS = 50  # on which the remaining ones are measured
-# Of five released networks behind five ranges, the right one had at most 1.06 times the least error.
+JUDGED_PAIRS = 3  # the number of pairs used to rule out input ranges
+MOST_PAIRS = 50  # the maximum number of pairs on which the remaining input ranges are evaluated
+# With five pretrained networks and five input ranges, the correct range had at most 1.06 times the lowest error.
 PLAUSIBLE = 1.1
-NOTABLE = 1.0  # points of D1
+NOTABLE = 1.0  # the smallest D1 difference that is reported, in percentage points
 
 Pairs = StereoDataset | Sequence[StereoPair]
 
 
 def choose_range(network: StereoNetwork, pairs: Pairs) -> None:
-    """Give a network another range of values, if its own is a guess that the ground truth of these pairs rules out."""
+    """Switch the network to another input range if the ground truth of these pairs rules out its guessed range."""
     plausible = _plausible_ranges(network, pairs)
     if plausible and network.options.values not in plausible and _with_truth(_spread(pairs, JUDGED_PAIRS)):
         text = "%s: using values=%s, since %s is clearly worse on these pairs; %s"
@@ -43,16 +43,16 @@ def choose_range(network: StereoNetwork, pairs: Pairs) -> None:
 
 
 def doubt_guess(network: StereoNetwork, pairs: Pairs, most_pairs: int = MOST_PAIRS) -> None:
-    """Report the :func:`cost_of_guess` as a doubt, if there is one."""
+    """Report the :func:`cost_of_guess`, if any, as a failed plausibility check."""
     cost = cost_of_guess(network, pairs, most_pairs)
     if cost:
         report(Doubt(f"{network_name(network)}: {cost}"))
 
 
 def cost_of_guess(network: StereoNetwork, pairs: Pairs, most_pairs: int = MOST_PAIRS) -> str:
-    """The clean errors under the ranges that may be right, too, and differ by a point; in a line, or empty if none do.
+    """Return a line listing other plausible input ranges that change the clean D1 by at least one point, or ``""``.
 
-    Without ground truth, the line has the share of the pixels that each of them moves.
+    Without ground truth, D1 is measured against the prediction with the current input range.
     """
     rivals = [values for values in _plausible_ranges(network, pairs) if values != network.options.values]
     if not rivals:
@@ -78,7 +78,7 @@ def cost_of_guess(network: StereoNetwork, pairs: Pairs, most_pairs: int = MOST_P
 
 
 def _plausible_ranges(network: StereoNetwork, pairs: Pairs) -> list[str]:
-    """The ranges that neither the probe nor these pairs rule out, the best first; none if the range is known."""
+    """Return the input ranges not ruled out by auto-detection or these pairs, best first; empty for a known range."""
     network._foreign.complete_options(network)
     errors = dict(network._foreign.open_ranges)
     judged = _with_truth(_spread(pairs, JUDGED_PAIRS)) if errors else []
@@ -91,13 +91,13 @@ def _plausible_ranges(network: StereoNetwork, pairs: Pairs) -> list[str]:
 
 
 def _within(factor: float, errors: dict[str, float]) -> list[str]:
-    """The ranges whose error is at most this factor above the least one, in the order of their errors."""
+    """Return the input ranges whose error is at most ``factor`` times the lowest error, sorted by error."""
     ranked = sorted(errors, key=errors.__getitem__)
     return [values for values in ranked if errors[values] <= factor * errors[ranked[0]]]
 
 
 def _predictions(network: StereoNetwork, values: str, pairs: Sequence[StereoPair]) -> Iterator[Tensor]:
-    """1×1×H×W on the CPU for each pair, with one range. The network keeps its own."""
+    """Yield each pair's 1×1×H×W prediction on the CPU, temporarily switching to the input range ``values``."""
     taken = network.options.values
     for pair in pairs:
         cast(Any, network)._use_range(values)
@@ -113,7 +113,7 @@ def _mean_d1(disparities: Sequence[Tensor], references: Sequence[Tensor]) -> flo
 
 
 def _spread(pairs: Pairs, count: int) -> list[StereoPair]:
-    """Up to so many pairs, spread evenly over all."""
+    """Select up to ``count`` evenly spaced pairs."""
     return [pairs[int(index)] for index in np.unique(np.linspace(0, len(pairs) - 1, count).round())]
 
 

@@ -1,4 +1,4 @@
-"""The printed names of networks, data sets, sources and attacks in tables and figures, and their order."""
+"""The display names of networks, datasets, SUP sources and attacks in tables and figures, and their order."""
 
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -21,10 +21,10 @@ _DATASETS = {
     "middlebury2006": "Middlebury 2006",
     "driving_stereo": "DrivingStereo",
 }
-# CSV files have always had their rows in this order, in which three networks differ from the registry's.
+# The row order of CSV files, which differs from the registry's order in that these three networks come last.
 _LAST = ("raft_small", "nvresnet2d", "nvtiny")
 _BUILT_IN = [*(name for name in NETWORKS if name not in _LAST), *_LAST]
-# The networks in the paper's order, then newer ones, then data sets. Their variants keep these names: see `label`.
+# The networks in the paper's order, then newer networks, then datasets. `label` derives the names of variants.
 _NAMES = {
     **{name: Architecture(name).label or name for name in _BUILT_IN},
     "hitnet": "HITNet",
@@ -60,26 +60,26 @@ _PRINTED = {
     **_WORDS,
 }
 
-# The order of CSV files, and of printed names that are not the run's. Names that are not here follow alphabetically.
+# The sort order for CSV files, and for display names outside the current run. Unlisted names follow alphabetically.
 _ORDER = [*_PRINTED, *REFERENCES]
 
 _DEMO = ["psmnet", "psmnet_deform25", "deeppruner", "psmnet_deform25_patchmatch", "aanet", "raft_stereo"]
 
-# The networks and sources of the run that this process prints, each with the networks that it attacks. It is a global,
-# like Matplotlib's settings, because every function that prints a name needs it, also those in the studies of users.
+# The networks and SUP sources of the current run, each mapped to the networks that it attacks. This is global state,
+# like Matplotlib's settings, because every function that displays a name needs it, including those in custom studies.
 _RUN: dict[str, Sequence[str]] = {}
-# Printed names that the user has chosen.
+# Display names that the user has chosen.
 _CHOSEN: dict[str, str] = {}
-# The networks of that run that are not the published ones, and the sources and designs that are named after them.
+# The run's networks whose layers differ from the published ones, and the sources and designs named after them.
 _MINIATURES: dict[str, Miniature] = {}
 
 
 # ---- names -----------------------------------------------------------------------------------------------------------
 def label(name: str) -> str:
-    """Printed name of a network, source, data set, attack or size of SUPs.
+    """Return the display name of a network, SUP source, dataset, attack or SUP size.
 
-    A source that attacks several networks has their names: "PSMNet + AANet". A miniature says that it is one, with the
-    deformable convolutions that it has: "mini PSMNet +5 DC". See :func:`print_miniatures`.
+    An ensemble is labeled with its networks: "PSMNet + AANet". A miniature is marked, and labeled with its actual
+    number of deformable convolutions: "mini PSMNet +5 DC". See :func:`print_miniatures`.
 
     Examples:
         >>> label("psmnet"), label("psmnet_seed0"), label("package.module:HAZE")
@@ -89,7 +89,7 @@ def label(name: str) -> str:
 
 
 def network_label(name: str, miniature: Miniature | None) -> str:
-    """Printed name of a network that is this miniature, or the published network for None.
+    """Return the display name of a network, marked as a miniature unless ``miniature`` is None.
 
     Examples:
         >>> from supcore.evaluation.miniatures import find_miniature
@@ -100,14 +100,14 @@ def network_label(name: str, miniature: Miniature | None) -> str:
         return _CHOSEN[name]
     printed = published_label(name)
     if miniature is None or not printed.startswith(tuple(_NAMES.values())):
-        return printed  # a name of the user's own promises no published network
+        return printed  # a custom name cannot be mistaken for a published network
     count, _ = miniature.deformable
     printed = re.sub(r" \+\d+ DC", f" +{count} DC", printed)
     return f"{miniature.kind} {printed}"
 
 
 def published_label(name: str) -> str:
-    """Printed name of what the paper calls so, whatever has this name in the run."""
+    """Return the display name without custom names or miniature prefixes, as used for the paper's networks."""
     if name in _PRINTED:
         return _PRINTED[name]
     networks = attacked_by(name)
@@ -123,7 +123,7 @@ def published_label(name: str) -> str:
 
 
 def _label_of_ensemble(source: str, networks: Sequence[str]) -> str:
-    """The names of the attacked networks. If another source attacks the same ones, the name of the source follows."""
+    """Join the names of the attacked networks, and append the source's name if another source has the same networks."""
     joined = " + ".join(label(network) for network in networks)
     sources_of_these = [other for other, attacked in _RUN.items() if list(attacked) == list(networks)]
     if len(sources_of_these) == 1:
@@ -132,9 +132,9 @@ def _label_of_ensemble(source: str, networks: Sequence[str]) -> str:
 
 
 def _label_of_variant(name: str) -> str:
-    """The name of a variant: ``psmnet_seed0`` becomes PSMNet, whose name is known, and the remaining words.
+    """Return the display name of a variant of a known network: ``psmnet_seed0`` becomes "PSMNet seed0".
 
-    A source that is named after its data set, such as ``anynet_eth3d``, becomes "AnyNet (ETH3D)". The name
+    A source that is named after its dataset, such as ``anynet_eth3d``, becomes "AnyNet (ETH3D)". The name
     ``design_distilled`` denotes the paper's robust design with our distilled weights.
     """
     words = name.split("_")
@@ -151,7 +151,7 @@ def _label_of_variant(name: str) -> str:
 
 
 def source_label(source: str) -> str:
-    """Legend entry of a source."""
+    """Return the legend entry for the source of a perturbation, such as "SUP from PSMNet"."""
     if source == CLEAN:
         return "clean"
     if source == NOISE:
@@ -162,7 +162,7 @@ def source_label(source: str) -> str:
 
 
 def attack_words(source: str, size: str, epsilon: float) -> tuple[str, str]:
-    """The name of an attack in the label of a LaTeX table, and in its caption."""
+    """Return the two names of an attack in a LaTeX table: one for the label, and one for the caption."""
     if source == CLEAN:
         return CLEAN, "no perturbation"
     bound = epsilon_text(epsilon)
@@ -170,19 +170,19 @@ def attack_words(source: str, size: str, epsilon: float) -> tuple[str, str]:
 
 
 def attack_title(source: str, size: str, epsilon: float) -> str:
-    """An attack as the title of a panel."""
+    """Return the title of a figure panel that shows an attack."""
     if source == CLEAN:
         return "clean images"
     first_line = fill(source_label(source), width=22)
     return f"{first_line}\n{label(size)}, ε = {epsilon_text(epsilon)}"
 
 
-# ---- the printed run -------------------------------------------------------------------------------------------------
+# ---- the current run -------------------------------------------------------------------------------------------------
 def print_run(names: Mapping[str, Sequence[str]]) -> None:
-    """From now on print the names of a run in its order, and give each a color that is the same in all figures.
+    """Register the names of a run, which sets their display order and gives each the same color in all figures.
 
     Args:
-        names: each network, and each source with the networks that it attacks.
+        names: the run's networks and SUP sources, each mapped to the networks that it attacks.
     """
     latest = dict(names)
     earlier = {name: networks for name, networks in _RUN.items() if name not in latest}
@@ -191,20 +191,20 @@ def print_run(names: Mapping[str, Sequence[str]]) -> None:
 
 
 def print_names(names: Mapping[str, str]) -> None:
-    """From now on print networks, sources, data sets and attacks by other names, in tables and figures.
+    """Register custom display names of networks, SUP sources, datasets and attacks for tables and figures.
 
     Args:
-        names: the printed name for each name in files, such as ``{"my_network": "Ours"}``.
+        names: the display name for each name used in files, such as ``{"my_network": "Ours"}``.
     """
     _CHOSEN.update(names)
 
 
 def print_miniatures(networks: Mapping[str, Mapping[str, Any]]) -> None:
-    """From now on print these networks as miniatures, and no others.
+    """Register the networks that are labeled as miniatures, replacing any earlier registration.
 
     Args:
-        networks: ``architecture`` and ``options`` of networks, sources and designs, by their names in files. Those with
-            the layers of the published network keep its name.
+        networks: ``architecture`` and ``options`` of networks, sources and designs, by their names in files. Networks
+            with the same layers as the published architecture keep its name.
     """
     _MINIATURES.clear()
     for name, network in networks.items():
@@ -214,25 +214,25 @@ def print_miniatures(networks: Mapping[str, Mapping[str, Any]]) -> None:
 
 
 def miniature_of(name: str) -> Miniature | None:
-    """How a network of the run differs from the published one; None if it does not."""
+    """Return how a network of the current run differs from the published architecture, or None if it does not."""
     return _MINIATURES.get(name)
 
 
 def miniature_note(name: str, miniature: Miniature) -> str:
-    """A sentence that says what the miniature with this printed name is."""
+    """Return a sentence that describes how the miniature with this display name differs from the published network."""
     return f"{name} is {miniature.describe(published_label(miniature.architecture))}."
 
 
 def attacked_by(source: str) -> Sequence[str]:
-    """The networks that a source attacks; by default the one that it is named after. A fixed pattern attacks none."""
+    """Return the networks that a SUP source attacks: by default, the network of the same name; none for stripes."""
     return _RUN.get(source, [] if source in ("horizontal_stripes", SEARCHED) else [source])
 
 
 def run_labels() -> list[str]:
-    """Printed names of the run's networks and sources, in its order, which their colors follow.
+    """Return the display names of the run's networks and SUP sources, in the order that determines their colors.
 
-    Without a run, as in a notebook, these are all known names, those of the demo first. All other names that
-    the user has chosen, such as those of data sets, come last.
+    If no run is registered, as in a notebook, all known names are returned, the demo's networks first. Other custom
+    names, such as dataset names, come last.
     """
     names = list(_RUN)
     if not names:
@@ -244,13 +244,13 @@ def run_labels() -> list[str]:
 
 # ---- order -----------------------------------------------------------------------------------------------------------
 def name_key(name: str) -> tuple[int, str]:
-    """Sort key of a network, source, data set or reference."""
+    """Return the sort key of a network, SUP source, dataset or reference name."""
     place = _ORDER.index(name) if name in _ORDER else len(_ORDER)
     return place, name
 
 
 def size_key(size: str) -> tuple[int, int, str]:
-    """Sort key of a perturbation size: none, tiles by width, then the full image and unknown sizes."""
+    """Return the sort key of a perturbation size: no size first, then tiles by width, then full and unknown sizes."""
     if not size:
         return 0, 0, size
     width = size.removeprefix("tile")
@@ -270,14 +270,14 @@ SORT_KEYS: dict[str, Callable[[Any], Any]] = {
 
 
 def ordered(names: Iterable[str]) -> list[str]:
-    """The distinct names in printing order.
+    """Return the distinct names in display order.
 
     Clean images, noise, fixed patterns and searched stripes come first. The other names of the run follow in the order
     of its configuration, see :func:`print_run`, and then all remaining names in the order of :func:`name_key`.
     """
     remaining = set(names)
     patterns = [name for name, networks in _RUN.items() if not networks]
-    if "horizontal_stripes" not in _RUN:  # a table without its run
+    if "horizontal_stripes" not in _RUN:  # the table is printed without a registered run
         patterns.append("horizontal_stripes")
     leading = list(dict.fromkeys([CLEAN, NOISE, *patterns, SEARCHED, *_RUN]))
     return [name for name in leading if name in remaining] + sorted(remaining.difference(leading), key=name_key)

@@ -1,6 +1,6 @@
-"""The metrics of evaluations. An entry here is all that records, tables, figures, configurations and commands need.
+"""The table of evaluation metrics. A new entry becomes available in all tables, figures, configurations and commands.
 
-Planning a run reads this table and must not wait for PyTorch, so an entry names its function by import path.
+Entries specify their function by import path, so that planning a run can read this table without importing PyTorch.
 """
 
 import math
@@ -18,15 +18,15 @@ class Metric:
     """How a metric is computed and printed.
 
     Attributes:
-        function: import path of a function like :func:`supcore.metrics.d1_error`: it takes disparity and reference, and
-            a ``mask`` if there is one, and returns a value per image.
+        function: the import path of a function like :func:`supcore.metrics.d1_error`, which accepts a disparity, a
+            reference and an optional ``mask``, and returns one value per image.
         label: name in captions and along axes.
         unit: the unit of its values.
         short_label: name in the table of ``supcore evaluate``.
         higher_is_better: whether robust networks have high values; tables then print the highest in bold.
-        options: further arguments of the function.
+        options: additional arguments for the function.
         measured: ``always``, ``on request`` (by ``evaluation.metrics`` or ``--metric``), or for ``targeted`` SUPs only.
-        highest: largest value that is possible, such as 100 for a percentage of pixels; intervals end there.
+        highest: the largest possible value, such as 100 for a percentage. Confidence intervals are capped at it.
     """
 
     function: str
@@ -44,7 +44,7 @@ class Metric:
         return f"{self.label} ({self.unit})"
 
     def __call__(self, disparity: "Tensor", reference: "Tensor", **mask: "Tensor") -> "Tensor":
-        """N values for N×1×H×W disparities and references in pixels."""
+        """Compute the metric: N values for N×1×H×W disparities and references in pixels."""
         function = resolve_name(self.function)
         values: Tensor = function(disparity, reference, **self.options, **mask)
         return values
@@ -107,20 +107,20 @@ METRICS = {
         options={"limit": 3},
     ),
 }
-"""The metrics by their columns in records; tables have them in this order."""
+"""The metrics by column name, in the order in which tables list them."""
 
 
 def optional_metrics() -> list[str]:
-    """Metrics that are measured on request."""
+    """Return the names of the metrics that are measured only on request."""
     return [name for name, metric in METRICS.items() if metric.measured == "on request"]
 
 
 def asked_metrics(columns: Iterable[Hashable], ending: str = "") -> list[str]:
-    """The optional metrics among the columns of records or of a table.
+    """Return the optional metrics that occur among the columns of a table.
 
     Args:
-        columns: the columns of records or of a table.
-        ending: what follows the names there: ``_mean`` in tables.
+        columns: the columns of a per-image or aggregated table.
+        ending: the suffix of the metric columns, such as ``_mean`` in aggregated tables.
 
     Examples:
         >>> asked_metrics(["image", "d1", "epe", "bad3", "bad1", "n_valid"])
@@ -133,7 +133,7 @@ def asked_metrics(columns: Iterable[Hashable], ending: str = "") -> list[str]:
 
 
 def metric_label(metric: str) -> str:
-    """A metric with its unit; ``d1_change`` is the change of ``d1`` over clean images.
+    """Return the label of a metric with its unit. ``d1_change`` is the change of ``d1`` relative to clean images.
 
     Examples:
         >>> metric_label("d1"), metric_label("d1_change")

@@ -1,4 +1,4 @@
-"""Do its options make a network another one than the published network of that name, such as a miniature of it?"""
+"""Detect whether a network's options change its layers from the published architecture, as in a miniature."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -7,8 +7,8 @@ from typing import Any, Literal
 from supcore.networks._spec.architecture import Architecture
 from supcore.networks.registry import NETWORKS, own_options
 
-# The options that decide which layers a network has. Others, such as the range of disparities or the number of
-# iterations, say how the same weights are run.
+# The options that determine a network's layers. Other options, such as the disparity range or the number of iterations,
+# only affect how the same weights are run.
 _WIDTHS = ("base_channels", "pyramid_channels", "refinement_channels", "hourglass_channels")
 _DEPTHS = ("block_counts", "aggregation_modules", "deformable_modules", "gru_levels", "correlation_levels")
 _DESIGN = ["deformable_layers", "deformable_features", "shared_backbone", "context_norm", "halvings", "matching_scale"]
@@ -21,15 +21,15 @@ _IN_WORDS = {"narrow": "a narrow version", "mini": "a miniature", "modified": "a
 
 @dataclass(frozen=True)
 class Miniature:
-    """How a network differs from the published one.
+    """A description of how a network differs from the published architecture.
 
     Attributes:
         architecture: the name of the published network.
-        kind: ``narrow`` has all of its layers with fewer channels, ``mini`` is smaller in other ways, too, and
+        kind: ``narrow`` has the same layers with fewer channels, ``mini`` is also smaller in other ways, and
             ``modified`` is any other change of the layers.
-        options: the options that differ, each with its value and the published one.
-        deformable: how many deformable convolutions it has, and how many the published network has; 0 outside the
-            families of PSMNet and DeepPruner.
+        options: the options that differ, each as (actual value, published value).
+        deformable: the numbers of deformable convolutions in this network and in the published network; 0 outside the
+            PSMNet and DeepPruner families.
     """
 
     architecture: str
@@ -38,7 +38,7 @@ class Miniature:
     deformable: tuple[int, int]
 
     def describe(self, published_name: str) -> str:
-        """The difference in words, for a published network of this printed name."""
+        """Describe the differences in words. ``published_name`` is the display name of the published network."""
         differences = []
         count, published_count = self.deformable
         if count != published_count:
@@ -49,9 +49,9 @@ class Miniature:
 
 
 def find_miniature(architecture: str, options: Mapping[str, Any]) -> Miniature | None:
-    """How a network with these options differs from the published one; None if it has the same layers.
+    """Return how a network with these options differs from the published architecture, or None if the layers match.
 
-    Only the library knows what was published, so this is also None for networks from outside of it.
+    The result is also None for third-party networks, whose published options are unknown.
 
     Examples:
         >>> miniature = find_miniature("psmnet_deform25", {"base_channels": 8, "block_counts": [1, 2, 1, 1]})
@@ -71,7 +71,7 @@ def find_miniature(architecture: str, options: Mapping[str, Any]) -> Miniature |
     for name in (*_WIDTHS, *_DEPTHS, *_DESIGN):
         if name in published and actual[name] != published[name]:
             differing[name] = (actual[name], published[name])
-    # The windows of a pyramid follow the size of the images, but each of them has layers of its own.
+    # The pooling window sizes depend on the image size, so compare only their number, which determines the layers.
     if "pooling_sizes" in published and len(actual["pooling_sizes"]) != len(published["pooling_sizes"]):
         differing["pooling_sizes"] = (actual["pooling_sizes"], published["pooling_sizes"])
     if not differing:
@@ -81,7 +81,7 @@ def find_miniature(architecture: str, options: Mapping[str, Any]) -> Miniature |
 
 
 def stored_miniature(architecture: str, options: Any) -> Miniature | None:
-    """The same as :func:`find_miniature` for what a file says, which may be anything. None if it makes no sense."""
+    """Call :func:`find_miniature` with unvalidated options from a file, and return None if they are malformed."""
     try:
         return find_miniature(architecture, options)
     except (AttributeError, IndexError, TypeError):
@@ -89,12 +89,12 @@ def stored_miniature(architecture: str, options: Any) -> Miniature | None:
 
 
 def _as_in_files(value: Any) -> Any:
-    """YAML and JSON have lists where options are tuples."""
+    """Convert a tuple to a list, so that options compare equal to values read from YAML or JSON."""
     return list(value) if isinstance(value, tuple) else value
 
 
 def _kind(differing: Mapping[str, tuple[Any, Any]]) -> Kind:
-    """The kind of a network whose options have these values in place of the published ones."""
+    """Classify a network as narrow, mini or modified, given its options that differ as (actual, published) values."""
     sizes = [values for name, values in differing.items() if name in (*_WIDTHS, *_DEPTHS)]
     is_smaller = [_total(value) < _total(published) for value, published in sizes]
     if not sizes or not all(is_smaller):
@@ -105,11 +105,11 @@ def _kind(differing: Mapping[str, tuple[Any, Any]]) -> Kind:
 
 
 def _total(size: int | list[int]) -> int:
-    """The number of channels or blocks over all layers."""
+    """Return the total number of channels or blocks over all layers."""
     return sum(size) if isinstance(size, list) else size
 
 
 def _deformable_convolutions(options: Mapping[str, Any]) -> int:
-    """Each block of a deformable layer has one."""
+    """Count the deformable convolutions: one in each block of a deformable layer."""
     layers = set(options.get("deformable_layers", []))
     return sum(options["block_counts"][layer - 1] for layer in layers)

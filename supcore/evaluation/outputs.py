@@ -47,7 +47,7 @@ def write_outputs(
             "image1_output": perturbed_right,
         }
         for name, image in images.items():
-            # 255 × (k / 255) is k again in float32 for every 8-bit k, so clean images stay as they were.
+            # In float32, 255 × (k / 255) equals k for every 8-bit k, so truncation leaves clean images unchanged.
             _write_png(Path(folder, name, f"{index:05d}.png"), (image * 255).to(torch.uint8))
 
         arrays = {
@@ -62,7 +62,7 @@ def write_outputs(
                 np.save(stream, values.detach().cpu().numpy())
 
 
-# ---- a user's images -------------------------------------------------------------------------------------------------
+# ---- user-provided images --------------------------------------------------------------------------------------------
 def write_perturbed(
     perturbation: StereoPerturbation,
     samples: Sequence[StereoSample],
@@ -71,18 +71,18 @@ def write_perturbed(
 ) -> None:
     """Write the perturbed images as ``left/<name>.png`` and ``right/<name>.png``, named like the original files.
 
-    If several images have the same name, the new names also have the folders of the originals. The files appear when
-    all are finished, so that those of an earlier run are replaced together. Other images stay, with a warning.
+    If several images have the same name, the new names also include the original folders. All files are moved into
+    place at the end, so that the files of an earlier run are replaced together. Other images are kept, with a warning.
 
     Args:
-        perturbation: must fit the pairs.
+        perturbation: the SUP to add. Its size must be compatible with the pairs.
         samples: the pairs; sizes may differ.
         folder: the folder to write to.
         image_size: (H, W) to resize to; None keeps the stored size.
 
     Raises:
-        SupError: epsilon is below one gray level, so 8-bit files would not change; an image would be written onto one
-            of the pairs; or a file cannot be read.
+        SupError: epsilon is below one gray level, so 8-bit files would not change; an output would overwrite an input
+            image; or a file cannot be read.
     """
     if perturbation.epsilon < 1 / 255:
         raise SupError(
@@ -108,7 +108,7 @@ def write_perturbed(
 
 
 def _check_originals_stay(samples: Sequence[StereoSample], files: Sequence[Path]) -> None:
-    """Raise if one of the files to write is one of the images to perturb."""
+    """Raise a SupError if an output file would overwrite an input image."""
     originals = set()
     for sample in samples:
         for side in SIDES:
@@ -119,7 +119,7 @@ def _check_originals_stay(samples: Sequence[StereoSample], files: Sequence[Path]
 
 
 def _warn_of_mixture(folder: Path, files: Sequence[Path]) -> None:
-    """Warn if the folder has images of another run. Somebody could measure them together with the new ones."""
+    """Warn if the folder contains images from another run, which could be evaluated with the new images by mistake."""
     for side in SIDES:
         others = set(visible_files(folder / side, "**/*")).difference(files)
         others = {file for file in others if file.is_file()}
@@ -132,7 +132,7 @@ def _warn_of_mixture(folder: Path, files: Sequence[Path]) -> None:
 
 
 def to_8_bits(clean: Tensor, perturbed: Tensor, epsilon: float) -> Tensor:
-    """Gray levels of a perturbed image: the change is rounded, but never to more than epsilon.
+    """Quantize a perturbed image to 8 bits, limiting the rounded change to epsilon.
 
     Args:
         clean: N×3×H×W in [0, 1], values k / 255.
@@ -143,7 +143,7 @@ def to_8_bits(clean: Tensor, perturbed: Tensor, epsilon: float) -> Tensor:
         >>> to_8_bits(torch.tensor([100 / 255]), torch.tensor([100 / 255 + 0.02]), 0.02).tolist()  # 5.1 levels
         [105]
     """
-    # An epsilon of 8 / 255 is 8 gray levels, also if the product is a little smaller.
+    # The tolerance ensures that an epsilon of 8 / 255 allows 8 gray levels despite floating-point rounding.
     most_levels = int(255 * epsilon + 1e-4)
     change = (255 * (perturbed - clean)).round().clamp(-most_levels, most_levels)
     return (255 * clean + change).round().to(torch.uint8)

@@ -1,4 +1,4 @@
-"""Print the errors on a user's pairs: their means, one line per condition."""
+"""Summarize the errors on a user's pairs in a table of means, with one row per condition."""
 
 import pandas as pd
 
@@ -16,7 +16,7 @@ REFERENCES = {
 
 
 def summary(records: pd.DataFrame) -> pd.DataFrame:
-    """Mean errors under each condition, in columns for each reference. Pairs without a reference do not count.
+    """Return the mean errors with one row per condition and columns for each reference. Missing values are ignored.
 
     Args:
         records: the errors that :func:`~supcore.evaluation.own_pairs.evaluate_pairs` returns.
@@ -26,7 +26,7 @@ def summary(records: pd.DataFrame) -> pd.DataFrame:
     metrics = ["d1", "epe", *asked_metrics(records)]
     means = pd.DataFrame(records.groupby(["source", "corruption", "reference"])[metrics].mean().unstack("reference"))
 
-    # A reference that no pair has would be a column without numbers.
+    # Omit references that are unavailable for all pairs, because their columns would be empty.
     columns = []
     headings = []
     for reference, reference_heading in REFERENCES.items():
@@ -43,7 +43,7 @@ def summary(records: pd.DataFrame) -> pd.DataFrame:
 
 
 def _row_order(row: tuple[str, str]) -> tuple[bool, int]:
-    """Sort key of a row: without a corruption first, then in the order of the conditions."""
+    """Return the sort key of a row: uncorrupted conditions first, each group in the order of ``CONDITIONS``."""
     source, corruption = row
     return corruption != NO_CORRUPTION, list(CONDITIONS).index(source)
 

@@ -1,11 +1,11 @@
-"""The errors of every image under every condition, as a table.
+"""Compute the errors of every image under every condition, as a table.
 
-:func:`evaluate` is where an evaluation begins. Each stereo pair is processed in four steps:
+:func:`evaluate` is the entry point. Each stereo pair is processed in four steps:
 
 1. :meth:`~supcore.evaluation.predictions.Target.batches` loads the pair, with others in a batch.
 2. :func:`~supcore.evaluation.predictions.predict_attacked` applies each
    :class:`~supcore.evaluation.conditions.Condition`, such as a SUP, to the images, and runs the network on them.
-3. :func:`image_errors` compares the disparity with each reference, such as the ground truth, and makes one row for it.
+3. :func:`image_errors` compares the disparity with each reference, such as the ground truth, producing one row each.
 4. :func:`records_table` sorts the rows of all pairs.
 """
 
@@ -22,25 +22,25 @@ from supcore.evaluation.predictions import Prediction, Target, predict_attacked
 from supcore.files import atomic_path
 from supcore.metrics import valid_pixels
 
-# How records end if no further metric was measured: the reference, the image, and its errors against this reference.
+# The last columns of the per-image table, if no additional metric is measured.
 ERRORS = ("reference", "image", "d1", "epe", "n_valid")
 
 Row = dict[str, Any]
-Measure = Callable[..., Tensor]  # values per image, from disparity, reference and perhaps a mask
+Measure = Callable[..., Tensor]  # computes one value per image from a disparity, a reference and an optional mask
 
 
 def evaluate(target: Target, conditions: Sequence[Condition]) -> pd.DataFrame:
-    """Errors of every image under every condition, against ground truth and the clean prediction.
+    """Compute the errors of every image under every condition, against ground truth and the clean prediction.
 
     Args:
         target: network, pairs and clean predictions.
         conditions: perturbations of the images; clean images are compared with ground truth only.
 
     Returns:
-        One row per condition, image and reference, with :data:`~supcore.evaluation.columns.CONDITION`, the labels
-        of the conditions and the metrics of the target (D1 in percent, EPE in pixels). These are empty where the
-        reference has no valid pixel (``n_valid`` 0). Targeted SUPs are also compared with ``goal``, the disparity that
-        they lead to. The column ``success`` then has the percentage of pixels that reach it, see
+        One row per condition, image and reference, with :data:`~supcore.evaluation.columns.CONDITION`, the labels of
+        the conditions and the metrics of the target (D1 in percent, EPE in pixels). The metrics are empty where the
+        reference has no valid pixel (``n_valid`` 0). Targeted SUPs are also compared with their target disparity, the
+        reference ``goal``. The column ``success`` then contains the percentage of pixels that reach the target, see
         :func:`~supcore.metrics.target_success`.
     """
     metrics = metrics_of(target, targeted=any(condition.goal for condition in conditions))
@@ -56,11 +56,11 @@ def evaluate(target: Target, conditions: Sequence[Condition]) -> pd.DataFrame:
 
 
 def metrics_of(target: Target, *, targeted: bool = False) -> dict[str, Measure]:
-    """The metrics by column: D1, EPE and those that the target asks for.
+    """Return the metrics to compute, by column name: D1, EPE and the metrics in ``target.metrics``.
 
     Args:
         target: the evaluated network.
-        targeted: whether a condition has a goal, which has a metric of its own.
+        targeted: whether any condition is targeted, which adds the metric ``success``.
     """
     metrics: dict[str, Measure] = {}
     for name, metric in METRICS.items():
@@ -73,22 +73,22 @@ def metrics_of(target: Target, *, targeted: bool = False) -> dict[str, Measure]:
 def image_errors(
     prediction: Prediction, reference: str, metrics: Mapping[str, Measure], mask: Tensor | None = None
 ) -> list[Row]:
-    """The errors of each image of a batch against one reference: one row per image.
+    """Compute the errors of each image in a batch against one reference, and return one row per image.
 
     Args:
         prediction: the prediction for a batch under a condition.
-        reference: its name, such as ``ground_truth``.
-        metrics: the metrics by their columns.
-        mask: N×1×H×W bool; only these pixels count.
+        reference: the name of the reference, such as ``ground_truth``.
+        metrics: the metrics by column name.
+        mask: N×1×H×W bool. Pixels outside the mask are ignored.
     """
     condition = prediction.condition
     expected = prediction.references[reference]
-    # The metric of targeted SUPs has no argument `mask`, so a metric gets it only if there is one.
+    # Pass `mask` only if it is given, because the metric for targeted SUPs does not accept this argument.
     options = {} if mask is None else {"mask": mask}
     counts = valid_pixels(expected, **options).flatten(1).sum(1).tolist()
     errors = {}
     for column, metric in metrics.items():
-        # Shares of pixels count what is not finite as wrong. A mean would have no value with it.
+        # Percentage metrics count non-finite pixels as wrong. For the EPE, replace them with 0 to keep the mean finite.
         disparity = prediction.disparity.nan_to_num(0, 0, 0) if column == "epe" else prediction.disparity
         errors[column] = metric(disparity, expected, **options).tolist()
 
@@ -113,13 +113,13 @@ def image_errors(
 
 
 def records_table(rows: Sequence[Row], target: Target, order: Sequence[str]) -> pd.DataFrame:
-    """The rows sorted by the columns in ``order``, with data set and network in the first columns."""
+    """Build a table from the rows, sorted by the columns in ``order``, with the dataset and network columns first."""
     names: Row = {"dataset": target.dataset, "target": target.name}
     table = pd.DataFrame([names | row for row in rows])
     return table.sort_values(list(order), kind="stable", ignore_index=True)
 
 
 def write_records(records: pd.DataFrame, path: str | Path) -> None:
-    """Write per-image records as CSV with six decimals, atomically."""
+    """Atomically write the per-image errors to a CSV file with six decimals."""
     with atomic_path(path) as temporary:
         records.to_csv(temporary, index=False, float_format="%.6f", lineterminator="\n")

@@ -18,7 +18,7 @@ class Sup:
     """One SUP on disk.
 
     Attributes:
-        source: its name in tables.
+        source: the name of the SUP's source networks in tables.
         size: ``tile64`` … or ``full``.
         epsilon: the bound as text.
         seed: the seed of its optimization.
@@ -36,7 +36,7 @@ class Sup:
 
 @dataclass(frozen=True)
 class StudyJob:
-    """One evaluation job of a study on a data set.
+    """One evaluation job of a study on a dataset.
 
     Attributes:
         network: name of the network that the job belongs to.
@@ -59,10 +59,10 @@ class StudyJob:
     device: torch.device
 
     def clean_noise_and_sups(self) -> list[Condition]:
-        """Clean images, random noise of every size and epsilon, and the SUPs."""
+        """Return the conditions: clean images, random noise for each SUP size, epsilon and seed, and the SUPs."""
         conditions = [Condition(CLEAN)]
 
-        # SUPs of several sources may share size, epsilon and seed. The noise for these is measured once.
+        # SUPs from different networks may share size, epsilon and seed. Evaluate the matching noise only once.
         names = dict.fromkeys((sup.size, sup.epsilon, sup.seed) for sup in self.sups)
         for size, epsilon, seed in names:
             signs = noise(self.seed, self.image_size, size, epsilon, seed).to(self.device)

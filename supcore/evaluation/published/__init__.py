@@ -1,5 +1,5 @@
-"""What others have published, as an evaluation needs it.
+"""Access to published datasets and SUPs for evaluations.
 
-``paper_data`` and ``paper_frames`` have the paper's pairs, ``released_sups`` its SUPs, and ``open_data`` finds the
-data sets that need no account.
+``paper_data`` and ``paper_frames`` provide the paper's stereo pairs, and ``released_sups`` loads its SUPs.
+``open_data`` locates the datasets that can be downloaded without an account.
 """

@@ -1,4 +1,4 @@
-"""Where are the files of an open data set that a command names: in the user's copy, or in the downloads?"""
+"""Locate the files of an openly downloadable dataset, either in the user's copy or in the download folder."""
 
 from collections.abc import Mapping
 from pathlib import Path
@@ -9,18 +9,18 @@ from supcore.download.datasets import OPEN_DATASETS, is_unpacked_here, obtain_da
 from supcore.errors import SupError
 from supcore.networks.loading.pretrained import default_cache
 
-# Options of layouts that choose a part of a data set, and the part that is downloaded.
+# The layout options that select a part of a dataset, with the values that correspond to the downloaded part.
 _DOWNLOADED_PART = {"resolution": "Q", "subset": "training", "size": "third", "illumination": None, "exposure": None}
-# These layouts search the folders below the root themselves, and notice if there are several sizes.
+# These layouts search the subfolders of the root themselves, and detect copies in several image sizes.
 _SEARCHING_LAYOUTS = ("middlebury2005", "middlebury2006")
 
 
 def dataset_root(layout: str, root: Path | None, options: Mapping[str, Any], cache: Path | None) -> Path | None:
-    """The folder of a data set. An open one is downloaded and unpacked if need be; any other keeps its ``root``.
+    """Return the folder of a dataset. Open datasets are downloaded and unpacked if needed; others return ``root``.
 
     Args:
-        layout: its name.
-        root: the user's copy, packed or unpacked. By default it is the working directory, if the data set is there.
+        layout: the name of the dataset's layout.
+        root: the user's copy, packed or unpacked. Defaults to the working directory if it contains the dataset.
         options: options of the layout.
         cache: folder of downloads, as for :func:`~supcore.networks.load_pretrained`.
     """

@@ -1,4 +1,4 @@
-"""The pairs of the paper's data sets, at its image size."""
+"""Load the pairs of the paper's datasets at the paper's image size."""
 
 import re
 from collections.abc import Mapping, Sequence
@@ -32,24 +32,24 @@ def paper_pairs(
     stored_range: Sequence[float] | None = None,
     **options: Any,
 ) -> StereoDataset:
-    """The pairs of a data set at the paper's image size.
+    """Return the pairs of a dataset, by default at the paper's image size.
 
     Args:
-        dataset: a data set of the paper's configuration, such as ``kitti2015``, or a layout.
-        root: the folder of the data set; by default the one in the configuration.
+        dataset: a dataset of the paper's configuration, such as ``kitti2015``, or the name of a layout.
+        root: the folder of the dataset; by default the folder in the configuration.
         split: a split of the configuration, a slice such as ``160:``, or frames such as ``Aloe,Baby1``; by default the
             paper's evaluation split.
         image_size: (H, W); by default the paper's.
-        as_published: read ground truth as the paper's code does, including its errors.
+        as_published: read ground truth as the paper's code does, including its bugs.
         truth_options: ``disparity_scale``, ``focal_length`` and ``baseline``, as for
-            :func:`~supcore.data.find_pairs`, in place of what the layout knows of its ground truth.
-        to_attack: whether a SUP is made on the pairs. They then need no ground truth, and the split is ``train`` by
-            default, if there is one.
+            :func:`~supcore.data.find_pairs`. They override the layout's ground-truth encoding.
+        to_attack: whether the pairs are used to optimize a SUP. They then need no ground truth, and the split defaults
+            to ``train`` if that split exists.
         stored_range: the ``value_range`` of :func:`~supcore.data.find_pairs`.
-        **options: options of the layout, in place of those in the configuration.
+        **options: layout options, which override the options in the configuration.
 
     Raises:
-        SupError: unknown data set, folder or split, or an error of :func:`~supcore.data.indexing.index_pairs`.
+        SupError: the dataset, folder or split is unknown, or :func:`~supcore.data.indexing.index_pairs` fails.
     """
     paper = paper_config()
     settings = paper["datasets"].get(dataset, {"layout": dataset, "splits": {}})
@@ -79,7 +79,7 @@ def paper_pairs(
 
 
 def training_split(dataset: str) -> str | None:
-    """The split of a data set that is kept apart from the reported frames; None if it has none.
+    """Return the name of a dataset's training split, which is disjoint from the reported frames, or None.
 
     Examples:
         >>> training_split("kitti2015"), training_split("eth3d")
@@ -90,7 +90,7 @@ def training_split(dataset: str) -> str | None:
 
 
 def _frames(split: str, splits: Mapping[str, str]) -> str | list[str]:
-    """A split as :func:`~supcore.data.indexing.choose` takes it. ``splits`` are the slices that have a name."""
+    """Convert a split to the format of :func:`~supcore.data.indexing.choose`. ``splits`` maps names to slices."""
     if split in splits:
         return splits[split]
     if re.fullmatch(r"\d*:\d*", split):
@@ -104,14 +104,14 @@ def _frames(split: str, splits: Mapping[str, str]) -> str | list[str]:
 def _with_encoding(
     samples: list[StereoSample], truth_options: Mapping[str, float], layout_options: Mapping[str, Any]
 ) -> list[StereoSample]:
-    """The pairs with their ground truth read as the options say, see :func:`paper_pairs`."""
+    """Return the samples with the ground-truth encoding that the options specify, see :func:`paper_pairs`."""
     flag = "--" + next(iter(truth_options)).replace("_", "-")
     if not any(sample.disparity for sample in samples):
         raise SupError(
             f"{flag}: these pairs have no ground truth; specify it with --layout-option, or leave this option out"
         )
 
-    # The layout `pairs` has the same options, so a user may have given some in each way.
+    # The `pairs` layout accepts the same options, so they may come from `truth_options` or from `layout_options`.
     options = {}
     for name in ("disparity_scale", "focal_length", "baseline"):
         values = {given[name] for given in (truth_options, layout_options) if given.get(name) is not None}
@@ -131,6 +131,6 @@ def _with_encoding(
 
 @cache
 def paper_config() -> dict[str, Any]:
-    """The content of config/paper.yaml."""
+    """Return the contents of config/paper.yaml."""
     content: dict[str, Any] = read_yaml(shipped_file("config/paper.yaml"))
     return content

@@ -1,4 +1,4 @@
-"""Load a SUP by its file, or by the name of one that the paper's authors released."""
+"""Load a SUP from a file, or by the name of a SUP that the paper's authors published."""
 
 import re
 from pathlib import Path
@@ -18,16 +18,16 @@ def load_sup(name: str | Path, *, cache: str | Path | None = None) -> StereoPert
     """Load a SUP.
 
     Args:
-        name: a file, or a SUP that the paper's authors released: ``released:aanet/tile64_eps0.02``.
+        name: a file, or the name of a published SUP, such as ``released:aanet/tile64_eps0.02``.
         cache: download folder, as for :func:`~supcore.networks.load_pretrained`.
 
     Raises:
-        SupError: no such file, no such SUP in the release, or a failed download.
+        SupError: the file or the published SUP does not exist, or the download failed.
     """
     if not str(name).startswith(RELEASED):
         return StereoPerturbation.load(name)
 
-    from supcore.download import load_registry, obtain_checkpoint  # needed for released SUPs only
+    from supcore.download import load_registry, obtain_checkpoint  # only needed for published SUPs
     from supcore.download.obtain import checkpoint_place
 
     network, size, epsilon = _split_name(str(name))
@@ -38,16 +38,16 @@ def load_sup(name: str | Path, *, cache: str | Path | None = None) -> StereoPert
         obtain_checkpoint(checkpoint, file, downloads=downloads, read=read_either)
         sup = StereoPerturbation.load(file, epsilon=epsilon)
 
-    # A file of the release may have tiles of another size than its name says.
+    # The tile size in a published file may differ from the size in its name.
     if sup.size != (height, width):
         raise SupError(f"{name}: the released file contains tiles of {sup.size[0]}x{sup.size[1]}; ask for that size")
     return sup
 
 
 def source_of(name: str | Path) -> str:
-    """The network that a SUP was optimized on, from its name or file; empty if unknown.
+    """Return the network that a SUP was optimized on, based on its name or file header; empty if unknown.
 
-    Targeted SUPs have none, because the paper has no numbers to compare them with.
+    The result is also empty for targeted SUPs, because the paper reports no results to compare them with.
     """
     if str(name).startswith(RELEASED):
         network, _, _ = _split_name(str(name))
@@ -62,7 +62,7 @@ def source_of(name: str | Path) -> str:
 
 
 def _split_name(name: str) -> tuple[str, str, float]:
-    """Network, size and epsilon in the name of a released SUP."""
+    """Parse the name of a published SUP into network, size and epsilon."""
     match = re.fullmatch(r"released:(\w+)/(\w+)_eps(0\.\d+)", name)
     if match is None:
         raise SupError(f"{name}: not a released SUP; use a name like released:aanet/tile64_eps0.02")
