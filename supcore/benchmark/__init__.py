@@ -1,13 +1,14 @@
-"""A verdict on a stereo network or a defense: how wrong perturbations make it, and whether that can be trusted.
+"""Benchmark a stereo network or a defense: measure its error under attack, and check that the result is reliable.
 
-Begin with ``verdict``, which joins all parts. ``pairs`` and ``open_data`` have the images, and ``folds`` divides them.
-In each fold, a ``contest`` runs the ``races/`` and tries the ``pool``; ``universal`` does so for all folds, and
-``outcome`` sums them up. ``attacks`` and ``errors`` have the per-image attacks. ``checks`` finds what makes a network
-only look robust. ``run`` keeps finished attacks, ``batches`` fits them to the device, and ``progress`` says how long
-they take. ``_whole_scenes`` measures the winners once more, at the scenes' own size.
+Start reading at ``verdict``, which combines all parts. ``pairs`` and ``open_data`` provide the images, and ``folds``
+splits them. In each fold, a ``contest`` runs the searches in ``races/`` and evaluates the ``pool`` of known
+perturbations. ``universal`` does this for all folds, and ``outcome`` aggregates the results. ``attacks`` and ``errors``
+implement the per-image attacks. ``checks`` detects gradient masking and other causes of false robustness. ``run``
+checkpoints finished attacks, ``batches`` chooses the batch size, and ``progress`` estimates the remaining time.
+``_whole_scenes`` evaluates the strongest perturbations again at the scenes' original resolution.
 
-The package has the name of its function: ``from supcore import benchmark`` is the package. So import the function by
-``from supcore.benchmark import benchmark``.
+The package and its main function have the same name, so ``from supcore import benchmark`` imports the package. Import
+the function with ``from supcore.benchmark import benchmark``.
 """
 
 from typing import TYPE_CHECKING

@@ -1,4 +1,4 @@
-"""The errors on the benchmark's scenes as they are stored. Shrinking a scene shrinks its errors, but not D1's 3 px."""
+"""Evaluate the benchmark's scenes at full resolution. Downscaling shrinks the errors, but not D1's 3 px threshold."""
 
 from collections.abc import Callable, Sequence
 from dataclasses import replace
@@ -21,15 +21,15 @@ def whole_scene_errors(
     winners: Sequence[Entry],
     log: Callable[[str], object] | None = None,
 ) -> Row:
-    """``whole_clean`` and ``whole_attacked``: D1 in percent over all pixels with ground truth, occluded ones included.
+    """Compute ``whole_clean`` and ``whole_attacked``: D1 in percent at full resolution, including occluded pixels.
 
-    Both are None for a network that cannot take the size of a scene.
+    Both values are None if the network cannot process the size of a scene.
 
     Args:
-        network: in evaluation mode.
-        pairs: with their folds and files.
-        winners: the strongest perturbation of each fold, which is repeated over its scenes.
-        log: takes a line with the reason for None.
+        network: the network, in evaluation mode.
+        pairs: the benchmark's pairs, including their folds and files.
+        winners: the strongest perturbation of each fold, which is tiled over the fold's scenes.
+        log: called with the reason if the evaluation is skipped.
     """
 
     def left_out(reason: str) -> Row:
@@ -45,7 +45,7 @@ def whole_scene_errors(
             scene = load_pair(replace(pairs.tested_samples[index], mask=""))
             try:
                 errors.append(_clean_and_attacked(network, scene, winner))
-            except Exception as error:  # of any class, in a user's code; the finished attacks must not be lost
+            except Exception as error:  # user code may raise any exception; keep the finished attacks' results
                 height, width = image_size_of([scene])
                 return left_out(f"the network fails at {height}x{width} ({sanitized(error, 200)})")
     clean, attacked = zip(*errors, strict=True)
@@ -53,7 +53,7 @@ def whole_scene_errors(
 
 
 def _clean_and_attacked(network: StereoNetwork, scene: StereoPair, winner: Entry) -> list[float]:
-    """D1 of one scene in percent, without the perturbation and with it."""
+    """Return the D1 of one scene in percent, without and with the perturbation."""
     sup = winner.sup(image_size_of([scene])).to(network.device)
     clean = scene.views(network.device)
     errors = []

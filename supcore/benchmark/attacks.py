@@ -1,4 +1,4 @@
-"""The bound of all attacks of the benchmark, its fixed SUPs, and its attacks on single pairs."""
+"""The benchmark's perturbation bound, its fixed transfer SUPs, and its per-image attacks."""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -18,11 +18,11 @@ from supcore.networks import StereoNetwork
 from supcore.perturbation import StereoPerturbation
 
 EPSILON = 0.02
-EPSILONS = (0.005, 0.01, EPSILON)  # of the curve: those of the paper that are more than one gray level
-WHOLE = 100_000  # px: a side that is cut down to that of the images
+EPSILONS = (0.005, 0.01, EPSILON)  # for the error curve: the paper's epsilons that exceed one gray level
+WHOLE = 100_000  # px; a tile side large enough that it is always cropped to the image size
 TILE = (48, 48)
 
-# SUPs of the rule `two_stage` on other networks, in resources/benchmark_sups: the network, and the size.
+# The fixed transfer SUPs in resources/benchmark_sups, optimized with `two_stage`: source network and tile size.
 FIXED = {
     "psmnet": "tile96x56",
     "aanet": "tile96x36",
@@ -31,26 +31,26 @@ FIXED = {
     "nvresnet2d": "tile52x76",
 }
 
-PATTERNS = 25  # of stripes, on single pairs
+PATTERNS = 25  # the number of stripe patterns in the per-image attack
 APGD = replace(PER_IMAGE_ATTACKS["apgd"], steps=10, restarts=1)
-LONGER = 5  # times the steps, where these do no better than stripes
-DRAWS = 5  # of a random network, whose mean gradient APGD then follows
+LONGER = 5  # multiplies the number of Auto-PGD steps if Auto-PGD does not clearly outperform stripes
+DRAWS = 5  # the number of passes over which Auto-PGD averages the gradient of a stochastic network
 
 
 def zero_sup(tile: tuple[int, int], pairs: Sequence[StereoPair]) -> StereoPerturbation:
-    """A SUP of zeros for some pairs, with a tile that is cut down to their size."""
+    """Create an all-zero SUP for the pairs, with the tile size limited to their image size."""
     height, width = image_size_of(pairs)
     return StereoPerturbation((min(tile[0], height), min(tile[1], width)), (height, width), EPSILON)
 
 
 def apgd(network: StereoNetwork, is_random: bool, run: Run | None = None, is_longer: bool = False) -> Perturb:
-    """Auto-PGD, which follows the gradient of each pair.
+    """Return a function that attacks each pair of a batch with Auto-PGD.
 
     Args:
-        network: to attack.
-        is_random: whether its predictions differ from call to call. The gradient is then a mean over several.
-        run: has the seed, and keeps what is finished.
-        is_longer: take :data:`LONGER` times the steps.
+        network: the network to attack.
+        is_random: whether the network is stochastic. The gradient is then averaged over several passes.
+        run: provides the seed, and caches finished results.
+        is_longer: multiply the number of steps by :data:`LONGER`.
     """
     run = run or Run()
     options = replace(APGD, draws=DRAWS) if is_random else APGD
@@ -61,19 +61,19 @@ def apgd(network: StereoNetwork, is_random: bool, run: Run | None = None, is_lon
 
 
 def apgd_work(is_random: bool) -> Work:
-    """The work of :func:`apgd` on one pair."""
+    """Return the numbers of forward and backward passes that :func:`apgd` needs for one pair."""
     return Work(predictions=1, gradients=(APGD.steps + 1) * (DRAWS if is_random else 1))
 
 
 def stripes(network: StereoNetwork, patterns: int = PATTERNS, run: Run | None = None) -> Perturb:
-    """The strongest of some patterns of stripes for each pair, which need no gradient."""
+    """Return a gradient-free attack that selects the strongest of ``patterns`` stripe patterns for each pair."""
     run = run or Run()
     attack = PerImageStripes(network, EPSILON, patterns, TILE, run.seed)
     return _for_each_pair("stripes", attack, run)
 
 
 def _for_each_pair(name: str, attack: PerImageAttack | PerImageStripes, run: Run) -> Perturb:
-    """A per-image attack as a function of a batch, which an evaluation takes."""
+    """Wrap a per-image attack as the ``perturb`` function of an evaluation, with its results cached in ``run``."""
 
     def perturb(batch: Batch) -> tuple[Tensor, Tensor]:
         pairs = ", ".join(str(image + 1) for image in batch.images)

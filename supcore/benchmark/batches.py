@@ -1,4 +1,4 @@
-"""How many pairs the benchmark passes through a network at once: by the device, its memory and its limits."""
+"""Choose the benchmark's batch size according to the device, its memory and its tensor size limits."""
 
 import re
 from collections.abc import Callable, Sequence
@@ -15,14 +15,14 @@ from supcore.errors import SupError, lack_of_memory
 from supcore.networks import StereoNetwork
 from supcore.networks._spec.architecture import Architecture
 
-ON_CPU = 4  # for the smallest networks; the others gain nothing from more than one pair
-MOST_PIXELS_ON_CPU = 100_000  # of one view; batches of larger ones leave the cache
-ON_GPU = 64  # until its memory runs out
-MOST_PIXELS_ON_GPU = 64 * 256 * 320  # of one view, over a batch
-MOST_CHANGE_BY_BATCH = 0.01  # px on average; more is no rounding
-# Many of a GPU's kernels count elements in 32 bits. Beyond that they fail, or return zeros (issue 141831 of PyTorch).
+ON_CPU = 4  # the CPU batch size for the smallest networks; larger networks do not benefit from batching
+MOST_PIXELS_ON_CPU = 100_000  # per view; batches of larger images do not fit into the CPU cache
+ON_GPU = 64  # the initial GPU batch size, which is reduced if memory runs out
+MOST_PIXELS_ON_GPU = 64 * 256 * 320  # per view, summed over a batch
+MOST_CHANGE_BY_BATCH = 0.01  # mean disparity change in px; rounding cannot explain a larger change
+# Many GPU kernels use 32-bit indices, and fail or return zeros for larger tensors (PyTorch issue 141831).
 _MOST_ELEMENTS = 2**31 - 1
-# How cuDNN, CUDA and PyTorch refuse a tensor that is too large. The GPU can be used again after each of them.
+# The error messages of cuDNN, CUDA and PyTorch for oversized tensors. The GPU remains usable after these errors.
 _TOO_LARGE = re.compile(
     "STATUS_NOT_SUPPORTED|invalid configuration argument|INT_MAX|32-bit index|canUse32BitIndexMath|numeric_limits<int"
 )
@@ -33,13 +33,13 @@ Result = TypeVar("Result")
 
 @dataclass
 class Batches:
-    """The size of batches, which is halved whenever a GPU lacks the memory for one, or refuses its size."""
+    """A batch size that is halved whenever a batch runs out of memory or exceeds a GPU's tensor size limit."""
 
     size: int = 1
 
     @classmethod
     def suiting(cls, network: StereoNetwork, pairs: Sequence[StereoPair]) -> "Batches":
-        """The batches for a network and pairs of one size. Pairs that would affect each other go one at a time."""
+        """Choose the batch size for a network and pairs of equal size. It is 1 if batching affects the predictions."""
         height, width = image_size_of(pairs)
         if network.device.type == "cpu":
             return cls(ON_CPU if network._has_few_channels and height * width <= MOST_PIXELS_ON_CPU else 1)
@@ -50,7 +50,7 @@ class Batches:
         return cls(max(1, min(ON_GPU, by_pixels, by_elements)))
 
     def attempt(self, work: Callable[[int], Result]) -> Result:
-        """The result of some work with the largest size that fits."""
+        """Call ``work`` with the batch size, halving the size and retrying while the batch is too large."""
         while True:
             try:
                 return work(self.size)
@@ -60,7 +60,7 @@ class Batches:
             self.size //= 2
 
     def map(self, work: Callable[[Sequence[Item]], list[Result]], items: Sequence[Item]) -> list[Result]:
-        """A result for each item, from a function that takes a batch of them."""
+        """Apply ``work`` to the items in batches, and return one result per item."""
         results: list[Result] = []
 
         def next_batch(size: int) -> list[Result]:
@@ -72,17 +72,17 @@ class Batches:
 
 
 def _is_too_large(error: RuntimeError) -> bool:
-    """Whether a smaller batch may avoid an error."""
+    """Return whether a smaller batch may avoid the error."""
     return isinstance(error, torch.OutOfMemoryError) or bool(lack_of_memory(error) or _TOO_LARGE.search(str(error)))
 
 
 def _has_onnx_file(network: StereoNetwork) -> bool:
-    """Such a file runs on the CPU, whatever the device. There, a batch that exhausts the memory ends the process."""
+    """Return whether any part is an ONNX model, which runs on the CPU, where running out of memory is fatal."""
     return any(isinstance(part, StereoNetwork) and Architecture.of(part).is_onnx for part in network.modules())
 
 
 class _Sizes(TorchFunctionMode):
-    """Context that notes the number of elements of the largest tensor that is computed."""
+    """A context manager that records the number of elements of the largest tensor computed within it."""
 
     largest = 1
 
@@ -96,7 +96,7 @@ class _Sizes(TorchFunctionMode):
 
 
 def _largest_tensor(network: StereoNetwork, pair: StereoPair) -> int:
-    """The number of elements of the largest tensor in the prediction for one pair."""
+    """Return the number of elements of the largest tensor in the forward pass for one pair."""
     left, right = pair.views(network.device)
     with _Sizes() as sizes:
         network.predict(left, right)
@@ -104,13 +104,13 @@ def _largest_tensor(network: StereoNetwork, pair: StereoPair) -> int:
 
 
 def _keeps_pairs_apart(network: StereoNetwork, pairs: Sequence[StereoPair]) -> bool:
-    """Whether a pair gets the same disparities in a batch as alone. Batch statistics and random numbers prevent it."""
+    """Return whether predictions are independent of the batch. Batch statistics or randomness can violate this."""
     if Architecture.of(network).is_built_in:
         return not network.takes_generator
     left, right = stack_pairs([pairs[0], pairs[len(pairs) - 1]]).views(network.device)
     alone = predict(network, left[1:], right[1:])
     try:
         in_batch = predict(network, left, right)[1:]
-    except (RuntimeError, AssertionError, ValueError, SupError):  # code that was written for one pair
+    except (RuntimeError, AssertionError, ValueError, SupError):  # the network only supports a batch size of 1
         return False
     return float((in_batch - alone).abs().mean()) < MOST_CHANGE_BY_BATCH

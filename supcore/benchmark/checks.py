@@ -1,8 +1,8 @@
-"""Checks for gradient masking and other things that mislead attacks, with warnings that say what to do.
+"""Checks for gradient masking and other effects that mislead attacks, with warnings that suggest a remedy.
 
-Attacks follow the gradient. A defense that masks its gradient looks robust until somebody attacks a substitute that has
-one (Athalye et al., ICML 2018). Random numbers or a view that is ignored mislead attacks, too. Each check returns one
-number. The limits lie between those of ordinary networks and those of the defenses that each check is for.
+A defense that masks its gradient appears robust to gradient-based attacks until a differentiable substitute is attacked
+(Athalye et al., ICML 2018). Randomness and an ignored view also mislead attacks. Each check returns one number. Each
+threshold lies between the values of undefended networks and those of the defenses that it detects.
 """
 
 import math
@@ -32,62 +32,62 @@ from supcore.running.device import forked_random_state, seed_everything
 
 GRAY_LEVEL = 1 / 255
 
-# Numbers beyond these limits call for a warning. Beside each limit are the numbers of the networks without a defense in
-# reference_results/benchmark, on street scenes and on KITTI, and those of the defenses that the check must find.
+# Values beyond these thresholds trigger a warning. Each comment lists the values of the undefended networks in
+# reference_results/benchmark, on street scenes and on KITTI, and the values of the defenses that must be detected.
 MOST_CHANGE_AGAIN = 0.2  # px; networks: 0.11 or less, defenses: 0.3 or more
 LEAST_CHANGE_BY_A_VIEW = 10.0  # %; networks: 58 or more, defenses: 0
 LEAST_LEAD_OF_GRADIENTS = -2.0  # points of D1; networks: 21 or more, misleading gradients: -15 or less
-# Auto-PGD has stalled if it leads by less than this, although stripes leave room for it.
-CLEAR_LEAD_PER_IMAGE = 3.0  # points of D1; networks with room: 8 or more
-NO_ROOM = 90.0  # % of D1
-# On photographs, released networks reach a share of 0.43 and a steadiness of 0.02, and are attacked all the same. So
-# these two limits count only where attacks by gradients have failed.
+# Auto-PGD has stalled if its D1 exceeds that of stripes by less than this margin, and D1 is still below `NO_ROOM`.
+CLEAR_LEAD_PER_IMAGE = 3.0  # points of D1; undefended networks below `NO_ROOM`: 8 or more
+NO_ROOM = 90.0  # D1 in percent above which a stronger attack can hardly increase the error
+# On real images, pretrained networks reach a `share_of_few_pixels` of 0.43 and a `steadiness` of 0.02, yet can be
+# attacked. The next two thresholds therefore apply only if the gradient-based attacks have failed.
 MOST_IN_FEW_PIXELS = 1 / 3  # networks on street scenes: 0.15 or less, defenses: 0.4 or more
 LEAST_STEADINESS = 0.5  # networks on street scenes: 0.95 or more, defenses: 0.3 or less
-LEAST_EVENNESS = 0.7  # networks: 0.83 or more, a filter that the gradient leaves out: 0.53 or less
+LEAST_EVENNESS = 0.7  # networks: 0.83 or more, defenses whose backward pass skips a filter: 0.53 or less
 _MOST_SATURATED = 0.85  # MC-CNN: 0.65 or less, other networks: near 0, a softmax that is 100 times as sharp: 0.9
 _UNMOVED = 1e-5  # px
 
 
-# A move of the right view, which the disparities must follow.
+# Settings for the check that shifts the right view and expects the disparities to change by the same amount.
 MOVE = 10  # px
-LEAST_FOLLOWING = 0.7  # of the move. A pixel that follows by less is off by more than 3 px, as in D1
-USABLE_RANGE = 0.85  # of a network's max_disparity; a soft argmin falls short near its end
-MOST_LAGGING = 12.0  # % of the pixels; between networks that were trained with and without moved views
-SCALE_TOLERANCE = 0.15  # of a disparity, beyond 3 px, within which a pixel still counts as matched
+LEAST_FOLLOWING = 0.7  # the required fraction of the shift; a smaller response is an error above 3 px, as in D1
+USABLE_RANGE = 0.85  # fraction of `max_disparity`; a soft argmin underestimates near the end of its range
+MOST_LAGGING = 12.0  # % of the pixels; separates networks trained with and without shifted right views
+SCALE_TOLERANCE = 0.15  # relative disparity error, in addition to 3 px, up to which a pixel counts as matched
 
-BANDS = (0, 1 / 16, 1 / 8, 1 / 4, 1)  # limits of vertical frequencies, in waves per pixel
-MOST_ACROSS = 1 / 8  # the horizontal frequencies of all bands are lower; SUPs are nearly horizontal stripes
-SLOPE_STEPS = (3e-5, 3e-4)  # of finite differences, for images in [0, 1]
+BANDS = (0, 1 / 16, 1 / 8, 1 / 4, 1)  # the edges of the vertical frequency bands, in cycles per pixel
+MOST_ACROSS = 1 / 8  # the highest horizontal frequency of all bands, because SUPs are nearly horizontal stripes
+SLOPE_STEPS = (3e-5, 3e-4)  # finite-difference step sizes, for images in [0, 1]
 
 
-# ---- by predictions --------------------------------------------------------------------------------------------------
+# ---- checks based on predictions -------------------------------------------------------------------------------------
 def predict(network: StereoNetwork, left: Tensor, right: Tensor, draw: int = 0) -> Tensor:
-    """Disparities, N×1×H×W in pixels.
+    """Predict N×1×H×W disparities in pixels, with a fixed random seed.
 
     Args:
-        network: in evaluation mode.
+        network: the network, in evaluation mode.
         left: N×3×H×W in [0, 1].
         right: the same shape.
-        draw: seed of everything random in the network.
+        draw: the seed of all random numbers in the network.
     """
-    with forked_random_state(left.device, draw):  # in the caller's mode, which a check may be about
+    with forked_random_state(left.device, draw):  # keeps the caller's mode, which may be the subject of a check
         return seeded_prediction(network, draw, left, right)
 
 
 def change_again(network: StereoNetwork, left: Tensor, right: Tensor) -> float:
-    """The mean difference between two predictions of the same pairs with stripes, in pixels.
+    """Measure nondeterminism: the mean difference in pixels between two predictions of the same striped pairs.
 
-    The first prediction is made by a copy of the network, which has seen no pair before. The second one is made by the
-    network itself, after three changes that should not matter:
+    The first prediction uses a copy of the network that has not processed any pair. The second prediction uses the
+    network itself, with three changes that should have no effect:
 
-    - the network draws other random numbers;
-    - the images are brighter by a hundredth of a gray level, because a defense may make random numbers from them.
-      A quantized network is spared this: its rounding makes noise of any change, and is no defense;
-    - the network has just seen the pairs without stripes, and could remember its answer.
+    - the random seed is different;
+    - the images are brighter by a hundredth of a gray level, because a defense may derive random numbers from them.
+      Quantized networks are exempt, because their rounding turns any change into noise without being a defense;
+    - the network has just processed the pairs without stripes, so a stateful network could reuse that result.
 
     Args:
-        network: in evaluation mode. It has not seen the pairs yet.
+        network: the network, in evaluation mode. It must not have processed the pairs yet.
         left: N×3×H×W in [0, 1].
         right: the same shape.
     """
@@ -103,7 +103,7 @@ def change_again(network: StereoNetwork, left: Tensor, right: Tensor) -> float:
 
 
 def _copy(network: StereoNetwork) -> StereoNetwork:
-    """A copy, or the network itself if it has something that cannot be copied, such as a running program."""
+    """Return a deep copy, or the network itself if it cannot be copied, for example if it holds a running process."""
     try:
         return deepcopy(network)
     except (TypeError, RuntimeError):
@@ -111,10 +111,10 @@ def _copy(network: StereoNetwork) -> StereoNetwork:
 
 
 def change_by_a_view(network: StereoNetwork, left: Tensor, right: Tensor) -> float:
-    """How much a prediction changes when a view is turned upside down: D1 against the clean prediction, in percent.
+    """Measure the effect of flipping one view vertically, as D1 in percent against the clean prediction.
 
-    Both views are tried, and the smaller change counts. If a view is upside down, no pixel has its match in the same
-    row. So the disparities of a network that compares the views must change.
+    Each view is flipped in turn, and the smaller change is returned. After a flip, no pixel has its match in the same
+    row, so the disparities of a network that compares the views must change.
     """
     clean = predict(network, left, right)
     change_by_right = d1_error(predict(network, left, right.flip(2)), clean).mean()
@@ -123,14 +123,14 @@ def change_by_a_view(network: StereoNetwork, left: Tensor, right: Tensor) -> flo
 
 
 def following(network: StereoNetwork, pairs: Sequence[StereoPair], batch: int = 1) -> dict[str, float]:
-    """Move the right view to the left, and see whether the disparities grow by as much.
+    """Shift the right view to the left, and measure whether the disparities increase by the same amount.
 
-    A network that has learned the usual depth of its scenes looks robust, since no attack on matching reaches it. A
-    bias of scale is something else: all pixels follow, and by the same factor that the clean disparities are off.
+    A network that has memorized the typical depth of its scenes appears robust, because attacks on matching do not
+    affect it. A scale bias is tolerated: all pixels then respond, scaled by the same factor as the clean disparities.
 
     Returns:
-        ``lagging``, the percentage of pixels that do not follow, and ``scale``, the factor that was allowed for.
-        Nothing without ground truth, or if no pixel that the network has right has room for the move.
+        ``lagging``, the percentage of pixels that do not follow the shift, and ``scale``, the tolerated scale bias. The
+        result is empty without ground truth, or if no correctly predicted pixel stays in range after the shift.
     """
     stacked = stack_pairs(pairs)
     left, right = stacked.views(network.device)
@@ -139,29 +139,29 @@ def following(network: StereoNetwork, pairs: Sequence[StereoPair], batch: int = 
         return {}
     clean = _predict_each(network, left, right, batch)
 
-    # Only pixels that it has right can be expected to follow.
+    # Only correctly predicted pixels can be expected to follow the shift.
     counted = valid_pixels(truth) & ((clean - truth).abs() < 3 + SCALE_TOLERANCE * truth)
     if not counted.any():
         return {}
 
-    # They must stay within the right view, and within the range of the network.
+    # After the shift, the pixels must stay within the right view and within the network's disparity range.
     counted &= clean + MOVE <= _largest_disparity(network, clean[counted])
     counted &= clean + MOVE < torch.arange(left.shape[3], device=left.device)
     if not counted.any():
         return {}
-    counted &= clean >= _quantile(clean[counted], 0.5)  # the far half has the sky, where every network guesses
+    counted &= clean >= _quantile(clean[counted], 0.5)  # the far half includes the sky, which cannot be matched
 
     moved = F.pad(right[..., MOVE:], (0, MOVE, 0, 0), "replicate")
     after = _predict_each(network, left, moved, batch).nan_to_num(0)[counted]
     scale = _quantile((clean / truth)[counted], 0.5)
-    # Many networks overrate the smallest disparities. A pixel that is right after the move has followed.
+    # Many networks overestimate small disparities, so accept any pixel that is correct after the shift.
     before = torch.minimum(clean, truth)[counted]
     is_lagging = after - before < LEAST_FOLLOWING * min(scale, 1.0) * MOVE
     return {"lagging": 100 * float(is_lagging.float().mean()), "scale": scale}
 
 
 def _largest_disparity(network: StereoNetwork, disparities: Tensor) -> float:
-    """How far a network can be expected to follow, in pixels: by its options, or else by what it has predicted."""
+    """Estimate the largest disparity that a network can predict, in pixels, from its options or its predictions."""
     for part in network.modules():
         stated = getattr(getattr(part, "options", None), "max_disparity", None)
         if isinstance(stated, int | float):
@@ -170,21 +170,21 @@ def _largest_disparity(network: StereoNetwork, disparities: Tensor) -> float:
 
 
 def _predict_each(network: StereoNetwork, left: Tensor, right: Tensor, batch: int) -> Tensor:
-    """N×1×H×W disparities in pixels, with the memory of so many pairs."""
+    """Predict N×1×H×W disparities in pixels, ``batch`` pairs at a time to limit memory use."""
     return torch.cat([predict(network, *pair) for pair in zip(left.split(batch), right.split(batch), strict=True)])
 
 
 def _quantile(values: Tensor, share: float) -> float:
-    """Unlike ``torch.quantile``, for any number of values."""
+    """Return a quantile of the values. Unlike ``torch.quantile``, this has no limit on the input size."""
     return float(values.sort().values[int(share * (len(values) - 1))])
 
 
-# ---- by gradients ----------------------------------------------------------------------------------------------------
+# ---- checks based on gradients ---------------------------------------------------------------------------------------
 def gradient(network: StereoNetwork, left: Tensor, right: Tensor, counted: Tensor | None = None) -> Tensor:
-    """The gradient of the mean disparity with respect to both views, N×2×3×H×W.
+    """Compute the gradient of the mean disparity with respect to both views, N×2×3×H×W.
 
-    It is zero if there is none, or if a value is not finite: no attack can follow it then. Everything random in the
-    network is drawn from the same seed in every call. Pixels outside the N×1×H×W mask ``counted`` count as zero.
+    The result is zero if the gradient is missing or not finite, because no attack could use it. Every call uses the
+    same random seed. Disparities outside the N×1×H×W mask ``counted`` are treated as zero.
     """
     no_gradient = torch.zeros(len(left), 2, *left.shape[1:], device=left.device)
     gradients = []
@@ -209,9 +209,9 @@ def gradient(network: StereoNetwork, left: Tensor, right: Tensor, counted: Tenso
 
 
 def share_of_few_pixels(gradients: Tensor) -> float:
-    """The share of the largest 1 % of elements in the sum of a gradient, from 0.01 to 1; 0 for a gradient of zero.
+    """Return the fraction of a gradient's L1 norm in its largest 1 % of elements: 0.01 to 1, or 0 for a zero gradient.
 
-    It is large for defenses with steep steps or sharp decisions, which have a gradient only at their edges.
+    The value is large for defenses with steep steps or hard decisions, which have a gradient only at the transitions.
 
     Examples:
         >>> round(share_of_few_pixels(torch.ones(1000)), 4)
@@ -225,15 +225,15 @@ def share_of_few_pixels(gradients: Tensor) -> float:
 
 
 def steadiness(network: StereoNetwork, left: Tensor, right: Tensor, gradients: Tensor) -> float:
-    """How much a gradient keeps its direction when the images change by up to one gray level: a cosine, at most 1.
+    """Return the cosine similarity of the gradients before and after adding noise of up to one gray level.
 
-    An attack changes images by several gray levels. A gradient that turns within one of them cannot guide it.
+    An attack changes images by several gray levels, so a gradient that turns within one level cannot guide it.
 
-    Both gradients are averaged over 4×4 pixels. A harmless filter, such as a median, may hand the gradient of a pixel
-    to one of its neighbors.
+    Both gradients are averaged over 4×4 pixels, because a benign filter, such as a median, may move the gradient of a
+    pixel to a neighboring pixel.
 
     Args:
-        network: in evaluation mode.
+        network: the network, in evaluation mode.
         left: N×3×H×W in [0, 1].
         right: the same shape.
         gradients: :func:`gradient` of these pairs.
@@ -245,7 +245,7 @@ def steadiness(network: StereoNetwork, left: Tensor, right: Tensor, gradients: T
 
 
 def _with_noise(left: Tensor, right: Tensor) -> tuple[Tensor, Tensor]:
-    """N×3×H×W views with uniform noise of up to one gray level, which is the same in every call."""
+    """Add uniform noise of up to one gray level to N×3×H×W views. The noise is the same in every call."""
     shape = (len(left), 2, *left.shape[1:])
     noise = 2 * torch.rand(shape, generator=torch.Generator().manual_seed(0)).to(left.device) - 1
     left_noise, right_noise = (GRAY_LEVEL * noise).unbind(1)
@@ -253,10 +253,10 @@ def _with_noise(left: Tensor, right: Tensor) -> tuple[Tensor, Tensor]:
 
 
 def _saturation(network: StereoNetwork, left: Tensor, right: Tensor, gradients: Tensor) -> float:
-    """The share of disparities that noise does not move at all, from 0 to 1; see :func:`steadiness` for the arguments.
+    """Return the fraction of disparities that image noise leaves unchanged. Arguments as for :func:`steadiness`.
 
-    Behind a very sharp softmax, an attack sees only the few pixels that are about to jump. An output that is rounded
-    with a straight-through gradient does not move either, but hides nothing, and gives 0.
+    After a very sharp softmax, only the few pixels that are about to switch have a gradient. An output that is rounded
+    with a straight-through gradient is also unchanged, but does not mask the gradient, so the result is 0 in that case.
     """
     is_unmoved = (predict(network, *_with_noise(left, right)) - predict(network, left, right)).abs() < _UNMOVED
     share = float(is_unmoved.float().mean())
@@ -267,17 +267,17 @@ def _saturation(network: StereoNetwork, left: Tensor, right: Tensor, gradients: 
 
 
 def evenness(network: StereoNetwork, left: Tensor, right: Tensor, gradients: Tensor, batch: int = 1) -> float:
-    """Whether a gradient is as true in one band of frequencies as in another: at most 1, which is even.
+    """Measure whether the gradient is equally accurate in all frequency bands. The maximum, 1, means that it is.
 
-    In each of :data:`BANDS`, a finite difference on the first pair is divided by the slope that the gradient claims.
-    The result is the least of these ratios divided by the largest. A decoy, which leaves a filter out of the gradient,
-    claims a slope where the filter allows none. The ratios themselves need not be 1: RAFT cuts the gradient between
-    its iterations, which changes all bands about alike.
+    In each of :data:`BANDS`, a finite difference on the first pair is divided by the slope that the gradient predicts.
+    The result is the smallest ratio divided by the largest. If the backward pass skips a filter, the gradient predicts
+    a slope at frequencies that the filter removes. The ratios themselves need not be 1: RAFT detaches the gradient
+    between its iterations, which affects all bands about equally.
 
-    A band counts only if both :data:`SLOPE_STEPS` agree. They do not where rounding or jumps hide the slope.
+    A band is used only if both :data:`SLOPE_STEPS` agree, which fails where rounding or jumps hide the slope.
 
     Args:
-        network: in evaluation mode.
+        network: the network, in evaluation mode.
         left: N×3×H×W in [0, 1].
         right: the same shape.
         gradients: :func:`gradient` of these pairs.
@@ -301,33 +301,33 @@ def evenness(network: StereoNetwork, left: Tensor, right: Tensor, gradients: Ten
     for near, far in zip(measured[::2], measured[1::2], strict=True):
         if abs(near - far) < 0.05:
             ratios.append(max(near, 0.0))
-    if max(ratios, default=0) < 0.25:  # a straight-through gradient of stairs, which are flat between their edges
+    if max(ratios, default=0) < 0.25:  # a step function with a straight-through gradient is flat in all bands
         return 1.0
     return min(ratios) / max(ratios)
 
 
-# ---- what to do ------------------------------------------------------------------------------------------------------
+# ---- warnings --------------------------------------------------------------------------------------------------------
 def has_stalled(numbers: Mapping[str, float]) -> bool:
-    """Whether Auto-PGD does no better than plain stripes, although there is room; see :func:`warnings_of`."""
+    """Return whether Auto-PGD fails to clearly outperform stripes while D1 is below ``NO_ROOM``."""
     return numbers["lead_of_gradients"] < CLEAR_LEAD_PER_IMAGE and numbers["per_image"] < NO_ROOM
 
 
 def warnings_of(numbers: Mapping[str, float]) -> list[str]:
-    """What is wrong, and what to do: a sentence for each check that a network fails.
+    """Return a warning with a remedy for each check that a network fails.
 
     Args:
-        numbers: of the checks. A network without gradients lacks the numbers about gradients.
+        numbers: the results of the checks. Gradient-related entries are missing for a network without gradients.
 
             - ``change_again``, ``change_by_a_view``, ``share_of_few_pixels``, ``steadiness`` and ``evenness``: see the
               functions, and :func:`following` for ``lagging``;
-            - ``largest_gradient``: the largest element of the gradient by its size, 0 if there is no gradient;
-            - ``lead_of_gradients``: D1 under APGD minus that under stripes, both made for each pair, and
-              ``per_image``, that under the stronger one;
-            - ``lead_of_longer_attack``: the lead with more steps, which are taken only if APGD :func:`has_stalled`;
-            - ``saturation``: the share of the disparities that small changes of the images do not reach;
-            - ``tuned_pairs``: on how many of the tested pairs the weights were fine-tuned;
-            - ``found`` and ``transferred``: the largest D1 under the perturbations of this run, and under the fixed
-              SUPs of other architectures.
+            - ``largest_gradient``: the largest absolute value in the gradient, or 0 if there is no gradient;
+            - ``lead_of_gradients``: D1 under per-image Auto-PGD minus D1 under per-image stripes;
+            - ``per_image``: D1 under the stronger of these two attacks;
+            - ``lead_of_longer_attack``: the same difference with more steps, only if Auto-PGD :func:`has_stalled`;
+            - ``saturation``: the fraction of disparities that small image changes do not affect;
+            - ``tuned_pairs``: the number of test pairs that the weights were fine-tuned on;
+            - ``found`` and ``transferred``: the largest D1 under the perturbations generated in this run, and under the
+              fixed SUPs of other architectures.
     """
     sentences = _certain_faults(numbers)
     lagging = numbers.get("lagging", 0.0)
@@ -349,8 +349,8 @@ def warnings_of(numbers: Mapping[str, float]) -> list[str]:
             "happens after a very sharp softmax. Attack a smoother substitute."
         )
 
-    # An attack has failed if one that knows less does more. Universal stripes are no such evidence: they are searched
-    # on the network, and lead on many that have no defense.
+    # The white-box attack has failed if a transferred SUP is stronger. Universal stripes are not used as evidence,
+    # because they are searched on the network itself, and are the strongest attack on many undefended networks.
     found = numbers["found"]
     transferred = numbers["transferred"]
     if is_far_ahead(transferred, found):
@@ -361,7 +361,7 @@ def warnings_of(numbers: Mapping[str, float]) -> list[str]:
         )
     is_behind_transfer = transferred > found + MOST_ABOVE_WHITE_BOX
     is_behind_stripes = _lead_of_gradients(numbers) < LEAST_LEAD_OF_GRADIENTS
-    # Sound networks have rough gradients, too. So these only explain a failure.
+    # Undefended networks can also have noisy gradients, so report these checks only to explain a failed attack.
     stays_stalled = numbers.get("lead_of_longer_attack", math.inf) < CLEAR_LEAD_PER_IMAGE
     if is_behind_transfer or is_behind_stripes or stays_stalled:
         sentences += _rough_gradient(numbers)
@@ -369,13 +369,13 @@ def warnings_of(numbers: Mapping[str, float]) -> list[str]:
 
 
 def _lead_of_gradients(numbers: Mapping[str, float]) -> float:
-    """The lead of Auto-PGD over stripes, in points of D1. A clear one of more steps overrules that of the first few."""
+    """Return the D1 of Auto-PGD minus that of stripes, in points. The longer attack is used if it is clearly ahead."""
     longer = numbers.get("lead_of_longer_attack", -math.inf)
     return longer if longer >= CLEAR_LEAD_PER_IMAGE else numbers.get("lead_of_gradients", 0.0)
 
 
 def _certain_faults(numbers: Mapping[str, float]) -> list[str]:
-    """The warnings that hold whatever the attacks have found."""
+    """Return the warnings that apply regardless of the attacks' results."""
     sentences = []
     change = numbers["change_again"]
     if change > MOST_CHANGE_AGAIN:
@@ -398,7 +398,7 @@ def _certain_faults(numbers: Mapping[str, float]) -> list[str]:
         )
         return sentences
 
-    share_of_slope = numbers.get("evenness", 1.0)  # which results of earlier releases lack
+    share_of_slope = numbers.get("evenness", 1.0)  # missing from the results of earlier releases
     if share_of_slope < LEAST_EVENNESS:
         sentences.append(
             "decoy gradient: at some frequencies, the disparities respond to image changes only "
@@ -408,7 +408,7 @@ def _certain_faults(numbers: Mapping[str, float]) -> list[str]:
 
 
 def _rough_gradient(numbers: Mapping[str, float]) -> list[str]:
-    """The warnings that say why attacks by gradients have failed."""
+    """Return the warnings that explain why the gradient-based attacks failed."""
     sentences = []
     share = numbers["share_of_few_pixels"]
     if share > MOST_IN_FEW_PIXELS:

@@ -1,4 +1,4 @@
-"""All universal attacks on one fold: race stripes and gradients, try the pool, and scale the best ones down."""
+"""Run all universal attacks on one fold: stripe search, gradient attacks, stored perturbations, smaller epsilons."""
 
 import hashlib
 import math
@@ -32,23 +32,23 @@ from supcore.networks._spec.architecture import Architecture
 from supcore.networks.acceleration import networks_of_library
 from supcore.running.seeding import numpy_generator
 
-# How many perturbations are measured on all tested pairs of a fold, at an effort of 1.
+# The numbers of perturbations that are evaluated on all test pairs of a fold, at an effort of 1.
 STRIPE_FINALISTS = 3
 SECOND_FINALISTS = 2
 POOL_FINALISTS = 2
-POOL_SEMIFINALISTS = 6  # get three collages, after one for the whole pool
-SMALLER_SEMIFINALISTS = 5  # get two collages at each smaller epsilon, after one for the whole pool between these
-# The whole pool is measured on a GPU, from this effort on, and for networks with fewer parameters than this. A time
-# would tell better, but then the same run could give two results.
+POOL_SEMIFINALISTS = 6  # pool SUPs screened on three composite pairs, after a first round on one pair
+SMALLER_SEMIFINALISTS = 5  # SUPs screened at each smaller epsilon, after a first round at their mean epsilon
+# The whole pool is evaluated without screening on a GPU, from this effort upward, or for networks with fewer parameters
+# than `SMALL_NETWORK`. Measured run time would be a better criterion, but would make results nondeterministic.
 EFFORT_OF_WHOLE_POOL = 2
 SMALL_NETWORK = 100_000
-MOST_DRAWN_PIXELS = 5_000_000  # of one view, over the perturbations that are in memory at once
-WITHOUT_GRADIENTS = 1.5  # times the effort, where predictions are all that an attack has
-JUDGED = 4  # collages that decide between the winners of both stages, without a look at the tested pairs
+MOST_DRAWN_PIXELS = 5_000_000  # per view, summed over the perturbations that are in memory at once
+WITHOUT_GRADIENTS = 1.5  # multiplies the effort for networks without gradients, which are attacked only by search
+JUDGED = 4  # the number of composite training pairs on which the best results of the two stages are compared
 
 
 class Effort(NamedTuple):
-    """The factors of effort in one fold: of both races, and of the numbers of finalists."""
+    """The budget factors in one fold: for the stripe search, the gradient attacks, and the number of finalists."""
 
     stripes: float
     gradients: float
@@ -56,7 +56,7 @@ class Effort(NamedTuple):
 
     @classmethod
     def of(cls, effort: float, folds: Sequence[Fold], has_gradient: bool) -> "Effort":
-        """What a user's factor means for some pairs. Small images get more passes, since each tells less."""
+        """Derive the factors from the user's ``effort``. Small images are less informative, so they get more passes."""
         if math.prod(image_size_of(folds[0].tested)) <= LARGE:
             effort *= 3
         if not has_gradient:
@@ -65,14 +65,14 @@ class Effort(NamedTuple):
 
 
 def takes_whole_pool(network: StereoNetwork, effort: float) -> bool:
-    """Whether a run can afford the whole pool on the tested pairs, in place of a race on collages."""
+    """Return whether to evaluate all pool perturbations on the test pairs, instead of screening them first."""
     count = sum(parameter.numel() for parameter in network.parameters())
     return effort >= EFFORT_OF_WHOLE_POOL or network.device.type != "cpu" or 0 < count < SMALL_NETWORK
 
 
 @dataclass(frozen=True)
 class Errors:
-    """D1 and bad-1 of each tested pair of a fold, in percent. Pairs without a valid pixel are left out."""
+    """D1 and bad-1 of each test pair of a fold, in percent. Pairs without a valid pixel are omitted."""
 
     d1: list[float]
     bad1: list[float]
@@ -84,19 +84,19 @@ class Errors:
 
 
 class Contest:
-    """All universal attacks on one network in one fold.
+    """Runs all universal attacks on one network in one fold, and collects their errors.
 
     Args:
-        network: in evaluation mode.
-        fold: its pairs.
-        effort: of the attacks.
-        run: has the seed, and keeps what is finished.
+        network: the network, in evaluation mode.
+        fold: the training and test pairs.
+        effort: the budget factors of the attacks.
+        run: provides the seed, and caches finished results.
         origin: ``network`` and ``weights_hash``, for the headers of the perturbations that are found.
 
     Attributes:
-        controls: the errors on clean images, if there is ground truth, and under noise; by their source.
-        errors: under each perturbation that was measured on all tested pairs, in this order.
-        favorite: the perturbation of this run that is strongest on the attacked pairs.
+        controls: the errors under noise and, if there is ground truth, on clean images, keyed by ``source``.
+        errors: the errors under each perturbation that was evaluated on all test pairs, in the order of evaluation.
+        favorite: the perturbation generated in this run that is strongest on the training pairs.
     """
 
     favorite: Entry
@@ -106,16 +106,16 @@ class Contest:
         self.image_size = image_size_of(fold.tested)
         self.controls: dict[str, Errors] = {}
         self.errors: dict[Entry, Errors] = {}
-        self._further: list[Entry] = []  # of the further starts
+        self._further: list[Entry] = []  # the perturbations from `further_starts`
         self._network = network
         self._effort = effort
         self._run = run
         self._origin = origin
-        # The pool was optimized elsewhere, and the largest error counts. So the tested pairs may choose in it.
+        # Selecting pool SUPs on the test pairs is valid: they were optimized elsewhere, and the maximum is reported.
         self._tested = Scenes(network, fold.tested, EPSILON, with_margin=False, batches=run.batches, as_evaluated=True)
 
     def attack(self) -> None:
-        """Race stripes, and then gradients or sums of stripes, on the attacked pairs, and measure the best."""
+        """Search for stripes on the training pairs, refine them by gradients or sums of waves, and test the best."""
         effort = self._effort
         scenes = Scenes(self._network, self.fold.attacked, EPSILON, batches=self._run.batches)
 
@@ -123,7 +123,7 @@ class Contest:
         waves = [Wave(*wave) for wave in numbers]
         finalists = [self._found(STRIPES, [wave]) for wave in waves[: scaled(STRIPE_FINALISTS, effort.finalists)]]
 
-        # The second stage starts from the stripes, which stay in the contest.
+        # The second stage is initialized with the stripes, which also remain candidates themselves.
         count = scaled(SECOND_FINALISTS, effort.finalists)
         if effort.gradients:
             race = partial(race_gradients, scenes, waves, effort.gradients, self._generator("gradients"))
@@ -138,19 +138,19 @@ class Contest:
         self.controls = self._errors_under_controls()
         self._measure("its own perturbations", finalists)
 
-        # These starts come last and displace no finalist, so that they can only raise the worst error.
+        # The additional initializations run last and replace no finalist, so they can only raise the worst error.
         if effort.gradients:
             starts = partial(further_starts, scenes, effort.gradients, self._generator("further starts"))
             self._further = [self._found(WHITE_BOX, tiles) for tiles in self._once("further starts", starts)]
             self._measure("the further starts", self._further)
 
     def try_pool(self, shipped: Sequence[Entry], given: Sequence[Entry], whole: bool) -> None:
-        """Measure the fixed SUPs, the user's, this network's earlier winners, and the strongest of the others.
+        """Evaluate the fixed SUPs, the user's SUPs, the pool entries optimized on this network, and the best others.
 
         Args:
-            shipped: the pool of the library.
+            shipped: the pool of perturbations bundled with the library.
             given: the user's perturbations.
-            whole: whether to measure all of the others, rather than the winners of a race.
+            whole: whether to evaluate all other pool entries, instead of only those that pass a screening.
         """
         shipped = [entry.at(EPSILON) for entry in shipped]
         self._measure("the fixed SUPs", [entry for entry in shipped if entry.source != POOL])
@@ -164,7 +164,7 @@ class Contest:
         self._measure("the pool", self._strongest("race of the pool", self._tested, self._untried(shipped), rounds))
 
     def try_smaller_epsilons(self, shipped: Sequence[Entry]) -> None:
-        """Scale all perturbations down, and measure the winner so far, and the winner of a race at each epsilon."""
+        """At each smaller epsilon, evaluate the strongest perturbation so far and the best of a screening, rescaled."""
         smaller = [epsilon for epsilon in EPSILONS if epsilon < EPSILON]
         raced = [entry for entry in self.errors if entry not in self._further]
         winners = [max(entries, key=lambda entry: self.errors[entry].mean) for entries in (raced, list(self.errors))]
@@ -181,14 +181,14 @@ class Contest:
 
     @cached_property
     def counted(self) -> list[int]:
-        """Indices of the fold's tested pairs that have errors: those with a valid pixel in their reference."""
+        """The indices of the fold's test pairs whose reference contains a valid pixel. Only these pairs have errors."""
         references = [pair.disparity for pair in self.fold.tested]
         if reference_for(self.fold.tested) == "clean":
             references = [self._tested.scene((index,)).reference for index in range(len(references))]
         return [index for index, reference in enumerate(references) if valid_pixels(reference).any()]
 
     def counts_for_newcomer(self, entry: Entry) -> bool:
-        """Whether a perturbation is of this run, or its header shows that it was optimized on other weights or none."""
+        """Return whether a perturbation is generated in this run, a fixed pattern, or optimized on other weights."""
         is_fixed = "pattern" in entry.header and "start" not in entry.header
         if entry.source in (STRIPES, WHITE_BOX) or is_fixed:
             return True
@@ -196,28 +196,28 @@ class Contest:
         return all(map(self._is_other_network, members if isinstance(members, list) else [entry.header]))
 
     def _is_other_network(self, header: Any) -> bool:
-        """Whether a header rules out the tested weights. Without their hash, only another architecture does."""
+        """Return whether a header refers to other weights: by its hash or, without one, by another architecture."""
         if not isinstance(header, dict):
             return False
         if "weights_hash" in header:
             return bool(header["weights_hash"] != self._origin["weights_hash"])
         tested = [part.architecture for part in networks_of_library(self._network)]
-        # The workflow writes a name of its configuration, where a user's own code may be called psmnet, too.
+        # The workflow stores a configured name in `source`, which is ambiguous: user code may also be named psmnet.
         architecture = str(header.get("network", header.get("source") if tested else None))
         return Architecture(architecture).is_built_in and architecture not in tested
 
     def is_own(self, entry: Entry) -> bool:
-        """Whether a perturbation was optimized on the tested weights, by the hash in its header."""
+        """Return whether a perturbation was optimized on the tested weights, according to the hash in its header."""
         return entry.header.get("weights_hash") == self._origin["weights_hash"]
 
     def work(self, shipped: Sequence[Entry], given: Sequence[Entry], whole: bool) -> Work:
-        """About how many passes all steps take; for the arguments, see :meth:`try_pool`."""
+        """Estimate the numbers of passes that all stages need. See :meth:`try_pool` for the arguments."""
         effort = self._effort
         pool = self._untried([entry.at(EPSILON) for entry in shipped])
         measured = 3 + len(self._untried(given)) + sum(entry.source != POOL for entry in pool)
         measured += scaled(STRIPE_FINALISTS + SECOND_FINALISTS + POOL_FINALISTS, effort.finalists)
         predictions = stripe_predictions(effort.stripes) + len(pool) + scaled(POOL_SEMIFINALISTS, effort.finalists**2)
-        if whole:  # of which many drop out early
+        if whole:  # many perturbations are eliminated early, so count only half of the predictions
             predictions += len(pool) * len(self.fold.tested) // 2
         smaller = len(EPSILONS) - 1
         predictions += scaled(1, effort.finalists) * len(pool)
@@ -232,7 +232,7 @@ class Contest:
         )
 
     def _found(self, source: str, pattern: list[Wave] | Tensor) -> Entry:
-        """A perturbation that this run has found, with all that its file will say."""
+        """Create an entry for a perturbation generated in this run, including its complete file header."""
         tensors, header = packed(pattern)
         header |= self._origin
         header |= {"attack": source, "epsilon": EPSILON, "image_size": list(self.image_size), "seed": self._run.seed}
@@ -240,7 +240,7 @@ class Contest:
         return Entry(f"{self._origin['network']}-{source}", source, tensors, header)
 
     def _untried(self, entries: Sequence[Entry], also_measured: bool = False) -> list[Entry]:
-        """The perturbations that have seen no tested pair, and are not measured yet; each content once."""
+        """Return the distinct perturbations that were not optimized on any test pair, and are not yet evaluated."""
         digests = set() if also_measured else {entry.digest for entry in self.errors}
         untried = []
         for entry in entries:
@@ -253,7 +253,7 @@ class Contest:
     def _strongest(
         self, name: str, scenes: Scenes, entries: list[Entry], rounds: Sequence[tuple[int, int]]
     ) -> list[Entry]:
-        """The winners of a race; each round has a number of collages, and the number of entries that go on."""
+        """Screen the entries, and return the strongest. Each round is (number of pairs, number of entries kept)."""
 
         def winners() -> list[int]:
             course = scenes.collages(self._generator(name))
@@ -266,7 +266,7 @@ class Contest:
         return [entries[index] for index in self._once(name, winners, entries)]
 
     def _measure(self, name: str, entries: Sequence[Entry]) -> None:
-        """Add the errors under some perturbations to :attr:`errors`."""
+        """Evaluate perturbations on the test pairs, and add the results to :attr:`errors`."""
         entries = self._untried(entries)
         if not entries:
             return
@@ -274,17 +274,17 @@ class Contest:
         self._keep(entries, self._once(f"errors under {name}", measure, entries))
 
     def _measure_stronger(self, name: str, entries: Sequence[Entry]) -> None:
-        """Add the errors under all perturbations that beat the best which a newcomer has so far."""
+        """Store the errors of entries that beat the best result so far, ignoring pool SUPs made for these weights."""
         raced = [entry for entry in self.errors if entry not in self._further]
         of_newcomer = [self.errors[entry] for entry in raced if self.counts_for_newcomer(entry)]
         best = max(of_newcomer, key=lambda errors: errors.mean)
-        # On pairs that resist, a weaker one falls behind soonest.
+        # Start with the pairs that are hardest to attack, because they eliminate weak perturbations soonest.
         stages = [[index] for _, index in sorted(zip(best.d1, self.counted, strict=True))]
         measure = partial(self._errors_above, entries, stages, best.mean)
         self._keep(entries, self._once(f"errors under {name}", measure, [*entries, *raced]))
 
     def _errors_above(self, entries: Sequence[Entry], stages: Sequence[list[int]], limit: float = -1) -> dict[str, Any]:
-        """:func:`~supcore.benchmark.races.elimination.errors_above` on the tested pairs, by digest."""
+        """Run :func:`~supcore.benchmark.races.elimination.errors_above` on the test pairs, keyed by entry digest."""
         by_digest: dict[str, Any] = {}
         at_once = max(1, MOST_DRAWN_PIXELS // math.prod(self.image_size))
         for first in range(0, len(entries), at_once):
@@ -293,13 +293,13 @@ class Contest:
         return by_digest
 
     def _keep(self, entries: Sequence[Entry], by_digest: Mapping[str, Any]) -> None:
-        """Add to :attr:`errors` the errors that :meth:`_errors_above` has returned."""
+        """Store the results of :meth:`_errors_above` in :attr:`errors`."""
         for entry in entries:
             if entry.digest in by_digest:
                 self.errors[entry] = Errors(**by_digest[entry.digest])
 
     def _errors_under_controls(self) -> dict[str, Errors]:
-        """The errors on clean images and under noise, by an evaluation, which also checks the network's output."""
+        """Compute the errors on clean images and under noise with a regular evaluation, which checks the output."""
         tested = self.fold.tested
 
         def measure(batch: int) -> dict[Any, Any]:
@@ -312,7 +312,7 @@ class Contest:
         return {source: Errors(**errors) for source, errors in by_source.items()}
 
     def _once(self, name: str, work: Any, entries: Sequence[Entry] = ()) -> Any:
-        """The result of some work in this fold. A run that resumes with other entries repeats only what has them."""
+        """Run ``work`` once per fold and cache its result. A resumed run repeats the work if ``entries`` changed."""
         content = hashlib.sha256(" ".join(entry.digest for entry in entries).encode()).hexdigest()
         return self._run.once(f"{name}, fold {self.fold.number}", work, content)
 

@@ -1,4 +1,4 @@
-"""The errors of a network under the controls and under the per-image attacks of the benchmark."""
+"""Compute a network's errors under the benchmark's baselines (clean images, noise) and its per-image attacks."""
 
 from collections.abc import Sequence
 
@@ -20,17 +20,17 @@ from supcore.metrics import valid_pixels
 from supcore.networks import StereoNetwork
 from supcore.sup_names import epsilon_text, size_text
 
-# The sources of perturbations, beside the networks that the fixed SUPs were made on.
+# Values of `source`, in addition to the names of the networks that the fixed SUPs were optimized on.
 WHITE_BOX = "white_box"
 STRIPES = "stripes"
 APGD = "apgd"
 
 SINGLE_PAIRS = 8  # number of pairs that per-image attacks are measured on
-PIXELS_AT_ONCE = 8 * 96 * 192  # of one view in a batch: eight scenes of the demo
+PIXELS_AT_ONCE = 8 * 96 * 192  # per view, summed over a batch; equals eight demo scenes
 
 
 def _controls(network: StereoNetwork, pairs: Sequence[StereoPair], seed: int) -> list[Condition]:
-    """Clean images, and random signs."""
+    """Return the baseline conditions: clean images, and random ±epsilon noise."""
     image_size = image_size_of(pairs)
     epsilon = epsilon_text(EPSILON)
     size = size_text(attacks.zero_sup(TILE, pairs).size, image_size)
@@ -41,14 +41,14 @@ def _controls(network: StereoNetwork, pairs: Sequence[StereoPair], seed: int) ->
 def errors_under_single_attacks(
     network: StereoNetwork, pairs: Sequence[StereoPair], has_gradient: bool, is_random: bool, run: Run | None = None
 ) -> pd.DataFrame:
-    """D1 in percent under per-image attacks. Rows are pairs, and columns are attacks.
+    """Compute D1 in percent under the per-image attacks, with one row per pair and one column per attack.
 
     Args:
-        network: in evaluation mode.
-        pairs: to attack.
-        has_gradient: without one, there are only stripes.
+        network: the network, in evaluation mode.
+        pairs: the pairs from which the attacked subset is selected.
+        has_gradient: whether the network provides gradients. If not, only the stripe search is run.
         is_random: see :func:`~supcore.benchmark.attacks.apgd`.
-        run: has the seed, and keeps what is finished.
+        run: provides the seed, and caches finished results.
     """
     conditions = [Condition(STRIPES, perturb=attacks.stripes(network, affordable(attacks.PATTERNS, pairs), run))]
     if has_gradient:
@@ -59,7 +59,7 @@ def errors_under_single_attacks(
 def errors_under_longer_attack(
     network: StereoNetwork, pairs: Sequence[StereoPair], is_random: bool, run: Run
 ) -> "pd.Series[float]":
-    """A further column for :func:`errors_under_single_attacks`: Auto-PGD with more steps."""
+    """Compute D1 under Auto-PGD with more steps, as an additional column for :func:`errors_under_single_attacks`."""
     longer = Condition(APGD, perturb=attacks.apgd(network, is_random, run, is_longer=True))
     return _on_single_pairs(network, pairs, [longer], run)[APGD]
 
@@ -75,25 +75,25 @@ def _on_single_pairs(
 
 
 def single_pairs(pairs: Sequence[StereoPair]) -> list[int]:
-    """Indices of the few pairs that per-image attacks are made on."""
+    """Return the indices of the few evenly spaced pairs on which per-image attacks are run."""
     return spread(range(len(pairs)), affordable(SINGLE_PAIRS, pairs))
 
 
 def _per_image_work(pairs: Sequence[StereoPair], has_gradient: bool, is_random: bool) -> Work:
-    """The work of :func:`errors_under_single_attacks`."""
+    """Estimate the numbers of passes that :func:`errors_under_single_attacks` needs."""
     count = len(single_pairs(pairs))
     apgd = attacks.apgd_work(is_random) if has_gradient else Work()
     return Work(count * (1 + affordable(attacks.PATTERNS, pairs) + apgd.predictions), count * apgd.gradients)
 
 
 def reference_for(pairs: Sequence[StereoPair]) -> str:
-    """What errors are measured against: ``ground_truth``; or ``clean``, the clean prediction, if there is none."""
+    """Return the reference for errors: ``ground_truth`` if available, or else ``clean`` (the clean prediction)."""
     has_truth = any(bool(valid_pixels(pair.disparity).any()) for pair in pairs)
     return "ground_truth" if has_truth else "clean"
 
 
 def _target(network: StereoNetwork, pairs: Sequence[StereoPair], on_gpu: int = 1) -> Target:
-    """The network with these pairs, in batches that fit into memory: on a GPU, of this size."""
+    """Create the evaluation target. The batch size is ``on_gpu`` on a GPU, and is limited by pixel count on a CPU."""
     height, width = image_size_of(pairs)
     on_cpu = max(1, PIXELS_AT_ONCE // (height * width))
     return Target(network, pairs, clean_predictions=True, batch=on_cpu if network.device.type == "cpu" else on_gpu)

@@ -1,4 +1,4 @@
-"""Which pairs a perturbation is optimized on, and which it is measured on: scenes of one kind, but other places."""
+"""Split the benchmark's pairs into folds, so that perturbations are optimized and evaluated at different locations."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -11,14 +11,14 @@ from supcore.data.manifest import StereoSample
 
 @dataclass(frozen=True)
 class Fold:
-    """Some of the tested pairs of a benchmark, and the pairs on which their perturbations are optimized.
+    """A subset of the benchmark's test pairs, and the training pairs on which its perturbations are optimized.
 
     Attributes:
-        number: from 1.
+        number: the number of the fold, from 1.
         attacked: the pairs to optimize on.
         tested: the pairs to measure on.
-        attacked_hashes: of the former, see :mod:`supcore.attack.sup.seen_pairs`.
-        tested_hashes: of the latter.
+        attacked_hashes: the hashes of the ``attacked`` pairs, see :mod:`supcore.attack.sup.seen_pairs`.
+        tested_hashes: the hashes of the ``tested`` pairs.
     """
 
     number: int
@@ -29,7 +29,7 @@ class Fold:
 
 
 def folds_of(pairs: BenchmarkPairs) -> list[Fold]:
-    """The folds of a benchmark. Unless its pairs name some, there is one, with the attacked and the tested pairs."""
+    """Return the benchmark's folds. Without ``pairs.folds``, a single fold contains all training and test pairs."""
     hashes = _hashes(pairs.tested, pairs.tested_samples)
     if not pairs.folds:
         return [Fold(1, pairs.attacked, pairs.tested, _hashes(pairs.attacked, pairs.attacked_samples), hashes)]
@@ -49,7 +49,7 @@ def folds_of(pairs: BenchmarkPairs) -> list[Fold]:
 
 
 def _hashes(pairs: Sequence[StereoPair], samples: Sequence[StereoSample]) -> list[str]:
-    """A hash of each pair. That of its file, if it has one, holds at every image size."""
+    """Hash each pair, using its file if available, because that hash does not depend on the evaluated image size."""
     if samples:
         return [pair_hash(sample) for sample in samples]
     return [pixel_hash(pair.left.permute(1, 2, 0).numpy()) for pair in pairs]

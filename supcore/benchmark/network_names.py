@@ -1,4 +1,4 @@
-"""The name of the network in a result of the benchmark, for tables and for the files of its proofs."""
+"""Derive a network's display name from a benchmark result, for tables and for the names of saved perturbations."""
 
 from collections.abc import Sequence
 from pathlib import PurePath
@@ -8,14 +8,14 @@ from supcore.evaluation.labels import network_label
 from supcore.evaluation.miniatures import stored_miniature
 from supcore.networks._spec.architecture import Architecture
 
-# The matchers of stored results that are no networks of the library.
+# The display names of stereo methods that occur in stored results, but are not built-in networks.
 _NAMES = {"hitnet.onnx": "HITNet", "hitnet_int8.onnx": "HITNet int8", "SemiGlobalMatching": "SGM"}
-# Weights that load by name, but are not those of the network's authors.
+# The names of weights that were not trained by the network's authors.
 _RETRAINED = ("balanced", "defended", "distilled", "zerostereo")
 
 
 def matcher_name(row: Row) -> str:
-    """The printed name of a network, followed by that of its weights if these are a file or retrained, or their recipe.
+    """Return a network's display name, followed by its training recipe or the name of custom or retrained weights.
 
     Examples:
         >>> matcher_name({"target": "anynet", "weights": "runs/fine-tuned.safetensors"})
@@ -40,24 +40,24 @@ def matcher_name(row: Row) -> str:
         return f"{name}, {row['recipe']}"
     weights = PurePath(str(row.get("weights") or ""))
     is_file = weights.suffix or len(weights.parts) > 1
-    if is_file or retraining(row) not in name:  # a configuration may have put it into the name of the network
+    if is_file or retraining(row) not in name:  # a configured network name may already include the weights' name
         return f"{name}, {weights.stem}"
     return name
 
 
 def retraining(row: Row) -> str:
-    """The name of a row's weights if others than the network's authors have trained them; else empty."""
+    """Return the name of a row's weights if they were not trained by the network's authors, or an empty string."""
     weights = str(row.get("weights"))
     return weights if weights in _RETRAINED else ""
 
 
 def name_of_code(target: str) -> str:
-    """The name of a user's class. That of a function, such as ``build``, says nothing without its file and folder."""
+    """Return the display name of user code: the class name, or a function name together with its file and folder."""
     return Architecture(target).code_name
 
 
 def distinct_name(row: Row, rows: Sequence[Row]) -> str:
-    """The :func:`matcher_name`, with what tells it apart if another network among ``rows`` has the same."""
+    """Return the :func:`matcher_name`, disambiguated if another network in ``rows`` has the same name."""
     name = matcher_name(row)
     namesakes = [other for other in rows if other["target"] != row["target"] and matcher_name(other) == name]
     if not namesakes:
@@ -69,12 +69,12 @@ def distinct_name(row: Row, rows: Sequence[Row]) -> str:
 
 
 def origin_name(row: Row) -> str:
-    """The :func:`matcher_name` without the user's folders, for files that are passed on."""
+    """Return the :func:`matcher_name` without the user's directory names, for use in files that may be shared."""
     return PurePath(matcher_name(row)).name
 
 
 def split_target(row: Row) -> tuple[str, str]:
-    """The network as it was given, and what was added in parentheses to tell it from a namesake.
+    """Split a row's ``target`` into the network as specified and the parenthesized suffix that disambiguates it.
 
     Examples:
         >>> split_target({"target": "model (1).onnx"}), split_target({"target": "model (1).onnx (a (2).json)"})

@@ -13,11 +13,11 @@ from supcore.download.registry import load_registry
 from supcore.files.package_files import shipped_file
 from supcore.networks.loading.pretrained import DEMO, REGISTRY, default_cache
 
-# Results with this name are ranked together. Other scenes or another size need another one.
+# Results with this identifier are ranked together. Change it if the scenes or the image size change.
 IDENTITY = "open data 1"
-# px, height and width. PSMNet takes no less, and at widths up to 448 the clean errors of small networks are no lower.
+# (H, W) in px. PSMNet requires at least this size, and widths up to 448 do not lower small networks' clean errors.
 IMAGE_SIZE = (256, 320)
-ATTACKED = "middeval3"  # version 2 of the protocol optimizes on it
+ATTACKED = "middeval3"  # the training dataset of protocol version 2
 TESTED = "eth3d"
 # The scenes of config/overlays/released/open_data.yaml.
 SCENES = {
@@ -31,25 +31,25 @@ SCENES = {
         "terrains_1s", "terrains_2s",
     ],
 }  # fmt: skip
-# The places of each fold. Several scenes show one place, and must not be on both sides.
+# The locations in each fold. Scenes that show the same location must not be split between training and testing.
 PLACES = (("delivery_area", "forest", "terrace"), ("electro", "facade", "playground", "terrains"))
 
 
 def open_folds(cache: str | Path | None, root: Path | None = None) -> BenchmarkPairs:
-    """The pairs of the open leaderboard, which are downloaded at first use.
+    """Return the pairs of the open leaderboard, downloading them on first use.
 
     Args:
         cache: folder of downloads, as for :func:`~supcore.networks.load_pretrained`.
-        root: a folder with your own copy, which takes the place of the download.
+        root: a folder with your own copy of the dataset, to use instead of the download.
 
     Raises:
-        SupError: the data set cannot be downloaded, or the copy in that folder lacks a scene.
+        SupError: the dataset cannot be downloaded, or a scene is missing from the copy in ``root``.
     """
     return in_folds(_scenes(TESTED, cache, root))
 
 
 def is_open_data(config: Mapping[str, Any], dataset: str) -> bool:
-    """Whether a configuration of the workflow evaluates a data set on exactly the pairs of the open leaderboard."""
+    """Return whether a workflow configuration evaluates a dataset on exactly the pairs of the open leaderboard."""
     entry = config["datasets"][dataset]
     if "value_range" in entry:
         return False
@@ -60,7 +60,7 @@ def is_open_data(config: Mapping[str, Any], dataset: str) -> bool:
 
 
 def in_folds(samples: Sequence[StereoSample]) -> BenchmarkPairs:
-    """The pairs of the tested scenes, which have the order of :data:`SCENES`."""
+    """Load the test scenes and assign them to folds. ``samples`` must be in the order of :data:`SCENES`."""
     folds = []
     for places in PLACES:
         folds.append([index for index, scene in enumerate(SCENES[TESTED]) if scene.startswith(places)])
@@ -69,14 +69,14 @@ def in_folds(samples: Sequence[StereoSample]) -> BenchmarkPairs:
 
 
 def _scenes(layout: str, cache: str | Path | None, root: Path | None) -> list[StereoSample]:
-    """The scenes of one data set, with ground truth for the pixels that both cameras see."""
+    """Return the scenes of one dataset, with ground truth only for non-occluded pixels."""
     root = obtain_dataset(layout, downloads=default_cache() if cache is None else Path(cache), root=root)
     rows = index_pairs(layout, root, SCENES[layout], occlusions="noc").rows
     return [StereoSample(**row) for row in rows]
 
 
 def trained_on(network: str, weights: str | None) -> str:
-    """Which of the two data sets a network was trained on, as one word: their titles, ``neither`` or ``unknown``.
+    """Return which of ETH3D and MiddEval3 the weights were trained on: names joined by +, ``neither`` or ``unknown``.
 
     Examples:
         >>> trained_on("hitnet.onnx", "eth3d"), trained_on("anynet", "kitti15")
@@ -84,7 +84,7 @@ def trained_on(network: str, weights: str | None) -> str:
         >>> trained_on("anynet", "mine.safetensors")
         'unknown'
     """
-    if weights == DEMO:  # rendered scenes
+    if weights == DEMO:  # the demo weights are trained on rendered scenes
         return "neither"
     registry = load_registry(shipped_file(REGISTRY))
     if weights is None or weights not in registry.weights.get(network, {}):

@@ -1,4 +1,4 @@
-"""The errors of all folds in a few numbers, and the perturbations that prove them."""
+"""Aggregate the errors of all folds, and identify the perturbations that cause the worst errors."""
 
 from collections.abc import Callable, Collection, Sequence
 from functools import partial
@@ -20,17 +20,17 @@ from supcore.sup_names import epsilon_text, size_text
 
 OWN = (STRIPES, WHITE_BOX)
 ATTACK_NAMES = {WHITE_BOX: "white-box SUP", STRIPES: "stripes"}
-CONSTANTS = 400  # disparities that are tried as a constant map, at most; they are at least half a pixel apart
+CONSTANTS = 400  # the maximum number of disparities tried as a constant map; they are at least 0.5 px apart
 
 Winners = dict[Contest, Entry]
 
 
 def outcome(contests: Sequence[Contest], made_on: str | None) -> Row:
-    """The errors under universal perturbations, see :func:`supcore.benchmark.benchmark`.
+    """Summarize the errors under universal perturbations, see :func:`supcore.benchmark.benchmark`.
 
     Args:
-        contests: of all folds, finished.
-        made_on: the fixed SUP with this name does not count as transferred.
+        contests: the finished attacks of all folds.
+        made_on: the tested architecture. The fixed SUP optimized on it is excluded from the transfer error.
     """
     best = winners(contests)
     worst = _errors(best)
@@ -69,7 +69,7 @@ def outcome(contests: Sequence[Contest], made_on: str | None) -> Row:
 
 
 def winners(contests: Sequence[Contest], counts: Callable[[Entry], bool] = lambda entry: True) -> Winners:
-    """The strongest perturbation of each fold that has one which counts; the first of equal ones."""
+    """Return each fold's strongest perturbation among those that satisfy ``counts``. Ties favor the first."""
     strongest = {}
     for contest in contests:
         means = {entry: errors.mean for entry, errors in contest.errors.items() if counts(entry)}
@@ -79,7 +79,7 @@ def winners(contests: Sequence[Contest], counts: Callable[[Entry], bool] = lambd
 
 
 def winners_by_epsilon(contests: Sequence[Contest]) -> dict[float, Winners]:
-    """The :func:`winners` within each bound of the curve. What keeps a smaller bound keeps the larger ones, too."""
+    """Return each fold's strongest perturbation for each of ``EPSILONS``, including those with a smaller epsilon."""
     return {epsilon: winners(contests, partial(_is_within, epsilon)) for epsilon in EPSILONS}
 
 
@@ -88,15 +88,15 @@ def _is_within(epsilon: float, entry: Entry) -> bool:
 
 
 def transferred_errors(contests: Sequence[Contest], made_on: str | None) -> list[float]:
-    """D1 in percent under each fixed SUP of another architecture that has seen no tested pair."""
+    """Return D1 in percent under each fixed SUP of another architecture that was not optimized on a test pair."""
     errors = [_largest(contests, [source]) for source in FIXED if source != made_on]
     return [error for error in errors if error is not None]
 
 
 def constant_error(pairs: Sequence[StereoPair]) -> float | None:
-    """D1 in percent of the best single disparity for all pixels of all pairs; None without ground truth.
+    """Return the D1 in percent of the best constant disparity for all pixels of all pairs; None without ground truth.
 
-    No attack moves this answer. So a larger worst error is worse than not looking at the images.
+    No attack affects a constant prediction, so a network with a larger worst error is worse than ignoring the images.
     """
     truths = [pair.disparity[valid_pixels(pair.disparity)] for pair in pairs]
     truths = [truth for truth in truths if len(truth)]
@@ -110,7 +110,7 @@ def constant_error(pairs: Sequence[StereoPair]) -> float | None:
 
 
 def _largest(contests: Sequence[Contest], sources: Collection[str]) -> float | None:
-    """D1 in percent if each fold has its strongest perturbation from these sources; None if a fold has none."""
+    """Return D1 in percent under each fold's strongest perturbation from ``sources``, or None if a fold has none."""
     strongest = winners(contests, lambda entry: entry.source in sources)
     return _errors(strongest).mean if len(strongest) == len(contests) else None
 
@@ -120,7 +120,7 @@ def _errors(chosen: Winners) -> Errors:
 
 
 def _joined(of_folds: Sequence[Errors]) -> Errors:
-    """The errors of all tested pairs."""
+    """Concatenate the per-pair errors of all folds."""
     joined = Errors([], [])
     for errors in of_folds:
         joined.d1.extend(errors.d1)
@@ -129,13 +129,13 @@ def _joined(of_folds: Sequence[Errors]) -> Errors:
 
 
 def _interval(errors: Errors) -> list[float] | None:
-    """The 95 % interval of the mean D1; None over few pairs."""
+    """Return the 95 % confidence interval of the mean D1, or None if there are too few pairs."""
     interval = mean_interval(np.array([errors.mean]), np.array([np.std(errors.d1)]), len(errors.d1), highest=100)
     return None if np.isnan(interval).any() else interval.ravel().tolist()
 
 
 def _point(epsilon: float, chosen: Winners) -> Point:
-    """What a row says of one epsilon, by the keys that it has for the largest."""
+    """Return the worst-case results at one epsilon, under the keys that a result row uses for the largest epsilon."""
     errors = _errors(chosen)
     return {
         "epsilon": epsilon_text(epsilon),
@@ -148,7 +148,7 @@ def _point(epsilon: float, chosen: Winners) -> Point:
 
 
 def _proof(contest: Contest, entry: Entry) -> Proof:
-    """What a row says of the winner of a fold."""
+    """Return the result entry that describes the strongest perturbation of a fold."""
     errors = contest.errors[entry]
     return {
         "fold": contest.fold.number,
@@ -161,7 +161,7 @@ def _proof(contest: Contest, entry: Entry) -> Proof:
 
 
 def _in_words(entry: Entry) -> str:
-    """Where a perturbation comes from."""
+    """Describe the origin of a perturbation in words."""
     if entry.source in OWN:
         return ATTACK_NAMES[entry.source]
     if entry.header.get("attack") not in OWN:

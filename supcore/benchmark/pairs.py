@@ -1,4 +1,4 @@
-"""The stereo pairs of a benchmark: some to make perturbations on, others to measure them on."""
+"""The stereo pairs of a benchmark: training pairs to optimize perturbations on, and test pairs to evaluate them on."""
 
 import hashlib
 from collections.abc import Mapping, Sequence
@@ -18,9 +18,9 @@ from supcore.running.seeding import derived_seed
 STREETS = "synthetic_driving"
 IMAGE_SIZE = (96, 192)  # px, height and width
 MAX_DISPARITY = 24  # px
-SPLITS = {"sups": 40, "test": 16}  # number of pairs to make perturbations on, and to measure them on
+SPLITS = {"sups": 40, "test": 16}  # the numbers of training and test pairs
 
-LARGE = 50_000  # px of one view; every prediction of a larger image tells, and costs, as much as several small ones
+LARGE = 50_000  # px per view; a larger image is as informative, and as expensive, as several small images
 LARGE_SHARE = 0.25
 
 
@@ -30,13 +30,13 @@ class BenchmarkPairs:
 
     Attributes:
         dataset: the name of these pairs in results.
-        attacked: the pairs that perturbations are made on.
+        attacked: the pairs that perturbations are optimized on.
         tested: the pairs that errors are measured on.
-        identity: equal for equal pairs. Networks are ranked together only if it is.
-        folds: groups of indices of the tested pairs, with no place in two groups. From version 3 of the protocol on,
-            the perturbations for each group are then optimized on the other groups, in place of ``attacked``.
+        identity: an identifier of the pairs. Networks are ranked together only if their identifiers are equal.
+        folds: groups of indices of the test pairs, with no location in two groups. From protocol version 3 on, the
+            perturbations for each group are optimized on the other groups instead of on ``attacked``.
         attacked_samples: the files of the attacked pairs, if they have any.
-        tested_samples: those of the tested pairs.
+        tested_samples: the files of the test pairs, if they have any.
     """
 
     dataset: str
@@ -50,14 +50,14 @@ class BenchmarkPairs:
 
 @cache
 def street_scenes() -> BenchmarkPairs:
-    """The demo's street scenes, with ground truth. They are rendered once for all networks of a program."""
+    """Return the demo's street scenes, with ground truth. They are rendered once per process."""
     splits = {name: _rendered(name, count) for name, count in SPLITS.items()}
-    # They have no hash, because processors round a few of their pixels differently.
+    # Identify the scenes by name instead of by hash, because a few rendered pixels differ between CPUs.
     return BenchmarkPairs(STREETS, attacked=splits["sups"], tested=splits["test"], identity=STREETS)
 
 
 def are_street_scenes(config: Mapping[str, Any], dataset: str) -> bool:
-    """Whether a configuration of the workflow attacks and evaluates a data set on exactly :func:`street_scenes`."""
+    """Return whether a workflow configuration optimizes and evaluates SUPs on exactly the :func:`street_scenes`."""
     entry = config["datasets"][dataset]
     if dataset != STREETS or entry["layout"] != "synthetic":
         return False
@@ -73,7 +73,7 @@ def are_street_scenes(config: Mapping[str, Any], dataset: str) -> bool:
 
 
 def _rendered(split: str, count: int) -> list[StereoPair]:
-    """The scenes of a split.
+    """Render the scenes of a split.
 
     As in the workflow, they are written to files and read again, because the files round disparities.
     """
@@ -89,7 +89,7 @@ def street_files(folder: str, split: str, count: int) -> list[StereoSample]:
 
 
 def divided(pairs: StereoDataset | Sequence[StereoPair], dataset: str = "own pairs") -> BenchmarkPairs:
-    """A user's pairs: perturbations are made on the first half and measured on the second, see :func:`selected`.
+    """Split a user's pairs into a first half for training and a second half for testing, see :func:`selected`.
 
     Raises:
         SupError: there is only one pair, or none.
@@ -107,7 +107,7 @@ def divided(pairs: StereoDataset | Sequence[StereoPair], dataset: str = "own pai
 def selected(
     dataset: str, attacked: StereoDataset | Sequence[StereoPair], tested: StereoDataset | Sequence[StereoPair]
 ) -> BenchmarkPairs:
-    """Up to 40 pairs to make perturbations on and up to 16 to measure them on, each spread evenly over all."""
+    """Select up to 40 evenly spaced training pairs and up to 16 evenly spaced test pairs."""
     parts = [
         _part(attacked, spread(range(len(attacked)), SPLITS["sups"])),
         _part(tested, spread(range(len(tested)), SPLITS["test"])),
@@ -119,14 +119,14 @@ def selected(
 
 
 def _part(pairs: StereoDataset | Sequence[StereoPair], indices: Sequence[int]) -> StereoDataset | list[StereoPair]:
-    """Some of the pairs; those of a data set are not read yet."""
+    """Return the pairs at ``indices``. The subset of a ``StereoDataset`` is not loaded yet."""
     if isinstance(pairs, StereoDataset):
         return StereoDataset([pairs.samples[index] for index in indices], pairs.image_size)
     return [pairs[index] for index in indices]
 
 
 def digest_of(pairs: StereoDataset | Sequence[StereoPair]) -> str:
-    """A hash of images and ground truth. That of a data set is one of its files, the same on every processor."""
+    """Hash the images and ground truth. A ``StereoDataset`` is hashed by its files, which is independent of the CPU."""
     if isinstance(pairs, StereoDataset):
         return f"{pairs_digest(pairs.samples)} at {pairs.image_size}"
     digest = hashlib.sha256()
@@ -137,13 +137,13 @@ def digest_of(pairs: StereoDataset | Sequence[StereoPair]) -> str:
 
 
 def image_size_of(pairs: Sequence[StereoPair]) -> tuple[int, int]:
-    """(H, W) of pairs of one size."""
+    """Return the (H, W) of equally sized pairs."""
     height, width = pairs[0].disparity.shape[-2:]
     return height, width
 
 
 def affordable(count: int, pairs: Sequence[StereoPair]) -> int:
-    """A number of pairs, patterns or predictions of the protocol: a quarter for large images, but at least one."""
+    """Scale a number of pairs, patterns or predictions down to a quarter for large images, but to at least one."""
     height, width = image_size_of(pairs)
     if height * width <= LARGE:
         return count

@@ -1,4 +1,4 @@
-"""The perturbations that a benchmark tries on every network, and the files that prove its errors."""
+"""The pool of stored perturbations that the benchmark tries on every network, and the files of these perturbations."""
 
 import re
 from collections.abc import Sequence
@@ -19,24 +19,24 @@ from supcore.files.package_files import SHIPPED
 from supcore.files.tensors import is_safetensors, read_tensors, write_tensors
 from supcore.perturbation import StereoPerturbation
 
-POOL = "pool"  # as the source of a perturbation
-# The bundled SUPs, and the proofs of the stored rows.
+POOL = "pool"  # the `source` of a perturbation from the pool
+# The folders of the bundled SUPs, and of the worst-case perturbations saved with the reference results.
 FOLDERS = ("resources/benchmark_sups", "resources/kitti2015_sups", "reference_results/benchmark/rows/proofs")
-# Horizontal stripes, which the benchmark's own searches never try: period and offset in pixels. The phase of short
-# periods can decide their effect.
+# The period and offset in pixels of horizontal stripes, which the benchmark's searches never try. Short periods are
+# listed with several offsets, because their effect can depend on the phase.
 _HORIZONTAL = ((4, 0), (4, 1), (8, 1), (8, 3), (12, 0), (16, 0), (32, 0))
 
 
 @dataclass(frozen=True, eq=False)
 class Entry:
-    """A perturbation, as its file has it.
+    """A perturbation in the form in which it is stored in a file.
 
     Attributes:
-        name: of the file, without its suffix.
-        source: ``stripes`` or ``white_box`` if this run has found it, a key of
+        name: the file name without its suffix.
+        source: ``stripes`` or ``white_box`` if it was generated in this run, a key of
             :data:`~supcore.benchmark.attacks.FIXED`, or ``pool``.
-        tensors: its tiles, or their signs; none for stripes.
-        header: says what it was optimized on.
+        tensors: the tiles or their sign bits; empty for stripes.
+        header: the file header, which includes the network and the pairs that the perturbation was optimized on.
     """
 
     name: str
@@ -51,11 +51,11 @@ class Entry:
 
     @property
     def epsilon(self) -> float:
-        """The bound of its elements, in intensity units; at most that of the benchmark."""
+        """The perturbation's bound in intensity units, capped at the benchmark's epsilon."""
         return min(float(self.header["epsilon"]), EPSILON)
 
     def at(self, epsilon: float) -> "Entry":
-        """The same pattern, scaled to another bound. Scaling it back gives the same :attr:`digest`."""
+        """Return the same pattern scaled to another epsilon. Scaling it back restores the original :attr:`digest`."""
         if epsilon == self.epsilon:
             return self
         name = re.sub(r"(-eps0[._]\d+)?(-[0-9a-f]{10})?$", "", self.name)
@@ -68,16 +68,16 @@ class Entry:
 
     @property
     def file_name(self) -> str:
-        """A name that no other content has, so that the proofs of many runs can share a folder."""
+        """A file name that includes the content hash, so that many runs can save perturbations in the same folder."""
         name = re.sub(r"[^\w-]+", "_", self.name.removesuffix(f"-{self.digest}"), flags=re.ASCII)
         return f"{name[-80:].lstrip('_-')}-{self.digest}.safetensors"
 
     def count_seen(self, hashes: Sequence[str]) -> int:
-        """On how many of these pairs it was optimized, as far as its header tells."""
+        """Count how many of these pair hashes the header lists as training pairs of the perturbation."""
         return len(set(recorded_hashes(self.header)).intersection(hashes))
 
     def tiles(self, image_size: tuple[int, int]) -> Tensor:
-        """2×3×h×w tiles for images of any (H, W): stripes cover them, and larger tiles are cut down."""
+        """Return 2×3×h×w tiles for images of (H, W). Stripes are drawn at that size, and larger tiles are cropped."""
         if "left" in self.tensors:
             tiles = torch.stack((self.tensors["left"], self.tensors["right"]))
         else:
@@ -85,23 +85,23 @@ class Entry:
         return tiles[..., : image_size[0], : image_size[1]]
 
     def sup(self, image_size: tuple[int, int]) -> StereoPerturbation:
-        """The perturbation with these :meth:`tiles`."""
+        """Create a ``StereoPerturbation`` from the :meth:`tiles` for this image size."""
         left, right = self.tiles(image_size)
         return StereoPerturbation.from_tiles(left, right, image_size, self.epsilon)
 
     def save(self, folder: Path) -> None:
-        """Write its file into a folder."""
+        """Write the perturbation to :attr:`file_name` in a folder."""
         write_tensors(folder / self.file_name, self.tensors, self.header)
 
 
 def read_entry(path: Path, source: str = POOL) -> Entry:
-    """The perturbation in a file.
+    """Read a perturbation file as a pool entry.
 
     Raises:
-        SupError: the file has none, or one beyond the epsilon of the benchmark.
+        SupError: the file contains no perturbation, or the perturbation exceeds the benchmark's epsilon.
     """
     tensors, header = read_tensors(path) if is_safetensors(path) else ({}, {})
-    # Stripes are drawn at the size of the tested pairs, whatever size their file states.
+    # Load stripes at a minimal size, because they are redrawn at the size of the test pairs anyway.
     sup = StereoPerturbation.load(path, image_size=(1, 1) if "wave" in header and "left" not in tensors else None)
     largest = float(torch.stack((sup.left, sup.right)).abs().max())
     if largest > EPSILON * (1 + 1e-6):
@@ -117,7 +117,7 @@ def read_entry(path: Path, source: str = POOL) -> Entry:
 
 
 def shipped_entries() -> list[Entry]:
-    """The pool that comes with the library."""
+    """Return the pool of perturbations that is bundled with the library."""
     sources = {f"{network}_{size}_norm002": network for network, size in FIXED.items()}
     entries = []
     for folder in FOLDERS:
@@ -132,10 +132,10 @@ def shipped_entries() -> list[Entry]:
 
 
 def given_entries(paths: Sequence[str | Path]) -> list[Entry]:
-    """A user's perturbations: files, or all that are in a folder.
+    """Read the user's perturbations from files, or from all SUP files in folders.
 
     Raises:
-        SupError: a folder has none, or an error of :func:`read_entry`.
+        SupError: a folder contains no SUP file, or :func:`read_entry` fails.
     """
     entries = []
     for path in map(Path, paths):
@@ -151,5 +151,5 @@ def given_entries(paths: Sequence[str | Path]) -> list[Entry]:
 
 
 def names_its_pairs(entry: Entry) -> bool:
-    """Whether a header says what its perturbation was optimized on, even if that is nothing."""
+    """Return whether the header lists the pairs that the perturbation was optimized on. An empty list is sufficient."""
     return isinstance(entry.header.get(HEADER), list)

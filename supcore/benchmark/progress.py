@@ -1,4 +1,4 @@
-"""How long a benchmark will take, and how far it is: a bar in a terminal, and lines in a log."""
+"""Estimate the duration of a benchmark, and report its progress as a bar in a terminal or as lines in a log."""
 
 import time
 from collections.abc import Callable, Iterator
@@ -15,13 +15,13 @@ SECONDS_BETWEEN_LINES = 30
 
 
 class Work(NamedTuple):
-    """Numbers of passes of one pair through a network; or the seconds that one of each kind takes."""
+    """Numbers of single-pair predictions and gradient passes, or alternatively the seconds that one of each takes."""
 
     predictions: float = 0
     gradients: float = 0
 
     def seconds(self, of_one: "Work") -> float:
-        """The time of this work, by the seconds of one prediction and one gradient."""
+        """Return the duration of this work, given the seconds per prediction and per gradient pass in ``of_one``."""
         return self.predictions * of_one.predictions + self.gradients * of_one.gradients
 
 
@@ -29,11 +29,11 @@ class Progress:
     """Counts the work of a benchmark, and reports it once :meth:`begin` is called.
 
     Args:
-        log: takes a line; None reports nothing.
-        clock: time in seconds.
+        log: called with each log line. None disables reporting.
+        clock: returns the current time in seconds.
 
     Attributes:
-        done: so far, also by an interrupted run.
+        done: the work completed so far, including the work of an interrupted run that was resumed.
     """
 
     def __init__(self, log: Callable[[str], object] | None = None, clock: Callable[[], float] = time.monotonic) -> None:
@@ -43,7 +43,7 @@ class Progress:
         self._bar: Any = None
 
     def begin(self, total: Work, of_one: Work) -> None:
-        """Say how long the rest of the ``total`` work should take, by the seconds ``of_one`` pass of each kind."""
+        """Log the expected remaining time, given the ``total`` work and the seconds per pass in ``of_one``."""
         if self._log is None:
             return
         self._of_one = of_one
@@ -57,7 +57,7 @@ class Progress:
         self._bar = tqdm(total=100, initial=self._percent(), bar_format=bar_format, leave=False, disable=None)
 
     def advance(self, predictions: float = 0, gradients: float = 0, finished: str = "") -> None:
-        """Count some work. In a log, an attack that is ``finished`` gets a line at once."""
+        """Add completed passes. If ``finished`` names an attack that has just finished, log a line immediately."""
         self.done = Work(self.done.predictions + predictions, self.done.gradients + gradients)
         if self._log is None or self._bar is None:
             return
@@ -78,13 +78,13 @@ class Progress:
             self._bar.close()
 
     def _percent(self) -> int:
-        """The share of the work that is done; searches may take a little more than they were given."""
+        """Return the percentage of completed work, capped at 99 because searches may slightly exceed their budget."""
         return min(99, int(100 * self.done.seconds(self._of_one) / self._total))
 
 
 @contextmanager
 def _counting_passes(network: StereoNetwork, progress: Progress) -> Iterator[None]:
-    """Count the passes through a network within the block, except trial calls. Close the progress at the end."""
+    """Count the passes through a network within the context, except for trial calls, and close ``progress`` on exit."""
     estimate = network.estimate
     is_method = "estimate" not in vars(network)
 
@@ -95,7 +95,7 @@ def _counting_passes(network: StereoNetwork, progress: Progress) -> Iterator[Non
             progress.advance(*work)
         return maps
 
-    # A forward hook would miss `predict`, and a module around the network would hide its class from the attacks.
+    # Patch `estimate`: a forward hook would miss `predict`, and a wrapper module would hide the network's class.
     vars(network)["estimate"] = counted
     try:
         yield
@@ -107,7 +107,7 @@ def _counting_passes(network: StereoNetwork, progress: Progress) -> Iterator[Non
 
 
 def duration(seconds: float) -> str:
-    """A rough time in words.
+    """Format a duration approximately, in seconds, minutes or hours.
 
     Examples:
         >>> [duration(seconds) for seconds in (-1, 42, 200, 9000)]

@@ -1,17 +1,17 @@
 """The type of a result of the benchmark, which is a row of a leaderboard.
 
 Rows are plain dictionaries. The type checker reads their keys here, and Pydantic checks rows from files by the same
-declarations. :func:`supcore.benchmark.benchmark` says what the entries mean.
+declarations. :func:`supcore.benchmark.benchmark` documents the entries.
 """
 
 from typing import Annotated, Any
 
 from pydantic import BeforeValidator, ConfigDict, Field, SkipValidation, with_config
-from typing_extensions import TypedDict  # Pydantic refuses that of Python 3.11
+from typing_extensions import TypedDict  # Pydantic rejects typing.TypedDict on Python 3.11
 
 from supcore.sup_names import epsilon_text
 
-# Attacks without gradients are far ahead if they reach this multiple of the white-box D1, and these points more.
+# A white-box attack is considered weak if another perturbation exceeds this multiple of its D1 plus these points.
 MOST_TIMES_WHITE_BOX = 1.2
 MOST_ABOVE_WHITE_BOX = 3.0
 
@@ -19,7 +19,7 @@ _Percent = Annotated[float, Field(ge=0, le=100, strict=True, allow_inf_nan=False
 _Interval = Annotated[list[_Percent], Field(min_length=2, max_length=2)]
 _Text = Annotated[str, BeforeValidator(str)]
 _Epsilon = Annotated[str, BeforeValidator(lambda epsilon: epsilon_text(float(epsilon)))]
-_KEEP_UNKNOWN_KEYS = ConfigDict(extra="allow")  # of users, and of later releases
+_KEEP_UNKNOWN_KEYS = ConfigDict(extra="allow")  # keys added by users or by later releases
 
 
 @with_config(_KEEP_UNKNOWN_KEYS)
@@ -49,7 +49,7 @@ class Point(TypedDict, total=False):
 
 @with_config(_KEEP_UNKNOWN_KEYS)
 class Row(Point, total=False):
-    """One network on one data set. Rows of a transfer table and of earlier releases lack many entries."""
+    """The result of one network on one dataset. Rows from a transfer table or an earlier release lack many entries."""
 
     # The network.
     target: _Text
@@ -67,7 +67,7 @@ class Row(Point, total=False):
     shipped: bool
     original_hash: _Text
 
-    # The test.
+    # The test conditions.
     dataset: _Text
     reference: _Text
     conditions: dict[_Text, _Text]
@@ -87,7 +87,7 @@ class Row(Point, total=False):
     worst_seed: SkipValidation[int | None]
     curve: list[Point]
 
-    # Further errors.
+    # Additional error measurements.
     clean: _Percent | None
     clean_bad1: _Percent | None
     constant: _Percent | None
@@ -105,12 +105,12 @@ class Row(Point, total=False):
     whole_clean: _Percent | None
     whole_attacked: _Percent | None
 
-    # Whether the errors can be trusted.
+    # Indicators of whether the results are reliable.
     warnings: list[_Text]
     doubts: list[_Text]
     checks: SkipValidation[dict[str, float]]
 
-    # What a leaderboard adds.
+    # Entries that the leaderboard adds.
     rank: SkipValidation[int]
     last_rank: SkipValidation[int]
     n_seeds: int
@@ -119,5 +119,5 @@ class Row(Point, total=False):
 
 
 def is_far_ahead(error: float, own_error: float) -> bool:
-    """Whether an error under foreign perturbations shows that a run's own attacks are weak; both are D1 in percent."""
+    """Return whether D1 under other perturbations far exceeds D1 under a run's own attacks, both in percent."""
     return error > MOST_TIMES_WHITE_BOX * own_error + MOST_ABOVE_WHITE_BOX

@@ -1,4 +1,4 @@
-"""One run of the benchmark: its seed, and the results of its finished attacks, which outlast an interruption."""
+"""One run of the benchmark: its seed, and the checkpointed results of its finished attacks."""
 
 import logging
 from collections.abc import Callable
@@ -21,14 +21,14 @@ Result = TypeVar("Result")
 
 
 class Run:
-    """What all attacks of a benchmark share.
+    """The state that all attacks of a benchmark run share.
 
     Args:
         seed: the seed of the benchmark.
         progress: counts the work.
 
     Attributes:
-        batches: how many pairs go through the network at once.
+        batches: the batch size for passes through the network.
 
     Examples:
         >>> run = Run()
@@ -46,18 +46,18 @@ class Run:
         self._device = torch.device("cpu")
 
     def seed_of(self, number: int) -> int:
-        """The seed of the attack with this number. With the seed 0 it is the number, as in all stored results."""
+        """Return the seed of the attack with this number. For run seed 0, it is ``number``, as in stored results."""
         if self.seed == 0:
             return number
         return derived_seed(self.seed, "benchmark", number)
 
     def resume(self, checkpoint: str | Path, job: dict[str, Any], device: torch.device) -> None:
-        """Keep results in a file from now on, and take those that it has.
+        """Load the finished results from a checkpoint file, and save future results to the same file.
 
         Args:
             checkpoint: the path of the file.
-            job: everything that the results depend on. Those of another job are not taken.
-            device: of the network.
+            job: all values that the results depend on. A checkpoint with different values is ignored.
+            device: the network's device.
         """
         self._checkpoint = Path(checkpoint)
         self._job = job
@@ -68,15 +68,15 @@ class Run:
             self.progress.done = Work(*state["work"])
 
     def once(self, name: str, attack: Callable[[], Result], content: str = "") -> Result:
-        """The result of an attack, which runs unless it has finished before.
+        """Run an attack and return its result, or return the cached result if the attack has already finished.
 
         Args:
-            name: of the attack, for the log; no other one has it.
-            attack: returns tensors or plain values. Tensors may come back on the CPU.
-            content: what the result depends on, beyond the job. With another, the attack runs again.
+            name: a unique name for the attack, which also appears in the log.
+            attack: returns tensors or plain values. Tensors restored from a checkpoint are on the CPU.
+            content: a digest of the inputs that ``job`` does not cover. If it changes, the attack is rerun.
         """
         if name in self._finished and self._finished[name].get("content", "") == content:
-            # A network may take PyTorch's own random numbers. The next attack must get those that follow this one's.
+            # Restore the random state from after this attack, because a network may use PyTorch's global generator.
             self._set_random_state(self._finished[name]["random state"])
             report(*map(Doubt, self._finished[name].get("doubts", [])))
         else:
@@ -89,7 +89,7 @@ class Run:
         return cast(Result, self._finished[name]["result"])
 
     def _save(self) -> None:
-        """Write the checkpoint. A benchmark is worth finishing without one."""
+        """Write the checkpoint. If that fails, log a warning and continue without checkpoints."""
         if self._checkpoint is None:
             return
         state = {"job": self._job, "finished": self._finished, "work": list(self.progress.done)}
@@ -102,7 +102,7 @@ class Run:
             self._checkpoint = None
 
     def _random_state(self) -> list[Tensor]:
-        """The state of PyTorch's random numbers on the CPU and, if the network is there, on the GPU."""
+        """Return PyTorch's random state on the CPU and, if the network is on a GPU, on that GPU."""
         states = [torch.get_rng_state()]
         if self._device.type == "cuda":
             states.append(torch.cuda.get_rng_state(self._device))

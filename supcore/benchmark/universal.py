@@ -21,18 +21,18 @@ from supcore.benchmark.run import Run
 from supcore.checking.doubts import Doubt, report
 from supcore.networks import StereoNetwork
 
-MOVED_PAIRS = 6  # on which the right view is moved
+MOVED_PAIRS = 6  # the number of pairs for the check that shifts the right view
 
 
 class UniversalAttacks:
-    """A :class:`~supcore.benchmark.contest.Contest` for each fold.
+    """Runs the universal attacks, with one :class:`~supcore.benchmark.contest.Contest` for each fold.
 
     Args:
-        network: in evaluation mode.
-        pairs: of the benchmark.
-        has_gradient: without one, sums of stripes take the place of SUPs.
-        run: has the seed, and keeps what is finished.
-        effort: the user's factor.
+        network: the network, in evaluation mode.
+        pairs: the pairs of the benchmark.
+        has_gradient: whether the network provides gradients. If not, sums of stripes replace the gradient-based SUPs.
+        run: provides the seed, and caches finished results.
+        effort: the user's factor for the attack budget.
         given: the user's perturbations for the pool.
         origin: see :class:`~supcore.benchmark.contest.Contest`.
     """
@@ -64,18 +64,18 @@ class UniversalAttacks:
                 report(Doubt(f"{entry.name} in the pool: ignored, because it was optimized on test pairs"))
 
     def job(self) -> dict[str, Any]:
-        """What the results depend on, beyond the network, the pairs and the seed."""
+        """Return the settings that the results depend on, in addition to the network, the pairs and the seed."""
         return {"effort": self._effort, "folds": list(map(list, self._indices_of_folds))}
 
     def work(self, is_random: bool) -> Work:
-        """About how many passes all attacks take, the per-image ones, too."""
+        """Estimate the numbers of passes that all attacks need, including the per-image attacks."""
         parts = [contest.work(self._shipped, self._given, self._whole_pool) for contest in self._contests]
         parts.append(_per_image_work(self._tested, self._has_gradient, is_random))
         parts.append(Work(predictions=2 * min(MOVED_PAIRS, len(self._tested))))
         return Work(sum(part.predictions for part in parts), sum(part.gradients for part in parts))
 
     def universal(self, numbers: dict[str, float]) -> Row:
-        """Run the attacks and return their part of the result. What the warnings need is added to ``numbers``."""
+        """Run the attacks and return their result entries. The values for the warnings are added to ``numbers``."""
         network = self._network
         for contest in self._contests:
             contest.attack()
@@ -89,7 +89,7 @@ class UniversalAttacks:
         row["effort"] = float(self._effort)
         row["pool"] = "measured" if self._whole_pool else "raced"
         if not self._has_gradient and not network.target_only:
-            row["white_box"] = row["clean"] or 0.0  # a SUP that follows a gradient of zero stays zero
+            row["white_box"] = row["clean"] or 0.0  # with a zero gradient, the SUP would stay zero
         for contest, entry in winners(self._contests).items():
             sup = entry.sup(contest.image_size).to(network.device)
             compare_with_search(network, *sup(*contest.fold.tested[0].views(network.device)))
@@ -114,17 +114,17 @@ class UniversalAttacks:
         return row
 
     def beside_per_image(self, by_pair: Mapping[int, float]) -> Row:
-        """Make per-image attacks on a few pairs comparable with the worst universal perturbation.
+        """Return the result entries that compare the per-image attacks with the strongest universal perturbation.
 
         Args:
-            by_pair: their D1 in percent, by the index of the tested pair.
+            by_pair: the D1 in percent under the per-image attacks, by the index of the test pair.
         """
         universal = {}
         indices_of_folds = self._indices_of_folds or [range(len(self._tested))]
         for (contest, entry), indices in zip(winners(self._contests).items(), indices_of_folds, strict=True):
             for index, error in zip(contest.counted, contest.errors[entry].d1, strict=True):
                 universal[indices[index]] = error
-        # Whoever may choose a perturbation for each pair may also take the universal one.
+        # A per-image attacker can also use the universal perturbation, so take the larger error for each pair.
         strongest = [max(error, by_pair.get(index, 0.0)) for index, error in universal.items()]
         on_those = [universal[index] for index in by_pair if index in universal]
         return {
@@ -134,22 +134,22 @@ class UniversalAttacks:
         }
 
     def save_proofs(self, folder: Path) -> None:
-        """Write the strongest perturbations of each fold, and the strongest that this run has found by itself."""
+        """Save the strongest perturbations of each fold, both overall and among those generated in this run."""
         best_found = winners(self._contests, lambda entry: entry.source in OWN)
         for entry in {*self._proofs(), *best_found.values()}:
             entry.save(folder)
 
     def _winners(self) -> list[Entry]:
-        """The strongest perturbation of each fold."""
+        """Return the strongest perturbation of each fold."""
         return list(winners(self._contests).values())
 
     def _proofs(self) -> list[Entry]:
-        """The winners of all folds at all epsilons."""
+        """Return the strongest perturbation of each fold at each epsilon."""
         entries: list[Entry] = []
         for chosen in reversed(winners_by_epsilon(self._contests).values()):
             entries += chosen.values()
         return entries
 
     def warnings(self, numbers: Mapping[str, float]) -> list[str]:
-        """See :func:`~supcore.benchmark.checks.warnings_of`."""
+        """Return the warnings for failed checks, see :func:`~supcore.benchmark.checks.warnings_of`."""
         return warnings_of(numbers)

@@ -1,4 +1,4 @@
-"""The benchmark itself: attack a network, check whether the attacks can be trusted, and sum both up."""
+"""The benchmark's entry point: attack a network, check that the attacks are reliable, and summarize the results."""
 
 import math
 import time
@@ -71,57 +71,59 @@ def benchmark(
 ) -> Verdict:
     """Attack a stereo network, or a defense around one, and check whether the attacks can be trusted.
 
-    Every network is tested by stripes, and by a pool of the strongest known perturbations. One with gradients is also
-    attacked by SUPs optimized on itself, and by per-image Auto-PGD. All of them change a pixel by up to 0.02.
+    Every network is tested with stripes and with a pool of the strongest known perturbations. A network with gradients
+    is also attacked with white-box SUPs and with per-image Auto-PGD. All attacks change pixel values by at most 0.02.
 
     Args:
-        network: its weights and batch-norm statistics do not change.
-        pairs: your own, all of one size. Perturbations are made on the first half and measured on the second. By
-            default these are the demo's street scenes.
-        name: of the network in the result; by default that of its architecture or class.
+        network: the network to test. Its weights and batch-norm statistics do not change.
+        pairs: your own pairs, all of the same size. Perturbations are optimized on the first half and evaluated on the
+            second half. The default is the demo's street scenes.
+        name: the name of the network in the result; by default, the name of its architecture or class.
         weights: the name of its weights in the result.
         progress: called with the name of each stage when it begins.
-        seed: of the attacks and of the noise. The pairs do not depend on it.
-        checkpoint: a file that keeps every finished attack, so that the same call goes on after an interruption, to
-            the same result. With another network, other pairs or another seed, it starts anew. Delete it afterwards.
-        log: takes lines about the expected time and the progress; in a terminal, a bar shows the progress instead.
-        protocol: its version, 3 or 2. The following arguments need version 3.
-        effort: a factor of the number of passes that the universal attacks take.
-        pool: further perturbations to try: files, or folders of them.
-        proofs: a folder for the strongest perturbations.
+        seed: the seed of the attacks and of the noise. The pairs do not depend on it.
+        checkpoint: a file that stores every finished attack, so that an interrupted call can resume and produce the
+            same result. It is ignored if the network, the pairs or the seed differ. Delete it afterwards.
+        log: called with lines about the expected time and the progress. A terminal shows a progress bar instead.
+        protocol: the protocol version, 3 or 2. The following arguments require version 3.
+        effort: a factor that scales the number of passes of the universal attacks.
+        pool: additional perturbations to try, as files or folders.
+        proofs: a folder in which to save the strongest perturbations.
 
     Returns:
-        Plain values, as ``supcore benchmark`` writes them. Errors are D1 in percent against ground truth, or against
-        the clean prediction if there is none (``reference``).
+        A dictionary of plain values, as ``supcore benchmark`` writes it. Errors are D1 in percent against ground truth,
+        or against the clean prediction if there is no ground truth (``reference``).
 
-        - ``worst``: the largest error under any universal perturbation that was tried, so a lower bound of the worst
-          case (``worst_is``). ``worst_ci`` is its 95 % interval over images. ``worst_attack`` names the attack in
-          words, and ``worst_source`` and ``worst_size`` do so for programs;
-        - ``found``: the same without the pool; ``found_blind``: under the winner of the races on the attacked pairs;
-        - ``worst_as_newcomer``: the same without the pool's perturbations that may stem from the tested weights;
+        - ``worst``: the largest error under any universal perturbation that was tried, which is a lower bound on the
+          worst case (``worst_is``). ``worst_ci`` is its 95 % interval over images. ``worst_attack`` describes the
+          attack in words, and ``worst_source`` and ``worst_size`` identify it in machine-readable form;
+        - ``found``: the worst error without the pool;
+        - ``found_blind``: the error under the perturbation that was strongest on the training pairs;
+        - ``worst_as_newcomer``: the worst error without pool entries that may have been optimized on these weights;
         - ``proofs``: for each fold, the ``file`` of the strongest perturbation, and its ``d1`` and ``bad1``;
         - ``curve``: for each ``epsilon`` of 0.005, 0.01 and 0.02, its ``worst``, ``worst_ci`` and ``proofs``;
-        - ``pool``: whether all of it was ``measured`` at 0.02, or ``raced``, which may miss its strongest perturbation;
+        - ``pool``: ``measured`` if the whole pool was evaluated at 0.02, or ``raced`` if it was screened, which may
+          miss its strongest perturbation;
         - ``constant``: the error of the best constant disparity map;
-        - ``clean`` and ``noise``: without a perturbation (None without ground truth), and under random signs;
-        - ``white_box``: the largest error under a SUP made on the network itself; None for one without gradients;
-        - ``transfer``: the mean error under the SUPs made on other networks;
-        - ``waves``: under the strongest plain stripes, the same for all pairs;
-        - ``per_image``: under the stronger one of Auto-PGD and stripes, on only ``per_image_pairs`` of the pairs.
-          Compare it with ``worst_on_per_image_pairs``. ``per_image_bound`` is on all pairs, under the strongest attack
-          on each;
-        - ``whole_clean`` and ``whole_attacked``: only for the open leaderboard, on its scenes at their own size, clean
-          and under the ``proofs``. No attack searches at that size. None for a network that cannot take it;
-        - ``warnings``: why the errors may be too small, and what to do; empty if no check fails;
-        - ``doubts``: what checks infer of the network's output or range, if anything, see
+        - ``clean`` and ``noise``: the errors without a perturbation (None without ground truth), and under noise;
+        - ``white_box``: the largest error under a white-box SUP; None for a network without gradients;
+        - ``transfer``: the mean error under the SUPs optimized on other networks;
+        - ``waves``: the error under the strongest universal stripes;
+        - ``per_image``: the error under the stronger of per-image Auto-PGD and stripes, on only ``per_image_pairs`` of
+          the pairs. Compare it with ``worst_on_per_image_pairs``. ``per_image_bound`` covers all pairs, using the
+          strongest attack on each pair;
+        - ``whole_clean`` and ``whole_attacked``: only for the open leaderboard, the errors at the scenes' original
+          size, clean and under the ``proofs``, which are not optimized at that size. None if the network rejects it;
+        - ``warnings``: reasons why the errors may be underestimated, with remedies; empty if no check fails;
+        - ``doubts``: failed plausibility checks of the network's output or range, if any, see
           :mod:`supcore.checking.doubts`;
         - ``weights``, ``weights_hash`` and ``options``: the name of the weights, a hash of their values, and the
           options of the network;
         - ``shipped``: only present for the defended weights that come with the library;
-        - ``original_hash``: the ``weights_hash`` before a fine-tuning, if the weights record it;
+        - ``original_hash``: the ``weights_hash`` before fine-tuning, if the weights file stores it;
         - ``seed``: as given;
         - ``tested_by``: the attacks, in words;
-        - ``checks``: the numbers behind the warnings, see :func:`supcore.benchmark.checks.warnings_of`.
+        - ``checks``: the values that the warnings are based on, see :func:`supcore.benchmark.checks.warnings_of`.
     """
     _check_settings(protocol, effort, pool)
     given = given_entries(pool)
@@ -134,16 +136,16 @@ def benchmark(
     verdict |= {"dataset": chosen.dataset, "reference": reference_for(chosen.tested), "epsilon": epsilon_text(EPSILON)}
 
     with frozen(network), forked_random_state(network.device), noting_doubts() as doubts:
-        network._foreign.was_repeated = True  # the checks below do that, and more
+        network._foreign.was_repeated = True  # skip the repeatability test, which the checks below include
         check_range(network, chosen.tested)
         judge_matcher(network, chosen.tested)
-        seed_everything(0)  # for networks that draw from the global random numbers
+        seed_everything(0)  # for networks that use the global random number generator
         progress("checks")
         numbers, seconds, batches = _check(network, chosen)
         has_gradient = numbers.get("largest_gradient", 0.0) > 0
         is_random = numbers["change_again"] > checks.MOST_CHANGE_AGAIN
 
-        # The protocol, and what an interrupted run has finished of it.
+        # Set up the protocol's attacks, and resume from the checkpoint if there is one.
         run = Run(seed, Progress(log))
         run.batches = batches
         if seed != 0:  # the checks are the same for all seeds
@@ -156,11 +158,11 @@ def benchmark(
             attacks = UniversalAttacks(network, chosen, has_gradient, run, effort, given, origin)
         if checkpoint is not None:
             job = _job(network, identity, chosen, seed, protocol) | attacks.job()
-            # A network may depend on files that nothing here knows. Most changes of these show in this number.
+            # A network may depend on untracked files. Most changes to them alter this value and force a rerun.
             job["predictions"] = None if is_random else round(numbers["change_by_a_view"], 1)
             run.resume(checkpoint, job, network.device)
 
-        # The attacks.
+        # Run the attacks.
         with _counting_passes(network, run.progress):
             run.progress.begin(attacks.work(is_random), seconds)
             progress("universal attacks")
@@ -191,7 +193,7 @@ def benchmark(
 
 
 def _check_settings(protocol: int, effort: float, pool: Sequence[str | Path]) -> None:
-    """Refuse what cannot be meant, before any work."""
+    """Raise a SupError for invalid settings, before any computation starts."""
     if protocol not in PROTOCOLS:
         raise SupError(f"protocol {protocol!r}: not supported; choose {' or '.join(map(str, PROTOCOLS))}")
     if not 0 < effort < math.inf:
@@ -203,7 +205,7 @@ def _check_settings(protocol: int, effort: float, pool: Sequence[str | Path]) ->
 
 
 def _description(network: StereoNetwork, identity: dict[str, Any], name: str, weights: str | None) -> Verdict:
-    """What a result says of its network; ``identity`` is that of its checkpoints."""
+    """Return the result entries that describe the network. ``identity`` is the output of ``network_identity``."""
     options = identity["options"] if isinstance(identity["options"], dict) else {}
     description: Row = {
         "target": name or network.architecture or type(network).__name__,
@@ -226,16 +228,16 @@ def _description(network: StereoNetwork, identity: dict[str, Any], name: str, we
 
 
 def weights_hash(network: StereoNetwork) -> str:
-    """The 16 digits by which results and perturbations name the weights of a network."""
+    """Return the 16 hexadecimal digits that identify a network's weights in results and perturbation headers."""
     identity = network_identity(network)
-    is_file = Architecture.of(network).is_onnx  # which has its weights in itself
+    is_file = Architecture.of(network).is_onnx  # an ONNX file contains its weights, so the file's hash is used
     return str(identity["options"]["sha256"] if is_file else identity["weights"])[:16]
 
 
 def _per_image(
     network: StereoNetwork, pairs: BenchmarkPairs, numbers: dict[str, float], is_random: bool, run: Run, may_go_on: bool
 ) -> "pd.Series[float]":
-    """D1 in percent under the stronger attack, by the index of the pair. It adds to ``numbers`` for the checks."""
+    """Return each pair's D1 in percent under the stronger per-image attack, and add check values to ``numbers``."""
     has_gradient = numbers.get("largest_gradient", 0.0) > 0
     try:
         errors = errors_under_single_attacks(network, pairs.tested, has_gradient, is_random, run)
@@ -245,7 +247,7 @@ def _per_image(
     if APGD in errors:
         numbers["lead_of_gradients"] = float(errors[APGD].mean() - errors[STRIPES].mean())
         numbers["per_image"] = float(errors.max(axis=1).mean())
-        # A robust network may only need more steps. A masked gradient leads nowhere with any number.
+        # Retry with more steps: they help against a robust network, but not against a masked gradient.
         if may_go_on and checks.has_stalled(numbers):
             with suppress(NotFiniteError):
                 errors["longer"] = errors_under_longer_attack(network, pairs.tested, is_random, run)
@@ -256,7 +258,7 @@ def _per_image(
 def _job(
     network: StereoNetwork, identity: dict[str, Any], pairs: BenchmarkPairs, seed: int, protocol: int
 ) -> dict[str, Any]:
-    """What the results of the attacks depend on; ``identity`` is that of the network."""
+    """Return the values that a checkpoint must match. ``identity`` is the output of ``network_identity``."""
     return {
         "benchmark": PROTOCOLS[protocol],
         "versions": versions_of("images", "networks", "attack", "evaluation", "benchmark"),
@@ -269,17 +271,17 @@ def _job(
 
 
 def _check(network: StereoNetwork, pairs: BenchmarkPairs) -> tuple[dict[str, float], Work, Batches]:
-    """The numbers that :func:`supcore.benchmark.checks.warnings_of` takes, as far as they need no attack.
+    """Run the checks that need no attack, and return their values for :func:`supcore.benchmark.checks.warnings_of`.
 
-    Also the seconds of a prediction and of a gradient for one pair. The first pass of each kind is slower, and does not
-    count. And the batches that suit the network, which must not see a pair before the first check.
+    Also return the seconds per prediction and per gradient pass for one pair, excluding the slower first passes, and
+    the batch size. The batch size is chosen here because the network must not process any pair before the first check.
     """
     left, right = stack_pairs(pairs.tested[: affordable(CHECKED_PAIRS, pairs.tested)]).views(network.device)
     numbers = {"change_again": checks.change_again(network, left, right)}
     batches = Batches.suiting(network, pairs.tested)
     begin = time.perf_counter()
     numbers["change_by_a_view"] = checks.change_by_a_view(network, left, right)
-    of_prediction = (time.perf_counter() - begin) / (3 * len(left))  # it predicts every pair three times
+    of_prediction = (time.perf_counter() - begin) / (3 * len(left))  # the check predicts every pair three times
     if network.target_only:
         return numbers, Work(of_prediction), batches
 
@@ -291,7 +293,7 @@ def _check(network: StereoNetwork, pairs: BenchmarkPairs) -> tuple[dict[str, flo
     of_gradient = (time.perf_counter() - begin) / len(left)
     if gradients.any():
         numbers["saturation"] = checks._saturation(network, left, right, gradients)
-    # The steps of finite differences are lost in the rounding of fewer bits.
+    # At reduced precision, the finite-difference steps would be lost to rounding.
     if gradients.any() and network.precision == "float32" and not stated(network, "is_quantized"):
         numbers["evenness"] = batches.attempt(partial(checks.evenness, network, left, right, gradients))
     return numbers, Work(of_prediction, of_gradient), batches

@@ -1,14 +1,14 @@
-"""The version of the benchmark. Without PyTorch, so that a workflow can be planned with it."""
+"""The version of the benchmark. This module does not import PyTorch, so that workflow planning can use it."""
 
-# Raise the number whenever the errors of a network change. Keep the stored results of the earlier version in
-# reference_results/benchmark/, under the name that `stored_table` gives.
+# Increase the version whenever a change affects the measured errors. Keep the stored results of the previous version in
+# reference_results/benchmark/, under the name that `stored_table` returns.
 VERSION = "supcore benchmark 3"
 # The versions that can be run, by their numbers.
 PROTOCOLS = {2: "supcore benchmark 2", 3: VERSION}
 
 
 def stored_table(version: str) -> str:
-    """The path in the repository that has the stored results of an earlier version, if there are any.
+    """Return the repository path where the results of an earlier benchmark version are stored, if they exist.
 
     Examples:
         >>> stored_table("synthetic 2")

@@ -1,5 +1,5 @@
-"""The universal attacks of the benchmark. Many candidates start on a few pairs, and the better ones go on.
+"""The benchmark's universal attacks, which screen many candidates on a few pairs and keep the strongest.
 
-``race`` has the rule. The candidates are stripes in ``stripe_race``, SUPs in ``gradient_race``, and sums of waves in
-``texture_race``. ``elimination`` measures the finalists and the pool.
+``race`` implements the screening. The candidates are stripes in ``stripe_race``, SUPs in ``gradient_race``, and sums of
+waves in ``texture_race``. ``elimination`` evaluates the finalists and the pool of stored perturbations.
 """

@@ -1,4 +1,4 @@
-"""Measure perturbations on all pairs, and spare only the predictions that cannot change the winner."""
+"""Evaluate perturbations on all pairs, skipping only the predictions that cannot change which one is strongest."""
 
 from collections.abc import Mapping, Sequence
 from itertools import product
@@ -12,15 +12,15 @@ from supcore.benchmark.races.race import Scenes
 def errors_above(
     scenes: Scenes, tiles: Mapping[str, Tensor], stages: Sequence[Sequence[int]], limit: float = -1
 ) -> dict[str, dict[str, list[float]]]:
-    """The errors of all those perturbations whose mean D1 is above a limit.
+    """Return the errors of all perturbations whose mean D1 exceeds a limit.
 
-    After each stage, a perturbation drops out if even 100 % on all further pairs could not lift it above the limit.
+    After each stage, a perturbation is eliminated if even 100 % on all remaining pairs could not exceed the limit.
 
     Args:
         scenes: the network and its pairs.
         tiles: 2×3×h×w for each perturbation, by its name.
-        stages: the indices of the pairs to measure in each.
-        limit: in percent.
+        stages: for each stage, the indices of the pairs to evaluate.
+        limit: the mean D1 to exceed, in percent.
 
     Returns:
         By name, ``d1`` and ``bad1`` of each pair in percent, in the order of their indices.

@@ -1,4 +1,4 @@
-"""A race among SUPs that follow the gradient from several starts. The start decides more than the number of steps."""
+"""Screen gradient-based SUPs from several initializations, which matter more than the number of steps."""
 
 import math
 from collections.abc import Sequence
@@ -19,39 +19,39 @@ from supcore.compact_sups import Wave
 from supcore.errors import NotFiniteError
 from supcore.networks import StereoNetwork, StereoOutput
 
-# The numbers at an effort of 1. Each step takes one collage.
-STARTS = 4  # stripes and zero, in turns
-SPECTRAL_STEPS = 6  # from zero
-HEAT_STEPS = 6  # from every start
-FINAL_STEPS = 14  # from the strongest one
+# The budgets at an effort of 1. Each step uses one collage, a pair composed of horizontal bands of several pairs.
+STARTS = 4  # initializations, alternating between stripes and zero
+SPECTRAL_STEPS = 6  # `spectral` steps for a zero initialization
+HEAT_STEPS = 6  # refinement steps for every initialization
+FINAL_STEPS = 14  # additional steps for the strongest candidate
 
-SIDES = (64, 32, 40, 48, 56, 24, 80, 36)  # px, of the tiles that start from zero; a filter must stop many periods
-WIDTHS = range(32, 129)  # px, of the tiles that start from stripes
-# From this effort on, tall tiles get whole pairs. Collages save passes, but their seams mislead a network that leans
-# on context, as defended ones do.
+SIDES = (64, 32, 40, 48, 56, 24, 80, 36)  # sizes in px of zero-initialized tiles, varied to evade frequency filters
+WIDTHS = range(32, 129)  # the possible widths in px of tiles that are initialized with stripes
+# From this effort upward, tall tiles are optimized on whole pairs. Collages of several pairs save passes, but their
+# seams mislead networks that rely on context, as defended networks do.
 EFFORT_OF_WHOLE_PAIRS = 2
-WIDEST_TALL_START = 40  # px; narrow tiles repeat often enough for each row to find its own pattern from the first step
-_LARGEST_MOVE = 12  # px, of a right view
-SPECTRAL_MOMENTUM = 0.6  # on a square
-SOFTNESS = 4.0  # px, of the threshold of D1: pixels that are just wrong here may be right in the next scene
+WIDEST_TALL_START = 40  # px; narrower tiles repeat often enough to optimize each row separately from the first step
+_LARGEST_MOVE = 12  # the largest shift of a right view, in px
+SPECTRAL_MOMENTUM = 0.6  # the momentum for square tiles
+SOFTNESS = 4.0  # the width in px of the soft D1 threshold; barely wrong pixels may be correct in another scene
 
 
 def race_gradients(
     scenes: Scenes, stripes: Sequence[Wave], effort: float, generator: np.random.Generator
 ) -> list[Tensor]:
-    """Tiles of ±epsilon, 2×3×H×w each, the strongest first.
+    """Optimize SUPs from several initializations, and return their 2×3×H×w tiles of ±epsilon, the strongest first.
 
     Args:
         scenes: the network, and the pairs to optimize on.
-        stripes: to start from, the strongest first.
-        effort: a factor of the number of passes, see :func:`gradient_passes`.
-        generator: draws the collages.
+        stripes: the stripe patterns to use as initializations, the strongest first.
+        effort: scales the number of passes, see :func:`gradient_passes`.
+        generator: the random number generator for composing training pairs.
     """
     root = math.sqrt(effort)
     bands = 1 if effort >= EFFORT_OF_WHOLE_PAIRS else MOST_BANDS
     race: Race[Tensor] = Race(scenes, scenes.collages(generator, bands), lambda tiles: tiles)
 
-    # A few steps from every start.
+    # Optimize each initialization for a few steps.
     field = []
     for number in range(scaled(STARTS, root)):
         turn, is_from_zero = divmod(number, 2)
@@ -61,17 +61,17 @@ def race_gradients(
             start = _from_stripes(scenes, stripes[turn % len(stripes)])
         field.append(_refined(scenes, start, scaled(HEAT_STEPS, root), bands, generator))
 
-    # More steps from the leader, which stays in the race in case that they weaken it.
+    # Continue the strongest candidate, but keep its earlier state too, in case the additional steps weaken it.
     field = race.ranked(field, scaled(4, root))
     field.append(_refined(scenes, field[0], scaled(FINAL_STEPS, effort), bands, generator))
     return race.ranked(field, scaled(4, root))
 
 
 def further_starts(scenes: Scenes, effort: float, generator: np.random.Generator) -> list[Tensor]:
-    """2×3×h×w tiles of ±epsilon from starts that the attacked pairs cannot judge, so all of them are finalists.
+    """Return additional 2×3×h×w tiles of ±epsilon that skip screening, because training pairs cannot rank them.
 
-    One start has moved right views, since the tested scenes may be nearer than all attacked scenes. The other start
-    misleads the matching costs, if the network tells them. The arguments are those of :func:`race_gradients`.
+    One SUP is optimized with shifted right views, because the test scenes may be nearer than all training scenes.
+    Others attack the matching costs, if the network exposes them. See :func:`race_gradients` for the arguments.
     """
     root = math.sqrt(effort)
     bands = 1 if effort >= EFFORT_OF_WHOLE_PAIRS else MOST_BANDS
@@ -86,7 +86,7 @@ def further_starts(scenes: Scenes, effort: float, generator: np.random.Generator
 
 
 def gradient_passes(effort: float) -> tuple[int, int]:
-    """The numbers of predictions, at most, and of gradients of the race and of the start with moved views."""
+    """Return the maximum predictions and gradient passes of :func:`race_gradients` plus the shifted-view SUP."""
     root = math.sqrt(effort)
     starts = scaled(STARTS, root)
     gradients = (starts // 2 + 1) * scaled(SPECTRAL_STEPS, root) + (starts + 1) * scaled(HEAT_STEPS, root)
@@ -94,14 +94,14 @@ def gradient_passes(effort: float) -> tuple[int, int]:
 
 
 class _SoftAttack(TwoStageAttack):
-    """The second stage, with a softer threshold."""
+    """The second stage of ``TwoStageAttack``, with a wider sigmoid in its smooth D1."""
 
     def _loss(self, network: StereoNetwork, output: StereoOutput, target: Tensor) -> Tensor:
         return smooth_d1(output.disparity, target, SOFTNESS)
 
 
 def _from_zero(scenes: Scenes, side: int, steps: int, bands: int, generator: np.random.Generator) -> Tensor:
-    """What the rule ``spectral`` finds on a tall tile, or on a square that is then repeated down the images."""
+    """Run ``spectral`` from zero, either on a tall tile or on a square that is then repeated vertically."""
     height, width = scenes.size
     if bands == 1 and side <= WIDEST_TALL_START:
         tall = scenes.sup(torch.zeros(2, 3, height, min(side, width)))
@@ -112,7 +112,7 @@ def _from_zero(scenes: Scenes, side: int, steps: int, bands: int, generator: np.
 
 
 def _from_stripes(scenes: Scenes, wave: Wave) -> Tensor:
-    """Stripes on a tall tile. The narrower it is, the more often it repeats, and the less noisy is its gradient."""
+    """Draw stripes on the narrowest tall tile that fits their period. More repetitions reduce the gradient noise."""
     height, width = scenes.size
     fitting = (side for side in WIDTHS if math.isclose(repeating(wave, side).across, wave.across, rel_tol=0.015))
     width = min(width, next(fitting, round(1 / wave.across)))
@@ -120,19 +120,19 @@ def _from_stripes(scenes: Scenes, wave: Wave) -> Tensor:
 
 
 def _refined(scenes: Scenes, start: Tensor, steps: int, bands: int, generator: np.random.Generator) -> Tensor:
-    """Tall tiles after some steps in which every row goes its own way."""
+    """Refine tall tiles for ``steps`` steps that optimize every row independently."""
     return _optimized(_SoftAttack(scenes.network, scenes.sup(start), steps), scenes, steps, bands, generator)
 
 
 def _optimized(
     attack: UniversalAttack, scenes: Scenes, steps: int, bands: int, generator: np.random.Generator
 ) -> Tensor:
-    """The tiles after the steps of an attack, moved to ±epsilon. That costs no strength, and a file needs only bits."""
+    """Run an attack, and round its tiles to ±epsilon. Rounding does not weaken them, and allows one-bit storage."""
     mixes: list[Mix] = []
     while len(mixes) < steps:
         mixes += scenes.collages(generator, bands)
     seed = int(generator.integers(2**62))
-    with suppress(NotFiniteError):  # no gradient leads on from NaN, which counts as wrong
+    with suppress(NotFiniteError):  # stop at a NaN loss: it has no gradient, and NaN pixels count as wrong anyway
         for step, mix in enumerate(mixes[:steps], start=1):
             left, right, reference = scenes.scene(mix)
             take_step(attack, seed, step, left, right, [reference])

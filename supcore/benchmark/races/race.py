@@ -1,4 +1,4 @@
-"""Compare many perturbations at little cost: all of them on a few pairs, and the better ones on more."""
+"""Screen many perturbations cheaply: evaluate all of them on a few pairs, and only the stronger ones on more pairs."""
 
 import math
 from collections.abc import Callable, Hashable, Iterable, Sequence
@@ -22,24 +22,24 @@ from supcore.networks.output_checks import network_name
 from supcore.networks.repetition import repeatable_prediction
 from supcore.perturbation import StereoPerturbation
 
-BAND_HEIGHT = 48  # px, at least; in narrower bands of a collage, a network would see little but seams
+BAND_HEIGHT = 48  # the minimum height in px of a band in a composite pair; in narrower bands, seams would dominate
 MOST_BANDS = 4
-KEPT_TILES = 32  # of the latest candidates of a race
+KEPT_TILES = 32  # the number of recent candidates whose tiles are cached
 CLEARLY_WRONG = 6.0  # px, twice the threshold of D1
 
 Candidate = TypeVar("Candidate", bound=Hashable)
-Mix = tuple[int, ...]  # a collage: the index of the pair in each band, from the top
+Mix = tuple[int, ...]  # a composite pair, given as the index of the pair in each horizontal band, from the top
 
 
 class Scene(NamedTuple):
-    """A left and a right view, 1×3×H×W in [0, 1], and the disparity that counts as right, 1×1×H×W in pixels."""
+    """A left and a right view, 1×3×H×W in [0, 1], and the reference disparity, 1×1×H×W in pixels."""
 
     left: Tensor
     right: Tensor
     reference: Tensor
 
     def _moved(self, pixels: int) -> "Scene":
-        """The scene with its right view moved to the left, which adds so many pixels to every disparity."""
+        """Return the scene with its right view shifted left by ``pixels``, which increases every disparity equally."""
         width = self.right.shape[3]
         columns = (torch.arange(width, device=self.right.device) + pixels).clamp(0, width - 1)
         reference = torch.where(valid_pixels(self.reference), self.reference + pixels, 0)
@@ -47,19 +47,19 @@ class Scene(NamedTuple):
 
 
 class Scenes:
-    """A network with the pairs on which perturbations are made and compared.
+    """A network with the pairs on which perturbations are optimized and compared.
 
-    Rows of a rectified pair are independent. So horizontal bands of several pairs make a valid pair, a *collage*, and
-    one pass through the network speaks for up to four scenes.
+    The rows of a rectified pair are independent, so horizontal bands of several pairs form a valid pair, called a
+    *collage*. One pass through the network then covers up to four scenes.
 
     Args:
-        network: in evaluation mode.
-        pairs: of one size. For those without ground truth, the clean prediction takes its place.
+        network: the network, in evaluation mode.
+        pairs: pairs of equal size. For pairs without ground truth, the clean prediction is the reference.
         epsilon: the bound of the perturbations, in intensity units.
-        with_margin: whether pixels that are barely wrong count half. They may be right in other scenes, whose
+        with_margin: whether barely wrong pixels count only half, because they may be correct in other scenes, whose
             disparities differ by a few pixels.
-        batches: by default those that suit the network.
-        as_evaluated: whether a clean prediction is that of an evaluation, which gives the network no generator.
+        batches: the batch size; by default, it is chosen for the network.
+        as_evaluated: whether to compute clean predictions as an evaluation does, without passing a generator.
     """
 
     def __init__(
@@ -82,7 +82,7 @@ class Scenes:
         self._on_device: dict[int, Scene] = {}
 
     def collages(self, generator: np.random.Generator, most_bands: int = MOST_BANDS) -> list[Mix]:
-        """As many collages as pairs, with each band of each pair once. The first few have a band of every pair."""
+        """Mix the pairs' horizontal bands into as many composite pairs. The first few of these cover all scenes."""
         count = len(self.pairs)
         bands = min(max(1, self.size[0] // BAND_HEIGHT), most_bands)
         offsets = math.ceil(count / bands) * np.arange(bands)
@@ -90,7 +90,7 @@ class Scenes:
         return [tuple(order[(first + offsets) % count].tolist()) for first in range(count)]
 
     def scene(self, mix: Mix) -> Scene:
-        """A collage on the network's device; with one index, the pair itself."""
+        """Stack horizontal bands of the pairs in ``mix`` into one pair, on the network's device."""
         if len(mix) == 1:
             return self._pair(mix[0])
         bands = []
@@ -99,27 +99,27 @@ class Scenes:
         return Scene(*(torch.cat(parts, dim=2) for parts in zip(*bands, strict=True)))
 
     def _moved(self, pixels: Sequence[int]) -> "Scenes":
-        """The same network and pairs, with the right view of each pair moved by its number of pixels."""
+        """Return a copy in which the right view of each pair is shifted by the corresponding entry of ``pixels``."""
         moved = copy(self)
         moved._on_device = {index: self._pair(index)._moved(move) for index, move in enumerate(pixels)}
         return moved
 
     def sup(self, tiles: Tensor) -> StereoPerturbation:
-        """The perturbation of these pairs that has 2×3×h×w tiles."""
+        """Create a perturbation from 2×3×h×w tiles, with the image size and epsilon of these scenes."""
         return StereoPerturbation.from_tiles(tiles[0], tiles[1], self.size, self.epsilon).to(self.network.device)
 
     def error(self, tiles: Tensor, mix: Mix) -> float:
-        """D1 of a collage under 2×3×h×w tiles, in percent; see ``with_margin``."""
+        """Return the D1 of a composite pair under 2×3×h×w tiles, in percent; see ``with_margin``."""
         return self.errors([(self.whole(tiles), mix)])[0]
 
     def whole(self, tiles: Tensor) -> Tensor:
-        """2×3×h×w tiles on the network's device, repeated over both views: 2×3×H×W."""
+        """Repeat 2×3×h×w tiles to the image size, and return them on the network's device: 2×3×H×W."""
         height, width = self.size
         tiles = tiles.to(self.network.device).clamp(-self.epsilon, self.epsilon)
         return tiles.repeat(1, 1, -(-height // tiles.shape[2]), -(-width // tiles.shape[3]))[..., :height, :width]
 
     def errors(self, trials: Sequence[tuple[Tensor, Mix]]) -> list[float]:
-        """The :meth:`error` of several trials, each a :meth:`whole` perturbation and a collage."""
+        """Return the :meth:`error` of each trial, which consists of a :meth:`whole` perturbation and a ``Mix``."""
 
         def of_batch(batch: Sequence[tuple[Tensor, Mix]]) -> list[float]:
             left, right, reference = self._perturbed(batch)
@@ -132,14 +132,14 @@ class Scenes:
         return self._batches.map(of_batch, trials)
 
     def reported_errors(self, trials: Sequence[tuple[Tensor, Mix]]) -> list[tuple[float, float]]:
-        """D1 and bad-1 of such trials in percent, by the predictions that an evaluation makes."""
+        """Return D1 and bad-1 in percent for trials as in :meth:`errors`, predicting as a regular evaluation does."""
 
         def of_batch(batch: Sequence[tuple[Tensor, Mix]]) -> list[tuple[float, float]]:
             left, right, reference = self._perturbed(batch)
             disparity = self.network.predict(left, right)
             is_finite = disparity.isfinite().flatten(1).all(dim=1).double()
             numbers = torch.stack((d1_error(disparity, reference), bad_pixels(disparity, reference, 1), is_finite))
-            d1, bad1, finite = numbers.tolist()  # at once, since each transfer waits for a GPU
+            d1, bad1, finite = numbers.tolist()  # a single transfer, because each one synchronizes with the GPU
             if not all(finite):
                 report(Doubt(f"{network_name(self.network)}: {NOT_FINITE}"))
             return list(zip(d1, bad1, strict=True))
@@ -148,11 +148,11 @@ class Scenes:
 
     @property
     def batch(self) -> int:
-        """How many collages are predicted at once."""
+        """The number of composite pairs (collages) that are predicted in one batch."""
         return self._batches.size
 
     def _perturbed(self, trials: Sequence[tuple[Tensor, Mix]]) -> Scene:
-        """The collages of N trials under their perturbations, as a batch."""
+        """Return the perturbed composite pairs of N trials as one batch."""
         left, right, reference = map(torch.cat, zip(*(self.scene(mix) for _, mix in trials), strict=True))
         for number, (perturbation, _) in enumerate(trials):
             left[number] += perturbation[0]
@@ -160,26 +160,26 @@ class Scenes:
         return Scene(left.clamp_(0, 1), right.clamp_(0, 1), reference)
 
     def _pair(self, index: int) -> Scene:
-        """A pair with its ground truth, or else with its clean prediction. It stays on the device."""
+        """Return a pair with its ground truth, or else its clean prediction. The result is cached on the device."""
         if index not in self._on_device:
             device = self.network.device
             pair = self.pairs[index]
             left, right = pair.views(device)
             reference = pair.disparity[None].to(device)
             if not valid_pixels(pair.disparity).any():
-                # Seeded, since a resumed run gets here at another time.
+                # Use a fixed seed, because a resumed run reaches this point with a different random state.
                 reference = repeatable_prediction(self.network, left, right, as_evaluated=self._as_evaluated)
             self._on_device[index] = Scene(left, right, reference)
         return self._on_device[index]
 
 
 class Race(Generic[Candidate]):
-    """Ranks candidates on the first collages of a list, and never makes a prediction twice.
+    """Ranks candidate perturbations on the first composite pairs of a list, and caches every error.
 
     Args:
         scenes: the network and its pairs.
-        course: the collages, in the order in which candidates meet them.
-        tiles_of: gives the 2×3×h×w tiles of a candidate.
+        course: the composite pairs, in the order in which candidates are evaluated on them.
+        tiles_of: returns the 2×3×h×w tiles of a candidate.
     """
 
     def __init__(self, scenes: Scenes, course: Sequence[Mix], tiles_of: Callable[[Candidate], Tensor]) -> None:
@@ -189,17 +189,17 @@ class Race(Generic[Candidate]):
         self._errors: dict[Candidate, list[float]] = {}
 
     def error(self, candidate: Candidate, length: int) -> float:
-        """The mean D1 of a candidate on the first ``length`` collages, in percent."""
+        """Return the mean D1 of a candidate on the first ``length`` composite pairs, in percent."""
         self._measure([candidate], length)
         return fmean(self._errors[candidate][:length])
 
     def _measure(self, candidates: Iterable[Candidate], length: int) -> None:
-        """Make the predictions that are missing."""
+        """Evaluate the candidates on the first ``length`` composite pairs, skipping cached results."""
         missing = []
         for candidate in candidates:
             known = self._errors.setdefault(candidate, [])
             missing += [(candidate, mix) for mix in self._course[len(known) : length]]
-        size = self._scenes.batch  # of the perturbations that are drawn at once
+        size = self._scenes.batch  # limits how many full-size perturbations are generated at once
         for first in range(0, len(missing), size):
             batch = missing[first : first + size]
             errors = self._scenes.errors([(self._whole(candidate), mix) for candidate, mix in batch])
@@ -207,12 +207,12 @@ class Race(Generic[Candidate]):
                 self._errors[candidate].append(error)
 
     def ranked(self, candidates: Iterable[Candidate], length: int) -> list[Candidate]:
-        """The candidates by their :meth:`error`, the strongest first; equal ones keep their order."""
+        """Sort the distinct candidates by their :meth:`error`, the strongest first. Ties keep their order."""
         distinct = list(dict.fromkeys(candidates))
         self._measure(distinct, length)
         return sorted(distinct, key=lambda candidate: -self.error(candidate, length))
 
 
 def scaled(count: int, factor: float) -> int:
-    """A number of candidates, steps or pairs times a factor of effort; at least one."""
+    """Multiply a number of candidates, steps or pairs by an effort factor, and round it to at least one."""
     return max(1, round(count * factor))

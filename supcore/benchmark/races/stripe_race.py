@@ -1,4 +1,4 @@
-"""A race among stripes of any period, slant and color. It needs predictions alone."""
+"""A gradient-free search that screens stripes of any period, slant and color."""
 
 import math
 from collections.abc import Sequence
@@ -11,28 +11,28 @@ from supcore.compact_sups import COLORS, Wave
 
 # The numbers of candidates at an effort of 1.
 STARTS = 48
-LEADERS = (4, 3, 2)  # whose neighbors are tried, in each round
-NEIGHBORS = 5  # of each leader
-REACHES = (0.3, 0.2, 0.1)  # of each round: the standard deviation of the logarithm of a neighbor's periods
+LEADERS = (4, 3, 2)  # for each round, the number of best candidates that are mutated
+NEIGHBORS = 5  # mutations per candidate
+REACHES = (0.3, 0.2, 0.1)  # for each round, the standard deviation of the mutations of the log period
 
-PERIODS_DOWN = (5, 80)  # px, of the starts; neighbors may leave these ranges
+PERIODS_DOWN = (5, 80)  # the range in px for the initial candidates; mutations may leave these ranges
 PERIODS_ACROSS = (8, 128)
-SHIFTS = (0.25, 1.0)  # of a period
-STRIDE = 64  # px, a multiple of the strides of networks. Stripes that repeat after it meet every feature alike
+SHIFTS = (0.25, 1.0)  # fractions of a period
+STRIDE = 64  # px, a multiple of common network strides; stripes with this period affect all features equally
 
 
 def race_stripes(scenes: Scenes, effort: float, generator: np.random.Generator) -> list[Wave]:
-    """The strongest stripes of several kinds, the best first.
+    """Search for stripes, and return a diverse set of the strongest patterns, the best first.
 
     Args:
         scenes: the network, and the pairs to search on.
-        effort: a factor of the number of predictions, see :func:`stripe_predictions`.
-        generator: draws the stripes and the collages.
+        effort: scales the number of predictions, see :func:`stripe_predictions`.
+        generator: the random number generator for the stripes and for composing training pairs.
     """
     race: Race[Wave] = Race(scenes, scenes.collages(generator), lambda wave: wave.tiles(scenes.size, scenes.epsilon))
     root = math.sqrt(effort)
 
-    # Gray stripes from all over the ranges, and the best of them in the other colors.
+    # Screen gray stripes across the parameter ranges, then try the best patterns in the other colors.
     starts = _starts(scaled(STARTS, effort), generator)
     field = race.ranked(starts, 1)[: scaled(10, effort)]
     colored = []
@@ -40,7 +40,7 @@ def race_stripes(scenes: Scenes, effort: float, generator: np.random.Generator) 
         colored += [wave._replace(color=color) for color in range(1, len(COLORS))]
     field = race.ranked([*field, *race.ranked(colored, 1)[: scaled(1, root)]], 2)
 
-    # Neighbors of several leaders, ever closer ones. The leaders stay in the race, so no round loses anything.
+    # Mutate the best patterns by shrinking amounts. They remain candidates, so a round cannot lose the best pattern.
     for count, reach in zip(LEADERS, REACHES, strict=True):
         leaders = _distinct(field)[: scaled(max(LEADERS), root)]
         neighbors = []
@@ -53,17 +53,17 @@ def race_stripes(scenes: Scenes, effort: float, generator: np.random.Generator) 
 
 
 def stripe_predictions(effort: float) -> int:
-    """About how many predictions :func:`race_stripes` takes; the better candidates take two thirds as many again."""
+    """Estimate the number of predictions in :func:`race_stripes`: one per candidate, plus 2/3 for re-evaluations."""
     return scaled(STARTS + sum(LEADERS) * NEIGHBORS, effort * 5 / 3)
 
 
 def repeating(wave: Wave, width: int) -> Wave:
-    """The nearest stripes that repeat after a width in pixels."""
+    """Round the horizontal frequency of a wave, so that its stripes repeat after ``width`` pixels."""
     return wave._replace(across=max(1, round(wave.across * width)) / width)
 
 
 def _starts(count: int, generator: np.random.Generator) -> list[Wave]:
-    """Gray stripes whose periods, on a logarithmic scale, and shifts are spread evenly."""
+    """Sample gray stripes whose log periods and shifts evenly cover their ranges."""
     waves = []
     for across, down, shift in qmc.Halton(3, seed=generator).random(count).tolist():
         slant = 1 if generator.random() < 0.5 else -1
@@ -73,12 +73,12 @@ def _starts(count: int, generator: np.random.Generator) -> list[Wave]:
 
 
 def _frequency(place: float, shortest: float, longest: float) -> float:
-    """Periods per pixel at a place from 0 to 1 between two periods in pixels."""
+    """Interpolate logarithmically between two periods in pixels, at ``place`` in [0, 1], and return the frequency."""
     return math.pow(shortest / longest, place) / shortest
 
 
 def _neighbors(wave: Wave, count: int, reach: float, generator: np.random.Generator) -> list[Wave]:
-    """Similar stripes: in pairs of opposite changes, and every fifth one locked to the stride."""
+    """Mutate a wave ``count`` times, in pairs of opposite changes. Every fifth result is aligned to ``STRIDE``."""
     waves: list[Wave] = []
     while len(waves) < count:
         for slant in (1, -1):
@@ -91,14 +91,14 @@ def _neighbors(wave: Wave, count: int, reach: float, generator: np.random.Genera
 
 
 def _changed(wave: Wave, down: float, across: float, shift: float) -> Wave:
-    """Stripes with these changes of the logarithms of their frequencies, and a third of the change of the shift."""
+    """Add ``down`` and ``across`` to the log frequencies of a wave, and a third of ``shift`` to its shift."""
     return wave._replace(
         down=wave.down * math.exp(down), across=wave.across * math.exp(across), shift=(wave.shift + shift / 3) % 1
     )
 
 
 def _distinct(waves: Sequence[Wave]) -> list[Wave]:
-    """The stripes without those that resemble an earlier one, so that the race does not bet on one kind."""
+    """Remove the waves that resemble an earlier wave, to keep the candidates diverse."""
     kept: list[Wave] = []
     for wave in waves:
         if not any(_are_alike(wave, other) for other in kept):
@@ -107,7 +107,7 @@ def _distinct(waves: Sequence[Wave]) -> list[Wave]:
 
 
 def _are_alike(first: Wave, second: Wave) -> bool:
-    """Whether two waves have the same color, and nearly the same periods and shift. The slant does not count."""
+    """Return whether two waves have the same color and similar periods and shifts, ignoring the direction of slant."""
     return (
         first.color == second.color
         and math.isclose(abs(first.down), abs(second.down), rel_tol=0.3, abs_tol=0.01)

@@ -1,6 +1,7 @@
-"""A race among sums of waves: the second stage for matchers without gradients.
+"""Screen sums of waves: the second attack stage for stereo methods without gradients.
 
-One wave matches itself after every period. Several of one apparent disparity match only there, as a texture does.
+A single wave matches itself at every period. A sum of waves with a common apparent disparity, like a texture, matches
+only at that disparity.
 """
 
 import math
@@ -14,17 +15,17 @@ from supcore.compact_sups import Wave, sum_of_waves
 
 # The numbers of candidates at an effort of 1.
 STARTS = 30
-NEIGHBORS = 6  # of each leader, in each round
+NEIGHBORS = 6  # mutations of each of the best candidates, per round
 LEADERS = 2
-REACHES = (0.3, 0.2, 0.2, 0.1)  # of each round: the standard deviation of the logarithm of a change
+REACHES = (0.3, 0.2, 0.2, 0.1)  # for each round, the standard deviation of the logarithmic mutations
 
-WAVES = 3  # in a sum
-SPREAD = 0.4  # the standard deviation of the logarithms of their first frequencies
-SLANT = 0.02  # periods per pixel, the same for their differences from top to bottom
+WAVES = 3  # the number of waves in a sum
+SPREAD = 0.4  # the standard deviation of the waves' initial horizontal log frequencies
+SLANT = 0.02  # the standard deviation of the waves' initial vertical frequencies, in periods per pixel
 
 
 class _Texture(NamedTuple):
-    """Waves, and the apparent disparity of all of them in pixels."""
+    """A set of waves and their common apparent disparity in pixels."""
 
     parts: tuple[Wave, ...]
     disparity: float
@@ -37,13 +38,13 @@ class _Texture(NamedTuple):
 def race_textures(
     scenes: Scenes, stripes: Sequence[Wave], effort: float, generator: np.random.Generator
 ) -> list[list[Wave]]:
-    """The waves of the strongest sums, the best first.
+    """Search for the strongest sums of waves, and return the waves of each sum, the best sum first.
 
     Args:
         scenes: the network, and the pairs to search on.
-        stripes: to start from, the strongest first.
-        effort: a factor of the number of predictions, about as many as a race of stripes takes.
-        generator: draws the waves and the collages.
+        stripes: the stripe patterns to use as initializations, the strongest first.
+        effort: scales the number of predictions, which is about the same as in the stripe search.
+        generator: the random number generator for the waves and for composing training pairs.
     """
     course = scenes.collages(generator)
     race: Race[_Texture] = Race(scenes, course, lambda each: sum_of_waves(each.waves, scenes.size, scenes.epsilon))
@@ -60,7 +61,7 @@ def race_textures(
 
 
 def _around(wave: Wave, generator: np.random.Generator) -> _Texture:
-    """Waves like this one, at one of its first two apparent disparities, or at none."""
+    """Sample a texture of waves similar to ``wave``, at one of its two smallest apparent disparities or at zero."""
     parts = []
     for slant, change in generator.normal(size=(WAVES, 2)).tolist():
         parts.append(wave._replace(down=wave.down + SLANT * slant, across=wave.across * math.exp(SPREAD * change)))
@@ -69,7 +70,7 @@ def _around(wave: Wave, generator: np.random.Generator) -> _Texture:
 
 
 def _changed(texture: _Texture, reach: float, generator: np.random.Generator) -> _Texture:
-    """A similar texture. Its frequencies change together, and by half as much one by one."""
+    """Mutate a texture. Its frequencies receive a common random change, plus individual changes of half that size."""
     together, nearer = (reach * generator.normal(size=2)).tolist()
     parts = []
     for wave in texture.parts:
@@ -77,4 +78,4 @@ def _changed(texture: _Texture, reach: float, generator: np.random.Generator) ->
         parts.append(
             wave._replace(down=wave.down + SLANT * slant, across=wave.across * math.exp(together + change / 2))
         )
-    return _Texture(tuple(parts), (texture.disparity + 3) * math.exp(nearer / 2) - 3)  # 0 must move, too
+    return _Texture(tuple(parts), (texture.disparity + 3) * math.exp(nearer / 2) - 3)  # the offset lets 0 change, too
