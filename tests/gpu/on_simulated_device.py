@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 import torch
 
-from supcore.attack import PER_IMAGE_ATTACKS, PerImageAttack
+from supcore.attack import PER_IMAGE_ATTACKS, PerImageAttack, make_sup
 from supcore.attack.options import SupOptions
 from supcore.attack.stripe.stripe_run import search_stripes
 from supcore.attack.sup.optimization import optimize_sup
@@ -72,6 +72,10 @@ def test_a_sup_is_optimized(network, pairs, settings, tmp_path):
     options = SupOptions(steps=4, batch=1, crop_size=(32, 32), **settings)
     optimize_sup(network, sup, pairs, pairs, options, checkpoint=tmp_path / "unfinished")
     assert sup.cpu().left.any()
+
+
+def test_a_sup_is_made_from_several_starts(network, pairs):
+    assert make_sup(network, pairs, size=(16, 16), steps=24, crop_size=(32, 32)).left.any()
 
 
 def test_stripes_are_searched_and_evaluated(network, pairs, tmp_path):

@@ -41,7 +41,7 @@ WRONG_VALUES = [
     ("mode", "published", ": 'published' is not one of ['as_published', 'corrected']; correct this key"),
     ("sups.step_rule", "adam", ": 'adam' is not one of the step rules; known: spectral, clip, sign, clip"),
     ("networks.wide.architecture", "a:b:c", ": 'a:b:c' …; correct this key"),
-    ("studies", {"depth": {}}, ".depth: unknown study; known: transfer, corruptions, …"),
+    ("studies", {"depth": {}}, ".depth: unknown study; known: transfer, ranking, corruptions, …"),
     ("studies", {"depth": {"study": "nowhere:Depth"}}, ".depth.study: nowhere:Depth cannot be imported (…"),
     ("studies", {"depth": {"study": "pathlib:Path"}}, ".depth.study: pathlib:Path is not a subclass of "),
     ("sups.sizes", ["64"], "[0]: '64' does not match 'tile64' or 'tile64x128' or 'full'; correct this key"),
