@@ -1,4 +1,4 @@
-"""Corrupt image tensors, with random numbers from a given generator only."""
+"""Apply corruptions to image tensors, drawing random numbers only from the caller's generator."""
 
 import numpy as np
 import torch
@@ -17,17 +17,17 @@ def corrupt(
     Args:
         image: 3×H×W or N×3×H×W float in [0, 1], RGB, of any size and on any device.
         name: a key of :data:`~supcore.corruptions.CORRUPTIONS`, or the import path of a :class:`Corruption`.
-        severity: an integer from 1 up; None is the default of the corruption. For those of the authors' release, this
-            is the published setting.
-        generator: the source of random numbers. Each image takes one number from it, in order, as the seed of its own
-            stream. So a batch gives the same result as its images one after the other.
+        severity: an integer from 1 up; None selects the corruption's default. For corruptions from the authors' code,
+            the default is the published setting.
+        generator: the source of random numbers. One seed is drawn per image, in order, so corrupting a batch gives the
+            same result as corrupting its images one at a time.
 
     Returns:
         float32 of the same shape in [0, 1], on the same device, without a gradient. The work is done on the CPU.
 
     Raises:
-        SupError: the name or the severity is unknown, a random corruption has no generator, or the image has another
-            shape or other values.
+        SupError: the name or the severity is unknown, a random corruption has no generator, or the image has an invalid
+            shape or values outside [0, 1].
 
     Examples:
         >>> image = torch.full((3, 32, 64), 0.5)
@@ -75,9 +75,9 @@ def corrupt_pair(
         right: the same shape.
         name: as for :func:`corrupt`.
         severity: as for :func:`corrupt`.
-        generator: the source of random numbers. It is read pair by pair, for the left view first.
-        shared_draws: whether both views get the same random numbers, such as one direction of motion. By default, as
-            published, their numbers are independent, even where the cameras of a real pair would share them.
+        generator: the source of random numbers. Seeds are drawn pair by pair, left view first.
+        shared_draws: whether both views get the same random numbers, such as one direction of motion. By default, as in
+            the paper, the views are corrupted independently, even for effects that real stereo cameras would share.
 
     Returns:
         The corrupted pair, as :func:`corrupt` returns it.
@@ -88,7 +88,7 @@ def corrupt_pair(
     Examples:
         >>> left = right = torch.full((3, 32, 64), 0.5)
         >>> generator = torch.Generator().manual_seed(0)
-        >>> pair = corrupt_pair(left, right, "brightness", generator=generator)  # each camera its own brightness
+        >>> pair = corrupt_pair(left, right, "brightness", generator=generator)  # brightness differs per view
         >>> torch.equal(*pair)
         False
         >>> pair = corrupt_pair(left, right, "brightness", generator=generator, shared_draws=True)
@@ -106,7 +106,7 @@ def corrupt_pair(
     right_images = _images(right, name)
 
     if shared_draws:
-        # A copy of the generator gives the left views the numbers that the right ones get afterwards.
+        # Corrupt the left views with a copy of the generator, so that the right views get the same random numbers.
         generator_copy = None
         if generator is not None:
             generator_copy = torch.Generator(generator.device)
@@ -123,7 +123,7 @@ def corrupt_pair(
 
 
 def _images(image: Tensor, name: str) -> Tensor:
-    """The images as N×3×H×W float32 on the CPU, checked."""
+    """Validate the images and return them as an N×3×H×W float32 tensor on the CPU."""
     check_tensor(f"the image for corruption {name}", image)
     if image.dim() not in (3, 4) or image.shape[-3] != 3 or 0 in image.shape[-2:]:
         raise InputError(f"corruption {name}: needs 3×H×W or N×3×H×W images, RGB, got {tuple(image.shape)}")

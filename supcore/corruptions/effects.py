@@ -1,4 +1,4 @@
-"""The corruptions themselves. All take and return H×W×3 float images; results are clipped where they are applied."""
+"""Corruption functions. All take and return H×W×3 float images; the caller clips the results to [0, 1]."""
 
 import math
 from collections.abc import Sequence
@@ -11,12 +11,12 @@ from scipy.ndimage import map_coordinates
 
 
 def to_uint8(image: np.ndarray) -> np.ndarray:
-    """Float image in [0, 1] as uint8 by truncation; exact for float32 multiples of 1/255."""
+    """Convert a float image in [0, 1] to uint8 by truncation. This is exact for float32 multiples of 1/255."""
     return (image * 255).astype(np.uint8)
 
 
 def from_uint8(image: np.ndarray) -> np.ndarray:
-    """uint8 image as float32 in [0, 1]."""
+    """Convert a uint8 image to float32 in [0, 1]."""
     return image.astype(np.float32) / np.float32(255)
 
 
@@ -34,7 +34,7 @@ def shot_noise(image: np.ndarray, photons: float, random: np.random.Generator) -
 def impulse_noise(image: np.ndarray, amount: float, random: np.random.Generator) -> np.ndarray:
     """Salt and pepper: every value becomes 0 or 1, equally likely, with probability ``amount``.
 
-    Channels are hit independently, as scikit-image's ``random_noise`` does in the original.
+    Channels are corrupted independently, as in scikit-image's ``random_noise``, which ImageNet-C uses.
     """
     hit = random.random(image.shape) < amount
     salt = random.random(image.shape) < 0.5
@@ -53,11 +53,11 @@ def defocus_blur(image: np.ndarray, radius: float, alias_blur: float) -> np.ndar
 
 
 def disk(radius: float, alias_blur: float) -> np.ndarray:
-    """The point spread function of a lens out of focus, summing to 1.
+    """Return the point spread function of a defocused lens, normalized to sum to 1.
 
     Args:
-        radius: in pixels; the grid is 17×17 for up to 8, and as wide as the disk beyond.
-        alias_blur: standard deviation of the Gaussian that softens its rim.
+        radius: disk radius in pixels. The kernel is 17×17 for radii up to 8, and otherwise as wide as the disk.
+        alias_blur: standard deviation of the Gaussian that softens the disk's edge.
     """
     reach = 8
     blur_size = 3
@@ -79,19 +79,19 @@ def glass_blur(image: np.ndarray, sigma: float, reach: int, rounds: int, random:
 
 
 def shuffle(image: np.ndarray, steps: np.ndarray, reach: int) -> np.ndarray:
-    """Replace each pixel by another one near it.
+    """Replace each pixel with a nearby pixel, as in ImageNet-C's glass blur.
 
-    The pixels are visited from the bottom right to the top left. Each takes the value that the pixel at its step has at
-    that time. The original was meant to swap the two values, but its assignment between overlapping NumPy views only
-    copies one. This is kept.
+    The pixels are visited from the bottom right to the top left. Each pixel copies the current value of the pixel at
+    its offset in ``steps``. ImageNet-C intends to swap the two values, but its assignment between overlapping NumPy
+    views copies only one. This function reproduces that behavior.
 
-    A pixel that was visited before has the value of yet another one. So steps form chains, and the value comes from the
-    end of a chain. All chains are followed at once, and the followed length doubles in every round.
+    The source pixel may already have been overwritten, so the offsets form chains that end at an original value. All
+    chains are resolved in parallel by pointer jumping.
 
     Args:
         image: H×W×C.
-        steps: 2×H×W integers in [-reach, reach): down, right.
-        reach: a border this wide is not visited.
+        steps: 2×H×W vertical and horizontal integer offsets in [-reach, reach).
+        reach: width of the border that is left unchanged.
     """
     height, width = image.shape[:2]
     count = height * width
@@ -103,8 +103,8 @@ def shuffle(image: np.ndarray, steps: np.ndarray, reach: int) -> np.ndarray:
     here = (y * width + x).ravel()
     there = ((y + steps[0, y, x]) * width + x + steps[1, y, x]).ravel()
 
-    # Number p is the value of pixel p after the visits, and number count + p its value before them, where chains end.
-    # ``source`` says for each number where its value comes from.
+    # Index p stands for the final value of pixel p, and index count + p for its original value, where chains end.
+    # ``source`` maps each index to the index from which its value is copied.
     before = np.arange(count, 2 * count)
     source = np.concatenate((before, before))
     was_visited = (there > here) & visited.ravel()[there]
@@ -116,32 +116,32 @@ def shuffle(image: np.ndarray, steps: np.ndarray, reach: int) -> np.ndarray:
 
 
 def motion_blur(image: np.ndarray, radius: int, sigma: float, random: np.random.Generator) -> np.ndarray:
-    """Blur the 8-bit image along a direction of U(-45, 45) degrees."""
+    """Apply motion blur to the 8-bit image, at an angle drawn from U(-45, 45) degrees."""
     angle = random.uniform(-45, 45)
     return from_uint8(blur_along(to_uint8(image), radius, sigma, angle))
 
 
 def blur_along(image: np.ndarray, radius: int, sigma: float, angle: float) -> np.ndarray:
-    """ImageMagick's MotionBlurImage on an 8-bit image.
+    """Apply motion blur to an 8-bit image, reproducing ImageMagick's MotionBlurImage.
 
-    Tap i of 2·radius + 1 has the weight exp(-i²/2sigma²), normalized, and reads the pixel at i steps along the
-    angle, rounded to whole pixels; the kernel is one-sided. Beyond the border the nearest pixel counts.
+    Tap i of 2·radius + 1 has the weight exp(-i²/2sigma²), normalized, and reads the pixel at i steps along the angle,
+    rounded to whole pixels; the kernel is one-sided. The image is padded by replicating its border.
 
     Args:
         image: H×W or H×W×3 uint8.
-        radius: of the kernel in pixels, at least 1.
-        sigma: its standard deviation in pixels.
+        radius: kernel radius in pixels, at least 1.
+        sigma: the kernel's standard deviation in pixels.
         angle: degrees, clockwise from the positive x axis.
 
     Returns:
-        uint8 of the same shape. Sums are rounded to 16 bits and truncated to 8, as by the builds of ImageMagick 6
-        with 16 bits a channel; builds with floating-point channels round instead, which is up to one level more.
+        uint8 of the same shape. Sums are rounded to 16 bits and truncated to 8, as in 16-bit builds of ImageMagick 6.
+        Floating-point builds round instead, so their results are up to one gray level higher.
     """
     height, width = image.shape[:2]
     steps = np.arange(2 * radius + 1)
     weights = np.exp(-(steps**2) / (2 * sigma**2))
     weights /= weights.sum()
-    # ImageMagick's order of operations: it decides the rounding of half pixels, e.g. at 30 degrees.
+    # Keep ImageMagick's order of operations, which determines how half pixels are rounded, e.g. at 30 degrees.
     right = len(steps) * math.cos(math.radians(angle))
     down = len(steps) * math.sin(math.radians(angle))
     length = math.hypot(right, down)
@@ -151,14 +151,14 @@ def blur_along(image: np.ndarray, radius: int, sigma: float, angle: float) -> np
     border = 2 * radius + 1
     padding = [(border, border), (border, border), (0, 0)][: image.ndim]
     padded = np.pad(image, padding, mode="edge").astype(np.float32)
-    total = np.full(image.shape, 0.5, np.float32)  # for rounding to 16 bits, where 8-bit values times 257 are
+    total = np.full(image.shape, 0.5, np.float32)  # 0.5 rounds the sum, which uses a 16-bit scale (8-bit × 257)
     for weight, dy, dx in zip((257 * weights).astype(np.float32), y + border, x + border, strict=True):
         total += weight * padded[dy : dy + height, dx : dx + width]
     return (total.astype(np.uint16) // 257).astype(np.uint8)
 
 
 def zoom_blur(image: np.ndarray, factors: Sequence[float]) -> np.ndarray:
-    """Mean of the image and its center at each of the zoom ``factors``."""
+    """Average the image with copies that are zoomed into its center by each of the ``factors``."""
     total = image.copy()
     for factor in factors:
         total += clipped_zoom(image, factor)
@@ -166,7 +166,7 @@ def zoom_blur(image: np.ndarray, factors: Sequence[float]) -> np.ndarray:
 
 
 def _smooth(image: np.ndarray, sigma: float) -> np.ndarray:
-    """Gaussian filter cut at four standard deviations; beyond the border the nearest pixel counts."""
+    """Apply a Gaussian filter that is truncated at four standard deviations, with replicate padding."""
     size = 2 * int(4 * sigma + 0.5) + 1
     return cv2.GaussianBlur(image, (size, size), sigma, borderType=cv2.BORDER_REPLICATE)
 
@@ -187,18 +187,18 @@ def snow(
     keep: float,
     random: np.random.Generator,
 ) -> np.ndarray:
-    """Flakes falling in one direction over a whitened image.
+    """Whiten the image and add snowflakes that fall in one direction.
 
     Args:
         image: H×W×3.
-        density: mean of the Gaussian noise that becomes flakes.
-        spread: its standard deviation.
-        zoom: enlargement of the flakes.
-        threshold: noise below it is no flake.
-        radius: of the flakes' motion blur in pixels, along U(-135, -45) degrees.
-        sigma: its standard deviation.
-        keep: weight of the image against its whitened copy.
-        random: draws the flakes, then the direction.
+        density: mean of the Gaussian noise from which the flakes are generated.
+        spread: standard deviation of that noise.
+        zoom: magnification of the flakes.
+        threshold: noise values below this threshold produce no flakes.
+        radius: radius of the flakes' motion blur in pixels. The angle is drawn from U(-135, -45) degrees.
+        sigma: standard deviation of the motion blur.
+        keep: weight of the original image when it is blended with its whitened copy.
+        random: generator for the flakes and then the angle.
     """
     noise = random.normal(density, spread, image.shape[:2])[..., None]
     flakes = clipped_zoom(noise, zoom)[..., 0]
@@ -211,32 +211,32 @@ def snow(
 
 
 def fog(image: np.ndarray, thickness: float, decay: float, random: np.random.Generator) -> np.ndarray:
-    """Add a plasma fractal times ``thickness``, then bring the sum back to the image's largest value."""
+    """Add a plasma fractal scaled by ``thickness``, then rescale so that no value exceeds the original maximum."""
     largest = float(image.max())
     mist = thickness * plasma(image.shape[0], image.shape[1], decay, random)[..., None]
     return (image + mist) * largest / (largest + thickness)
 
 
 def frost(image: np.ndarray, keep: float, amount: float, random: np.random.Generator) -> np.ndarray:
-    """Ice on the lens: ``keep`` · image + ``amount`` · :func:`frost_texture`.
+    """Simulate ice on the lens: ``keep`` · image + ``amount`` · :func:`frost_texture`.
 
-    The original crops photographs of frosted windows, which are not ours to distribute.
+    ImageNet-C uses crops from real images of frosted windows instead, which we cannot distribute.
     """
     return keep * image + amount * frost_texture(image.shape[0], image.shape[1], random)
 
 
 def frost_texture(height: int, width: int, random: np.random.Generator) -> np.ndarray:
-    """A procedural frosted window: ice needles of eight directions in a layer of varying thickness.
+    """Generate a frost texture: ice needles in eight directions, in a layer of varying thickness.
 
     Args:
-        height: of the texture.
-        width: of the texture.
-        random: draws the needles, direction by direction, then the thickness.
+        height: texture height in pixels.
+        width: texture width in pixels.
+        random: generator for the needles, direction by direction, and then the thickness.
 
     Returns:
         height×width×3 in [0, 1].
     """
-    margin = 2 * NEEDLE_LENGTH  # a needle that ends inside begins within it
+    margin = 2 * NEEDLE_LENGTH  # leaves room for needles that start outside the image and reach into it
     needles = np.zeros((height + 2 * margin, width + 2 * margin), np.uint8)
     for _ in range(8):
         ends = to_uint8((random.random(needles.shape) < 0.01) * random.random(needles.shape))
@@ -249,15 +249,16 @@ def frost_texture(height: int, width: int, random: np.random.Generator) -> np.nd
 
 
 def plasma(height: int, width: int, decay: float, random: np.random.Generator) -> np.ndarray:
-    """Diamond-square heightmap (Fournier et al., 1982) that wraps around its borders.
+    """Generate a diamond-square heightmap (Fournier et al., 1982) that wraps around its borders.
 
-    It is made on the next power of two of the longer side, scaled to [0, 1] there and cropped to the top left corner.
+    The map is generated on a square whose size is the longer side rounded up to a power of two. It is then scaled to
+    [0, 1] and cropped to its top left corner.
 
     Args:
-        height: of the result.
-        width: of the result.
+        height: output height in pixels.
+        width: output width in pixels.
         decay: factor by which the roughness falls from one scale to the next; larger is smoother.
-        random: means of four points are displaced by U(-r², r²), with r = 100 at the coarsest scale.
+        random: generator for the midpoint displacements U(-r², r²), with roughness r = 100 at the coarsest scale.
 
     Returns:
         height×width float64 in [0, 1].
@@ -284,7 +285,6 @@ def plasma(height: int, width: int, decay: float, random: np.random.Generator) -
 
 
 def _displaced_mean(sum_of_four: np.ndarray, bound: float, random: np.random.Generator) -> np.ndarray:
-    """The mean of four points, displaced by U(-bound, bound)."""
     return sum_of_four / 4 + random.uniform(-bound, bound, sum_of_four.shape)
 
 
@@ -304,7 +304,7 @@ def jpeg_pillow(image: np.ndarray, quality: int) -> np.ndarray:
 
 
 def quantization(image: np.ndarray) -> np.ndarray:
-    """Truncate to 8 bits; a camera's image stays as it is, a perturbed one does not."""
+    """Truncate the image to 8 bits. This leaves a camera image unchanged, but alters a perturbed image."""
     return from_uint8(to_uint8(image))
 
 
@@ -320,7 +320,7 @@ def pixelate(image: np.ndarray, factor: float) -> np.ndarray:
 
 
 def scale_brightness(image: np.ndarray, low: float, high: float, random: np.random.Generator) -> np.ndarray:
-    """Multiply the 8-bit image by a factor of U[low, high) (Pillow's ``ImageEnhance.Brightness``)."""
+    """Multiply the 8-bit image by a factor from U[low, high) (Pillow's ``ImageEnhance.Brightness``)."""
     return _enhance(ImageEnhance.Brightness, image, random.uniform(low, high))
 
 
@@ -330,9 +330,9 @@ def scale_contrast(image: np.ndarray, low: float, high: float, random: np.random
 
 
 def add_brightness(image: np.ndarray, amount: float) -> np.ndarray:
-    """Add ``amount`` to the value of the HSV image, at most 1.
+    """Add ``amount`` to the HSV value channel, clipping at 1.
 
-    Hue and saturation stay, so RGB is scaled by the ratio of the values; black becomes gray.
+    Hue and saturation are preserved, so RGB is scaled by the ratio of the new to the old value. Black becomes gray.
     """
     value = image.max(axis=2, keepdims=True)
     raised = np.minimum(value + amount, 1)
@@ -348,28 +348,27 @@ def reduce_contrast(image: np.ndarray, factor: float) -> np.ndarray:
 def _enhance(
     operation: type[ImageEnhance.Brightness | ImageEnhance.Contrast], image: np.ndarray, factor: float
 ) -> np.ndarray:
-    """The 8-bit image after one of Pillow's enhancements."""
     enhanced = operation(Image.fromarray(to_uint8(image))).enhance(factor)
     return from_uint8(np.asarray(enhanced))
 
 
 # ---- geometry --------------------------------------------------------------------------------------------------------
 def clipped_zoom(image: np.ndarray, factor: float) -> np.ndarray:
-    """The center of the image, enlarged bilinearly by ``factor`` >= 1 to the image's size, the corner pixels aligned.
+    """Zoom into the image center by ``factor`` >= 1, keeping the size (bilinear, with aligned corners).
 
-    The original crops a square; here both sides are cropped in proportion.
+    ImageNet-C crops a square; this function crops height and width in proportion.
     """
     for axis, side in enumerate(image.shape[:2]):
         cropped = math.ceil(side / factor)
         enlarged = round(cropped * factor)
         trimmed = (enlarged - side) // 2
-        places = (np.arange(side) + trimmed) * (cropped - 1) / max(enlarged - 1, 1)  # within the crop
+        places = (np.arange(side) + trimmed) * (cropped - 1) / max(enlarged - 1, 1)  # coordinates in the crop
         image = _interpolate(image, places + (side - cropped) // 2, axis)
     return image
 
 
 def _interpolate(image: np.ndarray, places: np.ndarray, axis: int) -> np.ndarray:
-    """The image at fractional ``places`` along one axis, linearly."""
+    """Linearly interpolate the image at the fractional coordinates ``places`` along one axis."""
     below = places.astype(int)
     above = np.minimum(below + 1, image.shape[axis] - 1)
     weight = (places - below).astype(image.dtype).reshape(-1, *(1,) * (image.ndim - 1 - axis))
@@ -385,16 +384,16 @@ def _interpolate(image: np.ndarray, places: np.ndarray, axis: int) -> np.ndarray
 def elastic_transform(
     image: np.ndarray, strength: float, smoothness: float, jitter: float, random: np.random.Generator
 ) -> np.ndarray:
-    """Random affine map, then a smooth random displacement of every pixel (Simard et al., 2003).
+    """Apply a random affine transform, then a smooth random displacement of every pixel (Simard et al., 2003).
 
-    The original gives the lengths in pixels for 224×224 images; here they grow with the shorter side.
+    ImageNet-C specifies the lengths in pixels for 224×224 images; here they scale with the shorter side.
 
     Args:
         image: H×W×3 float32 in [0, 1].
-        strength: of the displacement, in pixels of a 224×224 image.
+        strength: magnitude of the displacement, in pixels of a 224×224 image.
         smoothness: standard deviation of the Gaussian that smooths the displacement, in the same unit.
-        jitter: bound of the shift of the affine map's three anchor points, in the same unit.
-        random: draws the anchors, then the horizontal and the vertical displacement.
+        jitter: maximum shift of the affine map's three anchor points, in the same unit.
+        random: generator for the anchor shifts, then the horizontal and the vertical displacement.
     """
     height, width = image.shape[:2]
     scale = min(height, width) / 224
@@ -409,7 +408,7 @@ def elastic_transform(
 
 
 def _random_affine(image: np.ndarray, jitter: float, random: np.random.Generator) -> np.ndarray:
-    """Move three corners of the central square, a third of the shorter side away from the center, independently."""
+    """Apply the affine transform defined by randomly shifting three corners of a central square."""
     height, width = image.shape[:2]
     reach = min(height, width) // 3
     corners = np.array([[1, 1], [1, -1], [-1, -1]])
@@ -420,7 +419,7 @@ def _random_affine(image: np.ndarray, jitter: float, random: np.random.Generator
 
 
 def _smooth_field(shape: tuple[int, int], sigma: float, random: np.random.Generator) -> np.ndarray:
-    """H×W of U(-1, 1), smoothed by a Gaussian cut at three standard deviations."""
+    """Return an H×W field of U(-1, 1) noise, smoothed by a Gaussian truncated at three standard deviations."""
     size = 2 * int(3 * sigma + 0.5) + 1
     field = random.uniform(-1, 1, shape)
     return cv2.GaussianBlur(field, (size, size), sigma, borderType=cv2.BORDER_REFLECT)

@@ -1,4 +1,4 @@
-"""The corruptions by name. To add one, write its function and add an entry here."""
+"""Registry of corruptions by name. To add a corruption, write its function and add an entry here."""
 
 import re
 from collections.abc import Callable, Sequence
@@ -20,12 +20,12 @@ class Corruption:
     """A corruption and its severities.
 
     Attributes:
-        function: of an H×W×3 float32 image in [0, 1], the parameters of a severity and, if ``random``, a NumPy
-            generator; results outside [0, 1] are clipped.
-        severities: parameters of severity 1, 2, …
+        function: applies the corruption. It receives an H×W×3 float32 image in [0, 1], the parameters of a severity
+            and, if ``random``, a NumPy generator; results outside [0, 1] are clipped.
+        severities: the function's parameters for severity 1, 2, …
         random: whether the function draws random numbers.
-        description: one line.
-        default_severity: the published one for corruptions of the authors' release, else the middle one.
+        description: a one-line description.
+        default_severity: the paper's severity for corruptions from the authors' code, otherwise the middle severity.
     """
 
     function: Callable[..., np.ndarray]
@@ -36,22 +36,22 @@ class Corruption:
 
 
 def _entry(function: Callable[..., np.ndarray], description: str, *severities: Any, default: int = 1) -> Corruption:
-    """An entry from the parameters of each severity: a tuple, or a single one."""
+    """Build a :class:`Corruption`. Each severity is a tuple of parameters or a single parameter."""
     parameters = tuple(severity if isinstance(severity, tuple) else (severity,) for severity in severities)
     is_random = "random" in signature(function).parameters
     return Corruption(function, parameters, is_random, description, default)
 
 
-# The authors' release, which takes some lists from CIFAR-10-C (Hendrycks and Dietterich, 2019).
+# Corruptions from the SUP authors' code. Some severity lists come from CIFAR-10-C (Hendrycks and Dietterich, 2019).
 _RELEASE = {
     "jpeg": _entry(effects.jpeg, "JPEG compression, OpenCV's default quality", 95),
-    # The release's code defaults to sigma 1; its script sets 2.
+    # The authors' function defaults to sigma 1, but their script sets sigma 2.
     "gaussian": _entry(effects.gaussian_blur, "5×5 Gaussian blur", (5, 1), (5, 2)),
     "quantization": _entry(effects.quantization, "truncation to 8 bits", ()),
-    # The release's own versions of these two fail because of a missing import.
+    # In the authors' code, brightness and contrast fail because of a missing import.
     "brightness": _entry(effects.scale_brightness, "brightness times U[0.8, 1.2)", (0.8, 1.2)),
     "contrast": _entry(effects.scale_contrast, "contrast times U[0.8, 1.2)", (0.8, 1.2)),
-    # CIFAR-10-C's list begins at 0.04; the release puts 0.01 in front.
+    # CIFAR-10-C's severities start at 0.04; the authors' code prepends 0.01.
     "gaussian_noise": _entry(effects.gaussian_noise, "additive Gaussian noise", 0.01, 0.04, 0.06, 0.08, 0.09, 0.10),
     "shot_noise": _entry(effects.shot_noise, "Poisson noise of photons", 500, 250, 100, 75, 50),
     "pixelate": _entry(effects.pixelate, "half the resolution", 0.5),
@@ -65,19 +65,19 @@ _RELEASE = {
 
 
 def _zooms(end: float, step: float) -> tuple[tuple[float, ...]]:
-    """The only parameter of ``zoom_blur``, a tuple of factors from 1 to ``end``."""
+    """Return the parameter tuple for ``zoom_blur``, whose only element holds the zoom factors from 1 to ``end``."""
     factors = np.arange(1, end, step).tolist()
     return (tuple(factors),)
 
 
 def _elasticity(strength: float, smoothness: float, jitter: float) -> tuple[float, float, float]:
-    """The parameters of ``elastic_transform`` in pixels. The original has the factor 244 by mistake, instead of 224."""
+    """Convert the ``elastic_transform`` parameters to pixels, keeping ImageNet-C's mistaken factor 244 (not 224)."""
     return (244 * strength, 244 * smoothness, 244 * jitter)
 
 
 _common = partial(_entry, default=3)
 
-# ImageNet-C's fifteen (Hendrycks and Dietterich, 2019), for images of any size.
+# The fifteen ImageNet-C corruptions (Hendrycks and Dietterich, 2019), adapted to images of any size.
 _IMAGENET_C = {
     "gaussian_noise": _common(effects.gaussian_noise, "additive Gaussian noise", 0.08, 0.12, 0.18, 0.26, 0.38),
     "shot_noise": _common(effects.shot_noise, "Poisson noise of photons", 60, 25, 12, 5, 3),
@@ -128,12 +128,12 @@ _IMAGENET_C = {
     "jpeg_compression": _common(effects.jpeg_pillow, "JPEG compression, Pillow's codec", 25, 18, 15, 10, 7),
 }
 
-# Faults of an image sensor, at these numbers of gray levels. A SUP with an epsilon of 0.02 has five.
+# Strengths of the sensor artifacts, in gray levels. For comparison, a SUP with epsilon 0.02 has five gray levels.
 _LEVELS = (0.5, 1, 2, 5)
 
 
 def strength_text(name: str, severity: int | None = None) -> str:
-    """What a severity of a sensor's fault means, or all of them, in parentheses; empty for other corruptions."""
+    """Format the gray levels of one or all severities of a sensor corruption in parentheses; empty for other names."""
     if not name.startswith("sensor_") or ":" in name:
         return ""
     levels = ", ".join(map(str, _LEVELS)) if severity is None else str(_LEVELS[severity - 1])
@@ -141,12 +141,12 @@ def strength_text(name: str, severity: int | None = None) -> str:
 
 
 def _wave(description: str, down: float, across: float) -> Corruption:
-    """Interference with these periods in pixels, see :func:`supcore.corruptions.sensor.wave`."""
+    """Build a wave corruption with the given periods in pixels; see :func:`supcore.corruptions.sensor.wave`."""
     severities = [(levels, (down, across)) for levels in _LEVELS]
     return _common(sensor.wave, description, *severities)
 
 
-# How much a wave harms depends on its periods and on the matcher: the group sensor_waves has many.
+# The error that a wave causes depends on its periods and on the network. The group `sensor_waves` covers many periods.
 _SENSOR = {
     "sensor_white": _common(sensor.white, "gray noise in every pixel", *_LEVELS),
     "sensor_columns": _common(sensor.columns, "an offset in every column", *_LEVELS),
@@ -157,7 +157,7 @@ _SENSOR = {
 
 
 def _sensor_waves() -> tuple[str, ...]:
-    """The names of 29 waves, whose periods are an octave apart: horizontal, vertical and oblique ones."""
+    """Return the names of 29 horizontal, vertical and oblique waves whose periods are an octave apart."""
     names = []
     for down, across in product((0, 32, 16, 8, 4), (0, 64, 32, 16, 8, 4)):
         if down or across:
@@ -169,10 +169,10 @@ CORRUPTIONS: dict[str, Corruption] = {
     **_RELEASE,
     **{f"imagenet_c_{name}": entry for name, entry in _IMAGENET_C.items()},
     **_SENSOR,
-    # Add yours here: the first two tables above are published benchmarks.
+    # Add new corruptions here, not to `_RELEASE` or `_IMAGENET_C`, which reproduce published benchmarks.
 }
 
-# The paper's plot has nine of the ten in the authors' code.
+# The paper's plot shows nine of the ten corruptions in the authors' code.
 GROUPS = {
     "published": tuple(name for name in _RELEASE if name != "quantization"),
     "release": tuple(_RELEASE),
@@ -183,7 +183,7 @@ GROUPS = {
 
 
 def chosen_corruptions(wanted: str | Sequence[str]) -> tuple[str, ...]:
-    """The corruptions of a group, or the listed ones.
+    """Return the corruption names in the group ``wanted``, or validate and return a list of names.
 
     Raises:
         SupError: there is no corruption of this name.
@@ -201,15 +201,15 @@ def chosen_corruptions(wanted: str | Sequence[str]) -> tuple[str, ...]:
 
 
 def find_corruption(name: str) -> Corruption:
-    """Return the corruption with a name.
+    """Look up a corruption by name.
 
     Args:
         name: a key of :data:`CORRUPTIONS`; ``gaussian_k9_s2.5`` for a Gaussian blur with a 9×9 kernel and sigma 2.5;
-            ``sensor_ripple_y8_x32`` for a wave with periods of 8 px down and 32 px across, where 0 is none; or the
-            import path of a :class:`Corruption`, ``package.module:NAME``.
+            ``sensor_ripple_y8_x32`` for a wave with periods of 8 px down and 32 px across, where a period of 0 means
+            constant in that direction; or the import path of a :class:`Corruption`, ``package.module:NAME``.
 
     Raises:
-        SupError: there is none.
+        SupError: the name does not specify a valid corruption.
 
     Examples:
         >>> find_corruption("gaussian_k9_s2.5").severities
@@ -223,10 +223,10 @@ def find_corruption(name: str) -> Corruption:
 
 
 def _named_wave(name: str) -> Corruption:
-    """The wave whose periods are in its name."""
+    """Build a wave corruption from a name such as ``sensor_ripple_y8_x32``, which specifies the periods."""
     match = re.fullmatch(r"sensor_ripple_y(\d{1,5}(?:\.\d{1,9})?)_x(\d{1,5}(?:\.\d{1,9})?)", name)
     down, across = map(float, match.groups()) if match else (0.0, 0.0)
-    # Pixels cannot show a shorter period than 2: it would be another wave than the name says.
+    # A period below 2 pixels would alias to a different period than the name specifies.
     if not (down or across) or 0 < down < 2 or 0 < across < 2:
         raise SupError(
             f"corruption {name}: specify the vertical and horizontal periods in pixels, as in sensor_ripple_y8_x32; "
@@ -236,7 +236,7 @@ def _named_wave(name: str) -> Corruption:
 
 
 def _named_gaussian(name: str) -> Corruption:
-    """The Gaussian blur whose kernel and sigma are in its name."""
+    """Build a Gaussian blur from a name such as ``gaussian_k9_s2.5``, which specifies the kernel size and sigma."""
     size = 0
     sigma = 0.0
     match = re.fullmatch(r"gaussian_k(\d{1,4})_s(\d{1,4}(?:\.\d{1,9})?)", name)
@@ -249,10 +249,10 @@ def _named_gaussian(name: str) -> Corruption:
 
 
 def is_gaussian(name: str) -> bool:
-    """Whether a name gives a Gaussian blur with its kernel and sigma."""
+    """Return whether the name specifies a Gaussian blur by kernel size and sigma, such as ``gaussian_k9_s2.5``."""
     return name.startswith("gaussian_k")
 
 
 def is_wave(name: str) -> bool:
-    """Whether a name gives a sensor's interference with its periods."""
+    """Return whether the name specifies a sensor interference wave by its periods, such as ``sensor_ripple_y8_x32``."""
     return name.startswith("sensor_ripple_")
