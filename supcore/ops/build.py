@@ -6,7 +6,7 @@ from pathlib import Path
 
 
 def build(name: str, target: Path, sources: list[str]) -> None:
-    """Compile ``sources``, load the result once as a trial, then move it to ``target``."""
+    """Compile ``sources``, check that the library loads, then move it to ``target``."""
     from torch.utils import cpp_extension
 
     openmp = ["-fopenmp"] if sys.platform == "linux" else []

@@ -1,8 +1,8 @@
-"""Compile our kernels at first use, and keep the libraries.
+"""Compile our kernels on first use, and cache the libraries.
 
-They are kept in ``SUPCORE_BUILD_DIR``, by default PyTorch's folder of extensions. Machines may share this folder, so
-the path of a library has a hash of all that it depends on. A failed compilation is remembered, and repeated once its
-possible causes have changed.
+The cache is ``SUPCORE_BUILD_DIR``, by default PyTorch's extensions folder. Several machines may share it, so each
+library's path includes a hash of everything that the library depends on. A failed compilation is logged, and is retried
+only after the host, the compiler or a relevant environment variable has changed.
 """
 
 import hashlib
@@ -35,7 +35,7 @@ logger = logging.getLogger(__name__)
 
 FOLDER = Path(__file__).parent
 SOURCES = {"cpp": FOLDER / "csrc/deform_conv_cpu.cpp", "cuda": FOLDER / "csrc/deform_conv.cu"}
-BUILD_SECONDS = 600  # after this time, the compiler is stopped
+BUILD_SECONDS = 600  # timeout for one compilation
 LIBRARY = "deform_conv.so"
 CONVOLUTION_SOURCE = FOLDER / "csrc/convolution/convolution.cpp"
 # Environment variables that may make a compilation fail.
@@ -59,14 +59,14 @@ VARIABLES = (
 
 
 def compiled_library(kind: str) -> Path:
-    """The path of the compiled library. It is compiled unless it exists, or has failed here before.
+    """Return the path of a library, compiling it first unless it exists or has already failed to compile here.
 
     Args:
-        kind: of the deformable convolution, ``cpp`` for the CPU and ``cuda`` for NVIDIA GPUs; of frozen convolutions,
-            ``avx2``, ``avx512`` or ``neon``.
+        kind: ``cpp`` (CPU) or ``cuda`` (NVIDIA GPUs) for the deformable convolution; ``avx2``, ``avx512`` or ``neon``
+            for frozen convolutions.
 
     Raises:
-        RuntimeError: it cannot be compiled; the message is one line.
+        RuntimeError: the library cannot be compiled; the message is one line.
     """
     library = library_path(kind)
     if _is_whole(library):
@@ -91,7 +91,7 @@ def compiled_library(kind: str) -> Path:
 
 
 def _is_whole(library: Path) -> bool:
-    """Whether a library exists and is not cut off, as by a full disk. Loading such a file may kill the process."""
+    """Return whether a library exists and is not truncated (e.g. by a full disk), which could crash the loader."""
     if not library.is_file():
         return False
     with library.open("rb") as file:
@@ -99,15 +99,15 @@ def _is_whole(library: Path) -> bool:
     if len(header) < 64 or not any(header):
         return False
     if not header.startswith(b"\x7fELF"):
-        return True  # a format of another system
-    sections, size, count = struct.unpack_from("=Q10xHH", header, 40)  # the table of sections comes last
+        return True  # not an ELF file, so its length cannot be checked
+    sections, size, count = struct.unpack_from("=Q10xHH", header, 40)  # the ELF section table ends the file
     return bool(library.stat().st_size >= sections + size * count)
 
 
 def library_path(kind: str) -> Path:
-    """Where the library for this machine and its compiler is, once it is compiled.
+    """Return the cache path of the library for this machine and its compiler.
 
-    A machine without a compiler takes the library of any compiler, such as that of a cluster's login node.
+    A machine without a compiler accepts a library built by any compiler, for example on a cluster's login node.
     """
     name = f"supcore-{kind}-{_hash_of_contents(kind)}-"
     file = "convolution.so" if kind in INSTRUCTION_SETS else LIBRARY
@@ -118,7 +118,7 @@ def library_path(kind: str) -> Path:
 
 
 def build_folder() -> Path:
-    """The folder of compiled libraries."""
+    """Return the folder in which compiled libraries are cached."""
     for variable in ("SUPCORE_BUILD_DIR", "TORCH_EXTENSIONS_DIR"):
         chosen = os.environ.get(variable)
         if chosen:
@@ -128,7 +128,7 @@ def build_folder() -> Path:
 
 
 def _hash_of_contents(kind: str) -> str:
-    """Hash of the sources, and of the system and the PyTorch that they are compiled for."""
+    """Hash the kernel sources together with the platform and the PyTorch version that they are compiled for."""
     system = (torch.__version__, platform.system(), platform.machine(), *platform.libc_ver())
     digest = hashlib.sha256(" ".join(system).encode())
     if kind == "cuda":
@@ -144,7 +144,7 @@ def _hash_of_contents(kind: str) -> str:
 
 
 def _possible_causes() -> str:
-    """What a failed compilation may be due to: the machine, and its environment variables."""
+    """Return the host name and the environment variables that could cause a compilation to fail, as one string."""
     causes = [platform.node()]
     for name in VARIABLES:
         causes.append(f"{name}={os.environ.get(name, '')}")
@@ -152,14 +152,13 @@ def _possible_causes() -> str:
 
 
 def _hash(text: str) -> str:
-    """The first eight digits of a hash."""
     return hashlib.sha256(text.encode()).hexdigest()[:8]
 
 
 def _build(kind: str, library: Path, failure: Path) -> None:
-    """Compile a library, which appears whole or not at all. If that fails, the output goes to the file ``failure``."""
+    """Compile a library and install it atomically. On failure, write the compiler output to the file ``failure``."""
     environment = {**os.environ, "PATH": search_path()}
-    _remove_unfinished(library.parent)  # of a build that was killed
+    _remove_unfinished(library.parent)  # left over from a killed build
     if kind in INSTRUCTION_SETS:
         logger.info(
             "convolutions: compiling their kernels into %s; this is needed once and takes seconds", library.parent
@@ -193,7 +192,7 @@ def _remove_unfinished(folder: Path) -> None:
 
 
 def _run(command: list[str | Path], environment: dict[str, str], library: Path, failure: Path) -> None:
-    """Run the command that writes a library, in a separate process, which can be stopped."""
+    """Run a build command in its own process group, so that it can be killed on a timeout or interrupt."""
     process = subprocess.Popen(
         command,
         env=environment,
@@ -207,7 +206,7 @@ def _run(command: list[str | Path], environment: dict[str, str], library: Path, 
     try:
         output, _ = process.communicate(timeout=BUILD_SECONDS)
     except BaseException as error:
-        # If the run is interrupted, its compilers stop as well.
+        # On an interrupt or timeout, kill the whole process group, so that no compiler keeps running.
         os.killpg(process.pid, signal.SIGKILL)
         process.wait()
         if not isinstance(error, subprocess.TimeoutExpired):

@@ -1,4 +1,4 @@
-"""The soft-argmin of linearly enlarged logits by our kernels for CPUs, with its gradient."""
+"""Differentiable soft-argmin of linearly upsampled logits, computed by our CPU kernels."""
 
 from functools import partial
 from typing import Any
@@ -11,13 +11,13 @@ from supcore.ops.second_derivatives import plain_gradients
 
 
 def compiled_soft_argmin(logits: Tensor, depths: Tensor, rows: Tensor, instructions: str) -> Tensor:
-    """Mean of the disparities under the softmax of logits that are enlarged along the disparities and the rows.
+    """Upsample logits along the disparity and row axes, and compute the expected disparity under their softmax.
 
     Args:
         logits: N×d×h×W, float32 on the CPU; larger is better.
         depths: the matrix D×d that interpolates linearly along the disparities, float32 on the CPU.
-        rows: the matrix H×h that does so along the rows.
-        instructions: ``avx2`` or ``avx512``, which the processor must have.
+        rows: the matrix H×h that interpolates linearly along the rows.
+        instructions: the instruction set (``avx2``, ``avx512`` or ``neon``), which the CPU must support.
 
     Returns:
         N×1×H×W disparities in pixels, from 0 to D - 1.
@@ -31,14 +31,14 @@ def compiled_soft_argmin(logits: Tensor, depths: Tensor, rows: Tensor, instructi
 
 
 def plain_soft_argmin(depths: Tensor, rows: Tensor, logits: Tensor) -> Tensor:
-    """The same in PyTorch's operators, on the whole enlarged volume."""
+    """Compute :func:`compiled_soft_argmin` with PyTorch's operators, materializing the whole upsampled volume."""
     enlarged = torch.einsum("ed,ndhw->nehw", depths, rows @ logits)
     candidates = torch.arange(len(depths)).to(logits).view(-1, 1, 1)
     return (enlarged.softmax(dim=1) * candidates).sum(dim=1, keepdim=True)
 
 
 class _Neighbors:
-    """An interpolation as the kernel reads it. Holds the tensors that ``pointers`` points into."""
+    """A linear interpolation in the kernel's format. Keeps alive the tensors that ``pointers`` refers to."""
 
     def __init__(self, matrix: Tensor) -> None:
         self.matrix = matrix
@@ -49,7 +49,7 @@ class _Neighbors:
 
 
 class _SoftArgmin(torch.autograd.Function):
-    """Saves the coarse logits alone; the backward pass computes their softmax again."""
+    """Soft-argmin that saves only the coarse logits, and recomputes their softmax in the backward pass."""
 
     @staticmethod
     def forward(ctx: Any, logits: Tensor, depths: _Neighbors, rows: _Neighbors, instructions: str) -> Tensor:
@@ -72,7 +72,7 @@ class _SoftArgmin(torch.autograd.Function):
 
 
 def _call(kernel: Any, logits: Tensor, depths: _Neighbors, rows: _Neighbors, *tensors: Tensor) -> None:
-    """Run a kernel on the logits and on further contiguous tensors, of which it writes the last."""
+    """Run a kernel on the logits and additional contiguous tensors. The last tensor receives the output."""
     logits = logits.contiguous()
     volume = Volume(len(logits), logits.shape[-1], depths.pointers, rows.pointers, logits.data_ptr())
     if not kernel(volume, *(tensor.data_ptr() for tensor in tensors), torch.get_num_threads()):

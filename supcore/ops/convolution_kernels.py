@@ -1,4 +1,4 @@
-"""The compiled kernels of frozen convolutions: whether this machine uses them, and how Python calls them."""
+"""Select and load the compiled kernels for frozen convolutions, and define their ctypes interface."""
 
 import ctypes
 import logging
@@ -20,13 +20,13 @@ logger = logging.getLogger(__name__)
 VARIABLE = "SUPCORE_CONV_BACKEND"
 BACKENDS = ("auto", "torch", "cpp")
 INTERFACE_VERSION = 4
-LANES = {"avx2": 8, "avx512": 16, "neon": 4}  # numbers in a vector
-PANEL = 2  # vectors of output channels whose weights lie side by side
+LANES = {"avx2": 8, "avx512": 16, "neon": 4}  # float32 values per SIMD vector
+PANEL = 2  # number of SIMD vectors of output channels whose packed weights are stored together
 
 
-# csrc/convolution/layer.h has the same numbers and structures, and explains them.
+# These constants and structures mirror csrc/convolution/layer.h, which documents them.
 class Method(IntEnum):
-    """How the sums of a convolution are computed."""
+    """The algorithm that computes a convolution."""
 
     WINOGRAD = 0
     DIRECT = 1
@@ -37,13 +37,13 @@ ACTIVATIONS = {None: 0, "relu": 1, "leaky_relu": 2, "elu": 3}
 
 
 class Axis(ctypes.Structure):
-    """A convolution along the depth, the height or the width."""
+    """The sizes and settings of a convolution along one axis: depth, height or width."""
 
     _fields_ = tuple((name, ctypes.c_int64) for name in ("input", "output", "taps", "stride", "padding", "dilation"))
 
 
 class Shape(ctypes.Structure):
-    """All sizes of a convolution."""
+    """The algorithm and all sizes of a convolution, as passed to the kernel."""
 
     _fields_ = (
         *((name, ctypes.c_int64) for name in ("method", "is_transposed", "batch", "inputs", "outputs")),
@@ -51,7 +51,7 @@ class Shape(ctypes.Structure):
     )
 
 
-# csrc/convolution/soft_argmin.h has these two.
+# `Interpolation` and `Volume` mirror the structures in csrc/convolution/soft_argmin.h.
 class Interpolation(ctypes.Structure):
     """Linear interpolation along one axis."""
 
@@ -62,7 +62,7 @@ class Interpolation(ctypes.Structure):
 
 
 class Volume(ctypes.Structure):
-    """Logits, and how they are enlarged."""
+    """A logit volume and the interpolations that upsample it, as passed to the soft-argmin kernel."""
 
     _fields_ = (
         *((name, ctypes.c_int64) for name in ("batch", "columns")),
@@ -72,10 +72,11 @@ class Volume(ctypes.Structure):
 
 
 def convolution_backend(device: torch.device | str = "cpu") -> str:
-    """What convolves float32 in accelerated networks on ``device``: ``avx2``, ``avx512``, ``neon``, or ``torch``.
+    """Return the float32 convolution backend for ``device``: ``avx2``, ``avx512``, ``neon`` or ``torch``.
 
-    The kernels are compiled at first use unless they were installed. The environment variable ``SUPCORE_CONV_BACKEND``
-    is ``auto`` by default; ``torch`` turns them off; ``cpp`` raises an error if a CPU cannot use them.
+    The backend applies to accelerated networks. The kernels are compiled on first use unless they were installed. The
+    environment variable ``SUPCORE_CONV_BACKEND`` is ``auto`` by default; ``torch`` turns them off; ``cpp`` raises an
+    error if a CPU cannot use them.
     """
     if device != "cpu" and torch.device(device).type != "cpu":
         return "torch"
@@ -83,9 +84,10 @@ def convolution_backend(device: torch.device | str = "cpu") -> str:
 
 
 def faster_precision(device: torch.device, is_accelerated: bool) -> str:
-    """What ``precision: auto`` means for a network.
+    """Resolve ``precision: auto`` for a network on ``device``.
 
-    AVX512-BF16 at best halves the time of the products, of which the kernels need a quarter or less. AMX gains more.
+    With our kernels, float32 is preferred unless the CPU has AMX. AVX512-BF16 at best halves the time per
+    multiplication, whereas the kernels need at most a quarter as many multiplications.
     """
     precision = fast_precision(device)
     if precision == "float32" or not is_accelerated or convolution_backend(device) == "torch":
@@ -95,13 +97,13 @@ def faster_precision(device: torch.device, is_accelerated: bool) -> str:
 
 @cache
 def _choose(wish: str) -> str:
-    """:func:`convolution_backend` of the CPU for a value of the environment variable."""
+    """Select the CPU convolution backend, given the value of ``SUPCORE_CONV_BACKEND``."""
     if wish not in BACKENDS:
         raise SupError(f"{VARIABLE}: {wish!r} is not one of {', '.join(BACKENDS)}")
     if wish == "torch":
         return "torch"
 
-    # PyTorch's answer, so that ATEN_CPU_CAPABILITY holds for our kernels, too.
+    # Use PyTorch's CPU capability, so that ATEN_CPU_CAPABILITY also applies to our kernels.
     instructions = torch.backends.cpu.get_cpu_capability().lower()
     if platform.machine() == "aarch64":
         instructions = "neon"
@@ -120,7 +122,7 @@ def _choose(wish: str) -> str:
 
 @cache
 def kernels(instructions: str) -> ctypes.CDLL:
-    """The library for an instruction set: that in the installed package, or else one that is compiled now."""
+    """Load the kernel library for an instruction set, compiling it unless the installed package contains it."""
     installed = sorted(Path(__file__).parent.glob(f"_convolution_{instructions}.*so"))
     library = ctypes.CDLL(str(installed[0] if installed else compiled_library(instructions)))
     if library.interface_version() != INTERFACE_VERSION:

@@ -1,4 +1,4 @@
-"""Modulated deformable convolution (DCNv2) by the best implementation that the machine has."""
+"""Modulated deformable convolution (DCNv2), using the best implementation available."""
 
 import logging
 import os
@@ -23,7 +23,7 @@ _IMPLEMENTATIONS = {"cpu": ("cpp", "torch"), "cuda": ("cuda", "torchvision")}
 
 
 def backend(device: torch.device | str = "cpu") -> str:
-    """Which implementation :func:`deform_conv2d` uses for tensors on ``device``.
+    """Return the name of the implementation that :func:`deform_conv2d` uses for tensors on ``device``.
 
     ``cpp`` and ``cuda`` are our kernels for CPUs and NVIDIA GPUs, compiled at first use unless they were installed.
     Without them, a CPU uses ``torch``, a composition of PyTorch's operators, and an NVIDIA GPU uses ``torchvision``.
@@ -49,7 +49,7 @@ _use_backend._dynamo_marked_constant = True  # type: ignore[attr-defined]
 
 @cache
 def _choose(device: str, wish: str) -> str:
-    """:func:`backend` for a type of device and the value of the environment variable."""
+    """Select the backend for a device type, given the value of ``SUPCORE_DEFORM_BACKEND``."""
     if wish not in BACKENDS:
         raise SupError(f"{VARIABLE}: {wish!r} is not one of {', '.join(BACKENDS)}")
     if device not in _IMPLEMENTATIONS:
@@ -81,8 +81,9 @@ def deform_conv2d(
     On a CPU, our kernels take 90 % less time and 40 % less memory than torchvision. Compared with the composition of
     PyTorch's operators, they take 45 % less time and 82 % less memory.
 
-    Half-precision arguments, as ``torch.autocast`` makes them, are computed in float32. On a CPU that has instructions
-    for bfloat16, our kernels multiply an input of that type in it; offsets, masks and sums remain float32.
+    Half-precision arguments, such as those from ``torch.autocast``, are computed in float32. On a CPU that has
+    instructions for bfloat16, our kernels perform the multiplications of a bfloat16 input in bfloat16; offsets, masks
+    and sums remain float32.
 
     Args:
         input: N×C×H×W.
@@ -92,13 +93,13 @@ def deform_conv2d(
         stride: the stride of the output grid.
         padding: zeros added around the input; each corner of a sample that is outside contributes 0.
         dilation: spacing of the kernel taps.
-        mask: N×(G·kh·kw)×H'×W' factors of the samples, optional.
+        mask: N×(G·kh·kw)×H'×W' modulation factors for the samples, optional.
 
     Returns:
         N×outputs×H'×W' of the input's dtype.
 
     Raises:
-        ValueError: an argument does not fit the others.
+        ValueError: an argument is invalid or inconsistent with the others.
 
     Examples:
         Without offsets it is an ordinary convolution; an offset of 1 px to the right shifts the image.
@@ -126,7 +127,7 @@ def deform_conv2d(
     for tensor in tensors.values():
         dtype = torch.promote_types(dtype, tensor.dtype)
 
-    # The input, the weight and the bias may be in bfloat16. Offsets and masks stay in the precision above.
+    # The input, weight and bias may be multiplied in bfloat16. Offsets and masks always use at least float32.
     choice = "torch" if is_exporting() else _use_backend(input.device.type)
     input_dtype = input.dtype
     factor_dtype = dtype
@@ -140,7 +141,6 @@ def deform_conv2d(
     if mask is not None:
         mask = mask.to(dtype)
 
-    # Convolve. All implementations take the same arguments.
     arguments = (input, offset, weight, bias, stride, padding, dilation, mask)
     if choice in ("cpp", "cuda"):
         out = torch.ops.supcore.deform_conv2d(*arguments)
@@ -154,7 +154,6 @@ def deform_conv2d(
 
 
 def _has_bfloat16() -> bool:
-    """Whether this CPU has instructions for bfloat16."""
     return fast_precision(torch.device("cpu")) == "bfloat16"
 
 
@@ -162,7 +161,7 @@ _has_bfloat16._dynamo_marked_constant = True  # type: ignore[attr-defined]
 
 
 def _pair(size: Size, name: str, least: int) -> Pair:
-    """A number for the rows and one for the columns. A single integer counts for both."""
+    """Validate a setting and return it as (rows, columns). A single integer is used for both."""
     pair = (size, size) if isinstance(size, int) else tuple(size)
     if len(pair) != 2 or min(pair) < least:
         raise ValueError(f"{name} {size} is not one or two integers of at least {least}")
@@ -170,7 +169,7 @@ def _pair(size: Size, name: str, least: int) -> Pair:
 
 
 def _check_shapes(tensors: dict[str, Tensor], stride: Pair, padding: Pair, dilation: Pair) -> None:
-    """Raise an error that names the tensor which does not fit the other arguments."""
+    """Raise a ``ValueError`` that names the first tensor that is inconsistent with the other arguments."""
     device = tensors["input"].device
     for name, tensor in tensors.items():
         if tensor.dim() != 4 and name != "bias":
@@ -178,7 +177,7 @@ def _check_shapes(tensors: dict[str, Tensor], stride: Pair, padding: Pair, dilat
         if not (tensor.is_floating_point() and tensor.device == device):
             raise ValueError(f"{name} is {tensor.dtype} on {tensor.device}; floating point on {device} is needed")
 
-    # The input and the weight.
+    # Check that the weight matches the input.
     input_shape = tuple(tensors["input"].shape)
     weight_shape = tuple(tensors["weight"].shape)
     batch, channels, *image_size = input_shape
@@ -188,16 +187,16 @@ def _check_shapes(tensors: dict[str, Tensor], stride: Pair, padding: Pair, dilat
     if channels % group_channels or outputs % (channels // group_channels):
         raise ValueError(f"weight {weight_shape} does not fit an input of {channels} channels")
 
-    # The size of the output.
+    # Compute the output size.
     output_size = []
     for axis in (0, 1):
         padded_size = image_size[axis] + 2 * padding[axis]
-        places = padded_size - dilation[axis] * (kernel_size[axis] - 1)  # where the kernel fits, with a stride of 1
+        places = padded_size - dilation[axis] * (kernel_size[axis] - 1)  # number of kernel positions at stride 1
         if places < 1:
             raise ValueError(f"weight {weight_shape} is larger than the padded input {tuple(image_size)}")
         output_size.append((places - 1) // stride[axis] + 1)
 
-    # The other tensors.
+    # Check the shapes of the offset, the mask and the bias.
     taps = kernel_size[0] * kernel_size[1]
     offset_groups = max(1, tensors["offset"].shape[1] // (2 * taps))
     if channels % offset_groups:

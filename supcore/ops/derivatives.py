@@ -19,7 +19,7 @@ def register_derivatives(namespace: str) -> None:
 
 
 def _empty_output(input: Tensor, offset: Tensor, weight: Tensor, *_: Any) -> Tensor:
-    """A tensor with the shape, type and memory format of the output."""
+    """Return an uninitialized tensor with the shape, dtype and memory format of the operator's output."""
     shape = (input.shape[0], weight.shape[0], *offset.shape[-2:])
     return torch.empty(shape, dtype=input.dtype, device=input.device, memory_format=_memory_format(input))
 
@@ -27,7 +27,7 @@ def _empty_output(input: Tensor, offset: Tensor, weight: Tensor, *_: Any) -> Ten
 def _empty_gradients(
     grad: Tensor, input: Tensor, offset: Tensor, weight: Tensor, *steps_and_mask: Any
 ) -> tuple[Tensor, ...]:
-    """Tensors like the gradients of the input, the offsets, the weight and the mask; empty where none is needed."""
+    """Return uninitialized gradients for the input, offsets, weight and mask. Unneeded gradients have size 0."""
     *_, mask, needs = steps_and_mask
     gradients = []
     for tensor, is_needed in zip((input, offset, weight, mask), needs, strict=True):
@@ -43,7 +43,7 @@ def _empty_gradients(
 
 
 def _memory_format(input: Tensor) -> torch.memory_format:
-    """The memory format of the output and of the input's gradient: on a CPU, channels last if the input has that."""
+    """Return the format of the output and input gradient: channels-last for such CPU inputs, otherwise contiguous."""
     if input.device.type != "cpu" or input.is_contiguous():
         return torch.contiguous_format
     if input.is_contiguous(memory_format=torch.channels_last):
@@ -52,7 +52,7 @@ def _memory_format(input: Tensor) -> torch.memory_format:
 
 
 def _save(ctx: Any, inputs: tuple[Any, ...], output: Tensor) -> None:
-    """Keep what the backward pass needs; ``steps`` are the stride, the padding and the dilation."""
+    """Save the tensors for the backward pass, and the stride, padding and dilation as ``ctx.steps``."""
     input, offset, weight, _, *steps, mask = inputs
     ctx.steps = steps
     ctx.save_for_backward(input, offset, weight, mask)
@@ -74,5 +74,4 @@ def _gradients(backward_operator: Any, ctx: Any, grad: Tensor) -> tuple[Tensor |
 
 
 def _refuse(ctx: Any, *grads: Tensor) -> None:
-    """Raise an error instead of second derivatives."""
     raise RuntimeError("deform_conv2d: second derivatives are not implemented; differentiate once only")

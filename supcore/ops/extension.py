@@ -1,6 +1,6 @@
-"""Load our compiled kernels: those in the installed package, or else those that are compiled at first use.
+"""Load our compiled kernels from the installed package, or compile them on first use.
 
-Without kernels, everything still works. :func:`problem` says why they are missing.
+Everything still works without the kernels. :func:`problem` returns the reason why they are unavailable.
 """
 
 import logging
@@ -18,7 +18,7 @@ from supcore.ops.toolchain import missing_tool
 logger = logging.getLogger(__name__)
 
 FOLDER = Path(__file__).parent
-MADE_FOR = re.compile(rb"supcore is made for PyTorch (\d+\.\d+\.\d+)")  # text of csrc/made_for.h in a library
+MADE_FOR = re.compile(rb"supcore is made for PyTorch (\d+\.\d+\.\d+)")  # marker string from csrc/made_for.h
 
 _one_thread = threading.Lock()
 
@@ -30,7 +30,7 @@ def problem(kind: str) -> str | None:
         kind: ``cpp`` for the CPU, ``cuda`` for NVIDIA GPUs.
 
     Returns:
-        None if they can be used, else one line that says why not.
+        None if the kernels can be used, otherwise a one-line description of the problem.
     """
     with _one_thread:
         return _problem(kind)
@@ -38,9 +38,9 @@ def problem(kind: str) -> str | None:
 
 @cache
 def _problem(kind: str) -> str | None:
-    """The result of :func:`problem`. Only one thread at a time may call this."""
+    """Cached implementation of :func:`problem`. The caller must hold the lock."""
     if kind == "cuda":
-        # The library for the CPU defines the operators.
+        # The CUDA library needs the CPU library, which defines the operators.
         problem_of_cpu = _problem("cpp")
         if problem_of_cpu:
             return problem_of_cpu
@@ -55,7 +55,7 @@ def _problem(kind: str) -> str | None:
 
 
 def must_compile(kind: str) -> bool:
-    """Whether :func:`problem` would start a compiler."""
+    """Return whether loading the kernels with :func:`problem` would start a compiler."""
     if any(made_for(library) == _release() for library in _prebuilt(kind)):
         return False
     if missing_tool(kind):
@@ -64,15 +64,15 @@ def must_compile(kind: str) -> bool:
 
 
 def _prebuilt(kind: str) -> list[Path]:
-    """The libraries that were compiled into the package, for any PyTorch."""
+    """List the prebuilt libraries in the installed package, regardless of their PyTorch version."""
     return sorted(FOLDER.glob(f"_deform_conv_{kind}.*so"))
 
 
 def _load_prebuilt(kind: str) -> bool:
     """Load the library that was compiled into the package, if it was compiled for this version of PyTorch.
 
-    Libraries for another PyTorch may load, too, since the names of their functions are the same. Then they may crash or
-    compute nonsense.
+    A library built for another PyTorch version may load without an error, because the symbol names are the same, but
+    then crash or return wrong results.
     """
     for library in _prebuilt(kind):
         version = made_for(library)
@@ -93,11 +93,11 @@ def _load_prebuilt(kind: str) -> bool:
 
 
 def made_for(library: Path) -> str | None:
-    """The release of PyTorch that a library was compiled for, such as ``2.14.1``; None if it does not say."""
+    """Return the PyTorch version that a library was compiled for, such as ``2.14.1``, or None if it is unknown."""
     match = MADE_FOR.search(library.read_bytes())
     return match[1].decode() if match else None
 
 
 def _release() -> str:
-    """The release of this PyTorch, without a suffix such as ``+cu130`` or ``.dev20261201``."""
+    """Return the installed PyTorch version, without a suffix such as ``+cu130`` or ``.dev20261201``."""
     return ".".join(re.findall(r"\d+", torch.__version__)[:3])

@@ -1,4 +1,4 @@
-"""Bilinear enlargement and spatial propagation by our kernels for CPUs; see ``csrc/convolution/maps.h``."""
+"""CPU kernels for bilinear upsampling and spatial propagation; see ``csrc/convolution/maps.h``."""
 
 from collections.abc import Callable, Sequence
 from functools import lru_cache
@@ -15,7 +15,7 @@ from supcore.ops.second_derivatives import plain_gradients
 
 
 def enlarged(maps: Tensor, size: Sequence[int], instructions: str) -> Tensor:
-    """``F.interpolate(maps, size, mode="bilinear")``, up to rounding, for N×C×h×w float32 on the CPU."""
+    """Compute ``F.interpolate(maps, size, mode="bilinear")``, up to rounding, for N×C×h×w float32 on the CPU."""
     check_readable("maps", maps, maps.shape[:4])
     axes = (_neighbors(maps.shape[2], size[0]), _neighbors(maps.shape[3], size[1]))
     result: Tensor = _Enlarge.apply(maps, axes, False, instructions)
@@ -24,13 +24,13 @@ def enlarged(maps: Tensor, size: Sequence[int], instructions: str) -> Tensor:
 
 @lru_cache(maxsize=64)
 def _neighbors(coarse: int, fine: int) -> _Neighbors:
-    """PyTorch's interpolation along one axis."""
+    """Return PyTorch's linear interpolation from length ``coarse`` to ``fine``, in the kernel's format."""
     identity = torch.eye(coarse, dtype=torch.float32, device="cpu")
     return _Neighbors(F.interpolate(identity[None], fine, mode="linear")[0].t())
 
 
 class _Enlarge(torch.autograd.Function):
-    """The interpolation or its adjoint, each of which is the gradient of the other."""
+    """Bilinear upsampling or its adjoint. Each is the backward pass of the other."""
 
     @staticmethod
     def forward(ctx: Any, maps: Tensor, axes: Sequence[_Neighbors], is_adjoint: bool, instructions: str) -> Tensor:
@@ -51,13 +51,13 @@ class _Enlarge(torch.autograd.Function):
 
 
 def propagated(features: Tensor, gates: Tensor, plain: Callable[[Tensor, Tensor], Tensor], instructions: str) -> Tensor:
-    """AnyNet's spatial propagation, N×C×h×w.
+    """Compute AnyNet's spatial propagation with the compiled kernel. Returns N×C×h×w.
 
     Args:
         features: N×C×h×w, float32 on the CPU.
         gates: N×3C×h×w, before they are normalized.
-        plain: the same in PyTorch's operators, for second derivatives.
-        instructions: of this processor.
+        plain: the equivalent function in PyTorch's operators, used for second derivatives.
+        instructions: the CPU's instruction set.
     """
     batch, channels, height, width = features.shape
     check_readable("features", features, features.shape)
@@ -71,7 +71,7 @@ def _channels_last(maps: Tensor) -> Tensor:
 
 
 class _Propagate(torch.autograd.Function):
-    """Takes tensors with the channels last."""
+    """Autograd function for the spatial propagation kernel. The inputs must be channels-last."""
 
     @staticmethod
     def forward(ctx: Any, features: Tensor, gates: Tensor, plain: Callable[..., Tensor], instructions: str) -> Tensor:

@@ -1,4 +1,4 @@
-"""The cells of an L1 cost volume by our kernels for CPUs, without the volume of features before them."""
+"""Compute the entries of an L1 cost volume with our CPU kernels, without materializing the sampled features."""
 
 import ctypes
 import math
@@ -13,7 +13,7 @@ from supcore.ops.second_derivatives import plain_gradients
 
 
 class Rows(NamedTuple):
-    """Which rows of features each of n cells compares, as n integers each: a left one, and two right ones."""
+    """Feature row indices for n cost entries: the left row (``own``), and the two right rows to interpolate."""
 
     own: Tensor
     lower: Tensor
@@ -21,7 +21,7 @@ class Rows(NamedTuple):
 
 
 def row_distances(rows: Rows, left: Tensor, right: Tensor, share: Tensor | None, instructions: str) -> Tensor:
-    """:func:`plain_distances`, up to rounding, for float32 on the CPU. A cell whose rows do not exist is NaN."""
+    """Compute :func:`plain_distances` with the float32 CPU kernel, up to rounding. Invalid row indices give NaN."""
     values = [left, right] if share is None else [left, right, share]
     if not all(tensor.dtype == torch.float32 and tensor.is_cpu for tensor in values):
         raise ValueError("distances: the kernel needs torch.float32 on cpu")
@@ -34,9 +34,9 @@ def row_distances(rows: Rows, left: Tensor, right: Tensor, share: Tensor | None,
 
 
 def plain_distances(rows: Rows, left: Tensor, right: Tensor, share: Tensor | None = None) -> Tensor:
-    """N distances between rows of ``left``, R×C, and points between two rows of ``right``, S×C.
+    """Return n L1 distances between rows of ``left`` (R×C) and interpolated rows of ``right`` (S×C).
 
-    ``share`` has n numbers: 0 is the lower row, as without it, and 1 the upper one.
+    ``share`` holds n interpolation weights: 0 selects the lower row, and 1 the upper row. None selects the lower row.
     """
     matched = right[rows.lower]
     if share is not None:
@@ -45,7 +45,7 @@ def plain_distances(rows: Rows, left: Tensor, right: Tensor, share: Tensor | Non
 
 
 class _Cells(ctypes.Structure):
-    """See ``csrc/convolution/distances.h``."""
+    """The arguments of the distance kernel; mirrors the structure in ``csrc/convolution/distances.h``."""
 
     _fields_ = (
         *((name, ctypes.c_int64) for name in ("count", "channels", "left_rows", "right_rows")),
@@ -54,13 +54,13 @@ class _Cells(ctypes.Structure):
 
 
 def _cells(rows: Rows, left: Tensor, right: Tensor, share: Tensor | None = None) -> Any:
-    """A pointer to the cells of contiguous tensors, which must outlive it."""
+    """Return a pointer to a ``_Cells`` structure for the given contiguous tensors, which must outlive it."""
     pointers = [None if tensor is None else tensor.data_ptr() for tensor in (left, right, share, *rows)]
     return ctypes.byref(_Cells(len(rows.own), left.shape[1], len(left), len(right), *pointers))
 
 
 class _Distances(torch.autograd.Function):
-    """Saves its arguments alone."""
+    """Autograd function for the L1 distance kernel. It saves only its inputs for the backward pass."""
 
     @staticmethod
     def forward(ctx: Any, rows: Rows, instructions: str, *values: Tensor) -> Tensor:

@@ -1,6 +1,6 @@
-"""Second derivatives of fast operators, from the plain code that they stand for.
+"""Second derivatives of fast operators, computed from their plain PyTorch equivalents.
 
-PyTorch's ``once_differentiable`` is not safe: ``torch.autograd.grad`` leaves such terms out without an error.
+PyTorch's ``once_differentiable`` is not a safe alternative: ``torch.autograd.grad`` silently omits the affected terms.
 """
 
 from collections.abc import Callable
@@ -10,9 +10,9 @@ from torch import Tensor
 
 
 def plain_gradients(plain: Callable[..., Tensor], grad: Tensor, *inputs: Tensor) -> tuple[Tensor, ...]:
-    """The gradients of the inputs of ``plain`` from that of its output. They can be differentiated again.
+    """Backpropagate ``grad`` through ``plain``, and return input gradients that are themselves differentiable.
 
-    A backward pass needs this if gradients are enabled within it, which means ``create_graph=True``.
+    Use this in a backward pass that runs with gradients enabled, that is, with ``create_graph=True``.
     """
     pull_back = torch.func.vjp(plain, *inputs)[1]
     return tuple(pull_back(grad))

@@ -1,4 +1,4 @@
-"""The programs that compile our kernels: which of them this machine has, and which one PyTorch would call."""
+"""Find the compilers and build tools for our kernels, in the same way as PyTorch's extension builder."""
 
 import os
 import shutil
@@ -13,13 +13,13 @@ import torch
 CONVOLUTION_OPTIONS = ("-std=c++17", "-O2", "-ffp-contract=fast", "-fno-strict-aliasing", "-fopenmp")
 INSTRUCTION_SETS = {
     "avx2": ("-mavx2", "-mfma"),
-    "avx512": ("-mavx512f", "-mavx512dq", "-mavx512vl", "-mavx512bw", "-mfma"),  # GCC 8 writes wrong code without bw
-    "neon": ("-fno-schedule-insns",),  # or GCC moves the sums out of the registers
+    "avx512": ("-mavx512f", "-mavx512dq", "-mavx512vl", "-mavx512bw", "-mfma"),  # GCC 8 miscompiles without -mavx512bw
+    "neon": ("-fno-schedule-insns",),  # otherwise GCC spills the accumulators from their registers
 }
 
 
 def missing_tool(kind: str) -> str | None:
-    """A program that the compilation needs but that is missing, as one line; None if all are there.
+    """Return a one-line message that names a missing build tool, or None if all required tools are available.
 
     Args:
         kind: ``cpp`` for the CPU, ``cuda`` for NVIDIA GPUs, or one of ``INSTRUCTION_SETS``.
@@ -45,7 +45,7 @@ def compiler_command() -> list[str]:
 
 
 def compiler_versions(kind: str) -> str:
-    """The paths of all compilers that are needed, and what they say of their versions."""
+    """Return the paths and ``--version`` outputs of all compilers that are needed for ``kind``."""
     program, *arguments = compiler_command()
     commands = [[str(_find_program(program)), *arguments]]
     if kind == "cuda":
@@ -55,7 +55,7 @@ def compiler_versions(kind: str) -> str:
 
 
 def _version(command: list[str]) -> str:
-    """What a compiler prints of its version; nothing if it fails."""
+    """Return a compiler's ``--version`` output, or an empty string if it cannot be run."""
     try:
         done = subprocess.run([*command, "--version"], capture_output=True, text=True, errors="replace", timeout=60)
     except (OSError, subprocess.SubprocessError):
@@ -64,7 +64,7 @@ def _version(command: list[str]) -> str:
 
 
 def cuda_home() -> str | None:
-    """The folder of the CUDA compiler, in the order in which PyTorch looks for it."""
+    """Return the CUDA installation folder, searching in the same order as PyTorch, or None if there is none."""
     candidates = [os.environ.get("CUDA_HOME"), os.environ.get("CUDA_PATH"), _cuda_home_on_path(), "/usr/local/cuda"]
     for home in candidates:
         if home and Path(home, "bin", "nvcc").is_file():
@@ -73,9 +73,9 @@ def cuda_home() -> str | None:
 
 
 def _cuda_home_on_path() -> str | None:
-    """The folder of the ``nvcc`` on PATH.
+    """Return the CUDA installation folder of the ``nvcc`` on PATH.
 
-    Some only start the ``nvcc`` of another folder. They have no headers beside them, and do not count.
+    An ``nvcc`` without CUDA headers in its installation is only a wrapper for another installation, and is ignored.
     """
     nvcc = shutil.which("nvcc")
     if nvcc is None:
@@ -97,10 +97,9 @@ def gpu_architectures() -> str:
 
 
 def search_path() -> str:
-    """PATH and the folder of this Python's scripts, where pip installs ninja."""
+    """Return PATH, extended by this Python's script folder, where pip installs ninja."""
     return os.pathsep.join([os.environ.get("PATH", ""), str(Path(sys.executable).parent)])
 
 
 def _find_program(name: str) -> str | None:
-    """The path of a program; None if it is missing."""
     return shutil.which(name, path=search_path())

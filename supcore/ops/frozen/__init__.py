@@ -1,5 +1,5 @@
-"""Convolutions whose weights do not change, as during an attack, by our kernels for CPUs.
+"""CPU kernels for frozen convolutions, whose weights do not change, as during an attack.
 
-Read ``convolution`` first, and ``packed_weights`` for its methods. ``planar`` is for a few channels, and ``deformable``
-for deformable convolutions.
+Read ``convolution`` first, then ``packed_weights`` for the algorithms and their weight layouts. ``planar`` handles
+layers with few channels, and ``deformable`` handles deformable convolutions.
 """

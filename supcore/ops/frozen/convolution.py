@@ -1,8 +1,8 @@
-"""A convolution whose weight does not change, by our kernels for CPUs, with the gradient of its input.
+"""A convolution with fixed weights that runs on our CPU kernels, and is differentiable with respect to its input.
 
-Bias, shortcut and activation are applied while a sum is still in a register. The gradient of the input is the
-transposed convolution, by the same kernels. For it, a convolution saves nothing, a ReLU one bit for each value, and an
-ELU its result.
+Bias, shortcut and activation are applied while each sum is still in a register. The input gradient is the transposed
+convolution, computed by the same kernels. For the backward pass, a convolution saves nothing, a ReLU saves one bit per
+value, and an ELU saves its output.
 """
 
 import math
@@ -20,13 +20,13 @@ from supcore.ops.frozen.packed_weights import choose_method, filled_up, pack, si
 
 
 class Activation(NamedTuple):
-    """An activation that the kernels know, by its name in ``torch.nn.functional``; an ELU has alpha = 1."""
+    """An activation that the kernels support, named as in ``torch.nn.functional``. ELU uses alpha = 1."""
 
     name: Literal["relu", "leaky_relu", "elu"]
     slope: float = 0.0
 
     def in_place(self, values: Tensor) -> Tensor:
-        """Apply it by PyTorch's function."""
+        """Apply the activation in place with PyTorch's function."""
         if self.name == "leaky_relu":
             return F.leaky_relu(values, self.slope, inplace=True)
         return F.relu(values, inplace=True) if self.name == "relu" else F.elu(values, inplace=True)
@@ -38,16 +38,16 @@ ELU = Activation("elu")
 
 @dataclass(frozen=True, eq=False)
 class FrozenConvolution:
-    """A 2-D or 3-D convolution in float32, in one group.
+    """An ungrouped 2-D or 3-D float32 convolution with fixed weights.
 
     Attributes:
-        weight: outputs×inputs×kernel, also if it is transposed.
-        bias: one number for each output, or None.
-        stride: along each axis.
-        padding: zeros before the first input along each axis. Those behind the last follow from the output's size.
-        dilation: along each axis.
-        is_transposed: whether it is a transposed convolution.
-        instructions: ``avx2`` or ``avx512``, which the processor must have.
+        weight: outputs×inputs×kernel, even for a transposed convolution.
+        bias: one value per output channel, or None.
+        stride: the stride for each spatial axis.
+        padding: the zero padding at the start of each axis. The padding at the end follows from the output size.
+        dilation: the dilation for each spatial axis.
+        is_transposed: whether the convolution is transposed.
+        instructions: the instruction set (``avx2``, ``avx512`` or ``neon``), which the CPU must support.
     """
 
     weight: Tensor
@@ -61,13 +61,13 @@ class FrozenConvolution:
     def __call__(
         self, input: Tensor, size: tuple[int, ...], shortcut: Tensor | None = None, activation: Activation | None = None
     ) -> Tensor:
-        """``activation(convolution(input) + shortcut)``, with the channels last.
+        """Compute ``activation(convolution(input) + shortcut)``. The output is channels-last.
 
         Args:
             input: N×inputs×H×W or N×inputs×D×H×W, float32 on the CPU.
-            size: the sides of the output.
-            shortcut: N×outputs×size, likewise.
-            activation: by default none.
+            size: the spatial size of the output.
+            shortcut: optional, N×outputs×size, float32 on the CPU.
+            activation: optional activation to fuse.
         """
         outputs, inputs = self.weight.shape[:2]
         check_readable("input", input, (len(input), inputs, *input.shape[-len(self.stride) :]))
@@ -85,12 +85,12 @@ class FrozenConvolution:
 
     @cached_property
     def method(self) -> Method:
-        """How the sums are computed."""
+        """The algorithm that computes this convolution."""
         return choose_method(self.weight, self.stride, self.dilation)
 
     @cached_property
     def adjoint(self) -> "FrozenConvolution":
-        """The convolution from the gradient of the output to that of the input."""
+        """The adjoint convolution, which maps the output gradient to the input gradient."""
         return replace(self, weight=self.weight.transpose(0, 1), bias=None, is_transposed=not self.is_transposed)
 
     def compute(
@@ -101,7 +101,7 @@ class FrozenConvolution:
         activation: Activation | None,
         signs: Tensor | None = None,
     ) -> Tensor:
-        """Call the kernel with checked arguments. It notes in ``signs`` which outputs are positive."""
+        """Call the kernel with validated arguments. If given, ``signs`` receives a bit mask of the positive outputs."""
         order = CHANNELS_LAST[input.dim()]
         input = input.contiguous(memory_format=order)
         shortcut = None if shortcut is None else shortcut.contiguous(memory_format=order)
@@ -128,18 +128,18 @@ class FrozenConvolution:
         return output
 
     def new_signs(self, batch: int, size: tuple[int, ...]) -> Tensor:
-        """A tensor for the signs of an output: pixels × vectors of channels, as the kernel counts them."""
+        """Allocate the bit mask of positive outputs, in the kernel's layout: pixels × SIMD vectors of channels."""
         joined = self._joined_pixels(size[-1])
         vectors = math.ceil(joined * len(self.weight) / LANES[self.instructions])
         return self.weight.new_empty((batch * math.prod(size) // joined, vectors), dtype=torch.int16)
 
     @cached_property
     def _plans(self) -> dict[int, "_Plan"]:
-        """By the number of joined pixels."""
+        """Cache of packed weights and sizes, keyed by the number of output pixels that share a SIMD vector."""
         return {}
 
     def _joined_pixels(self, width: int) -> int:
-        """How many outputs of a row share a vector."""
+        """Return how many adjacent output pixels in a row share one SIMD vector."""
         is_ordinary = not self.is_transposed or set(self.stride) == {1}
         if self.method != Method.DIRECT or not is_ordinary or self.dilation[-1] > 1:
             return 1
@@ -147,13 +147,13 @@ class FrozenConvolution:
         return math.gcd(width, 2 ** int(math.log2(most)))
 
     def _plan(self, joined: int) -> "_Plan":
-        """The convolution as the kernel computes it."""
+        """Return the cached packed weight, bias and sizes for ``joined`` output pixels per SIMD vector."""
         if joined in self._plans:
             return self._plans[joined]
         weight, stride, padding, is_transposed = self.weight, self.stride, self.padding, self.is_transposed
         bias = weight.new_zeros(len(weight)) if self.bias is None else self.bias
 
-        # Without a stride, a transposed convolution is an ordinary one with a mirrored kernel.
+        # With stride 1, a transposed convolution equals an ordinary convolution with a flipped kernel.
         if is_transposed and set(stride) == {1}:
             weight = weight.flip(list(range(2, weight.dim())))
             settings = zip(weight.shape[2:], self.dilation, padding, strict=True)
@@ -174,7 +174,7 @@ class FrozenConvolution:
 
 
 class _Plan(NamedTuple):
-    """Weight and bias as the kernel reads them, and the sizes that do not depend on the input."""
+    """The packed weight and bias for the kernel, and the sizes that do not depend on the input."""
 
     weight: Tensor
     bias: Tensor
@@ -182,14 +182,14 @@ class _Plan(NamedTuple):
 
 
 def check_readable(name: str, tensor: Tensor, shape: tuple[int, ...]) -> None:
-    """Refuse a tensor that the kernel would read beyond its end."""
+    """Raise ``ValueError`` unless the tensor is float32 on the CPU with this shape, to prevent out-of-bounds reads."""
     if tensor.shape != shape or tensor.dtype != torch.float32 or not tensor.is_cpu:
         given = f"{tuple(tensor.shape)} of {tensor.dtype} on {tensor.device}"
         raise ValueError(f"convolution: the {name} must be {shape} of torch.float32 on cpu, got {given}")
 
 
 class _Convolve(torch.autograd.Function):
-    """A frozen convolution with the gradients of its input and its shortcut, which are differentiable again."""
+    """Autograd function for a frozen convolution. Its input and shortcut gradients support double backward."""
 
     @staticmethod
     def forward(
@@ -219,14 +219,14 @@ class _Convolve(torch.autograd.Function):
 
 
 class _BeforeActivation(torch.autograd.Function):
-    """Multiplies a gradient by the derivative of an activation. That is its own adjoint."""
+    """Multiplies a gradient by the derivative of an activation. This operation is self-adjoint."""
 
     @staticmethod
     def forward(ctx: Any, grad: Tensor, saved: Tensor, activation: Activation, instructions: str) -> Tensor:
         ctx.settings = (saved, activation, instructions)
         order = CHANNELS_LAST[grad.dim()]
         grad = grad.contiguous(memory_format=order)
-        # A hook for saved tensors may have given it back in another order.
+        # A saved-tensor hook may have changed the memory layout.
         saved = saved.contiguous(memory_format=order if activation == ELU else torch.contiguous_format)
         result = empty_channels_last(*grad.shape)
         pointers = (grad.data_ptr(), saved.data_ptr(), result.data_ptr())

@@ -1,4 +1,4 @@
-"""A deformable convolution whose weight does not change, by our kernels; see ``csrc/convolution/deformable.h``."""
+"""Deformable convolution with fixed weights, computed by our kernels; see ``csrc/convolution/deformable.h``."""
 
 import ctypes
 import os
@@ -17,11 +17,11 @@ from supcore.ops.frozen.packed_weights import filled_up, pack
 from supcore.ops.second_derivatives import plain_gradients
 from supcore.running.provenance import USED_BACKENDS
 
-THREADS_OF_A_GROUP = 2  # with more, the operator's gradient is preferred
+THREADS_OF_A_GROUP = 2  # with more threads per image and offset group, prefer `deform_conv2d` for gradients
 
 
 class _Maps(ctypes.Structure):
-    """Offsets and logits, as the kernels read them."""
+    """The offsets and mask logits, as passed to the kernels."""
 
     _fields_ = (("values", ctypes.c_void_p), ("groups", ctypes.c_int64), ("gain", ctypes.c_float))
 
@@ -29,7 +29,8 @@ class _Maps(ctypes.Structure):
 def replaces_operator(input: Tensor, groups: int) -> bool:
     """Whether an accelerated layer should call :func:`convolve_deformably` in place of ``deform_conv2d``.
 
-    Its gradient has work for one thread in each image and group of channels, while the operator's keeps all busy.
+    The backward pass of :func:`convolve_deformably` uses only one thread per image and channel group, whereas that of
+    ``deform_conv2d`` uses all threads.
     """
     if os.environ.get(VARIABLE) == "torch":
         return False
@@ -46,17 +47,17 @@ def convolve_deformably(
     shortcut: Tensor | None = None,
     activation: Activation | None = None,
 ) -> Tensor:
-    """``activation(deform_conv2d(input, offsets, …, mask=2 * sigmoid(logits)) + shortcut)``, with the channels last.
+    """Compute ``activation(deform_conv2d(input, offsets, …, mask=2 * sigmoid(logits)) + shortcut)``.
 
-    It is differentiable by the input, the maps and the shortcut.
+    The output is channels-last, and differentiable with respect to ``input``, ``maps`` and ``shortcut``.
 
     Args:
-        plain: has the weight of K taps, the bias, the stride, the padding and the dilation.
+        plain: the ordinary convolution that provides the weight (K taps), bias, stride, padding and dilation.
         input: N×C×H×W, float32 on the CPU.
-        maps: N×3GK×h×w for G groups of channels. Times ``gain``, these are the 2GK offsets in cells, and the GK logits.
-        gain: the factor of the maps.
-        shortcut: N×outputs×h×w; by default none.
-        activation: by default none.
+        maps: N×3GK×h×w for G channel groups: 2GK offsets in pixels and GK mask logits, after scaling by ``gain``.
+        gain: the factor by which ``maps`` is multiplied.
+        shortcut: optional, N×outputs×h×w.
+        activation: optional activation.
     """
     outputs, inputs, rows, columns = plain.weight.shape
     groups = maps.shape[1] // (3 * rows * columns)
@@ -67,15 +68,15 @@ def convolve_deformably(
     if shortcut is not None:
         check_readable("shortcut", shortcut, (len(input), outputs, *maps.shape[-2:]))
 
-    USED_BACKENDS.setdefault("deform_conv_backend", "cpp")  # a fallback of the operator takes precedence
+    USED_BACKENDS.setdefault("deform_conv_backend", "cpp")  # keep any fallback that `deform_conv2d` reported
     tensors = [None if tensor is None else _channels_last(tensor) for tensor in (input, maps, shortcut)]
-    # PyTorch computes the other activations about as fast, and knows their gradients.
+    # Fuse only ELU: PyTorch computes the other activations about as fast, and provides their gradients.
     output: Tensor = _Convolve.apply(*tensors, plain, groups, gain, activation == ELU)
     return output if activation in (None, ELU) else activation.in_place(output)
 
 
 class _Convolve(torch.autograd.Function):
-    """Calls the kernels with checked arguments, which have the channels last."""
+    """Autograd function for the deformable kernels. The arguments must be validated and channels-last."""
 
     @staticmethod
     def forward(
@@ -115,10 +116,10 @@ class _Convolve(torch.autograd.Function):
         if torch.is_grad_enabled():
             return *plain_gradients(partial(_composed, plain, gain), grad, input, maps), *others
 
-        # For each group, a 1×1 convolution from the outputs to its taps × channels.
+        # For each group, a 1×1 convolution maps the output gradient to the gradients of the taps × channels samples.
         adjoints = [part.permute(2, 3, 1, 0).flatten(0, 2)[..., None, None] for part in plain.weight.chunk(groups, 1)]
         weight = torch.stack([pack(part, Method.DIRECT, LANES[plain.instructions]) for part in adjoints])
-        input, maps, grad = map(_channels_last, (input, maps, grad))  # a hook may have changed the order
+        input, maps, grad = map(_channels_last, (input, maps, grad))  # a hook may have changed the memory layout
         of_input = empty_channels_last(*input.shape).zero_()
         of_maps = empty_channels_last(*maps.shape)
         differentiate = kernels(plain.instructions).deformable_gradients
@@ -127,7 +128,7 @@ class _Convolve(torch.autograd.Function):
 
 
 def _composed(plain: Any, gain: float, input: Tensor, maps: Tensor) -> Tensor:
-    """The convolution by PyTorch's operators, without its bias."""
+    """Compute the deformable convolution with PyTorch's operators, without the bias."""
     offsets, logits = (gain * maps).split(2 * maps.shape[1] // 3, dim=1)
     settings = (plain.stride, plain.padding, plain.dilation)
     return composed_deform_conv2d(input, offsets, plain.weight, None, *settings, 2 * torch.sigmoid(logits))

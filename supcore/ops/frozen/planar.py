@@ -1,4 +1,4 @@
-"""A frozen convolution of a few channels, which keeps the channels first; see ``csrc/convolution/planar.h``."""
+"""A channels-first frozen convolution for layers with few channels; see ``csrc/convolution/planar.h``."""
 
 from functools import cached_property
 from typing import Any
@@ -10,17 +10,20 @@ from supcore.ops.convolution_kernels import ACTIVATIONS, Shape, kernels
 from supcore.ops.frozen.convolution import RELU, Activation, FrozenConvolution, check_readable
 from supcore.ops.frozen.packed_weights import filled_up
 
-PLANAR = 3  # the number of this method in csrc/convolution/layer.h
-GROUP = 4  # output channels whose weights lie side by side
+PLANAR = 3  # the ID of the planar algorithm in csrc/convolution/layer.h
+GROUP = 4  # number of output channels whose packed weights are stored together
 
 
 class PlanarConvolution(FrozenConvolution):
-    """Has no dilation, no stride in depth, and a padding smaller than its kernel. Its outputs are contiguous."""
+    """A frozen convolution with contiguous (channels-first) output.
+
+    It requires dilation 1, depth stride 1, and padding smaller than the kernel.
+    """
 
     def __call__(
         self, input: Tensor, size: tuple[int, ...], shortcut: Tensor | None = None, activation: Activation | None = None
     ) -> Tensor:
-        """``activation(convolution(input) + shortcut)``, with the arguments of the base class."""
+        """Compute ``activation(convolution(input) + shortcut)``. The arguments are as in the base class."""
         if shortcut is not None or activation not in (None, RELU):
             output = self(input, size)
             output = output if shortcut is None else output.add_(shortcut)
@@ -44,11 +47,11 @@ class PlanarConvolution(FrozenConvolution):
 
     @cached_property
     def _shapes(self) -> dict[tuple[Any, ...], Shape]:
-        """By the kind of input and the size of the output. Making one takes as long as a small convolution."""
+        """Cache of ``Shape`` structures by input and output size. Building one costs as much as a small convolution."""
         return {}
 
     def _shape(self, input: Tensor, size: tuple[int, ...]) -> Shape:
-        """The sizes as the kernel reads them."""
+        """Validate the input, and build the ``Shape`` structure for the kernel."""
         outputs, inputs, *kernel = self.weight.shape
         check_readable("input", input, (len(input), inputs, *input.shape[-len(kernel) :]))
         axes = [(1, 1, 1, 1, 0, 1)] if len(kernel) == 2 else []
@@ -59,7 +62,7 @@ class PlanarConvolution(FrozenConvolution):
 
     @cached_property
     def _packed(self) -> tuple[Tensor, Tensor]:
-        """Weight and bias as the kernel reads them."""
+        """The weight and bias, packed into the kernel's layout."""
         taps = self.weight.flatten(2).permute(2, 1, 0)  # taps×inputs×outputs
         if self.is_transposed:
             taps = taps.flip(0)
@@ -69,7 +72,7 @@ class PlanarConvolution(FrozenConvolution):
 
 
 class _Convolve(torch.autograd.Function):
-    """With the gradient of its input, which is differentiable again."""
+    """Autograd function for a planar convolution. Its input gradient supports double backward."""
 
     @staticmethod
     def forward(
