@@ -1,7 +1,8 @@
-"""Make a network with its final weights faster, for attacks and predictions.
+"""Speed up attacks and predictions for a network whose weights no longer change.
 
-A network of the library gets its ``batch_norm`` folded and its ``instance_norm`` replaced. Any other one keeps its
-layers: ``foreign_kernels`` tries our kernels on it, which ``plain_layout`` calls.
+For built-in networks, ``batch_norm`` folds the batch norms and ``instance_norm`` replaces the instance norms. Other
+networks keep their layers: ``foreign_kernels`` checks whether our compiled kernels work for them, and ``plain_layout``
+dispatches their convolutions to these kernels.
 """
 
 from collections.abc import Iterator
@@ -20,17 +21,18 @@ from supcore.ops.allocation import CHANNELS_LAST
 
 
 def accelerate(network: StereoNetwork) -> StereoNetwork:
-    """Let a network on a CPU convolve by our compiled kernels. Results change by rounding only.
+    """Run a network's convolutions on the CPU with our compiled kernels. Results change only by rounding.
 
-    The kernels compute float32, with the gradient of the images if the weights need none. They are compiled at first
-    use; without a compiler, or with ``SUPCORE_CONV_BACKEND=torch``, PyTorch convolves.
+    The kernels compute in float32, and support image gradients if the weights do not require gradients. They are
+    compiled on first use. Without a compiler, or with ``SUPCORE_CONV_BACKEND=torch``, PyTorch's convolutions are used.
 
-    A network of the library also has its batch norms folded into its convolutions, on any device, except where a layer
-    has hooks or a user's code. Training it, saving its weights and loading others are then refused.
+    For built-in networks, batch norms are also folded into the convolutions, on any device, except in layers with hooks
+    or user code. After that, training the network, saving its weights or loading other weights raises an error.
 
-    Any other network keeps its layers, its state dict, and the layout of every tensor. It uses the kernels only for
-    gradients, and for the searches of attacks; ``predict`` stays plain PyTorch. Each new shape is first computed with
-    and without them, and they are dropped with a warning if they change the result or take longer.
+    Other networks keep their layers, their state dict, and the memory layout of every tensor. They use the kernels only
+    to compute gradients and to rank candidate perturbations in attacks; ``predict`` uses plain PyTorch. Each new input
+    shape is first run with and without the kernels. If the kernels change the result or are slower, they are disabled
+    for that shape, with a warning.
 
     Returns:
         The same network.
@@ -51,9 +53,9 @@ def accelerate(network: StereoNetwork) -> StereoNetwork:
 
 
 def _fold(network: StereoNetwork) -> None:
-    """Fold the batch norms, and note what is gone."""
+    """Fold the batch norms, and store the names of the state dict entries that this removes."""
     names = set(network.state_dict())
-    # Stored checkpoints and results know a network by its weights before the nested norms are folded.
+    # Stored checkpoints and results identify a network by its weights before nested batch norms are folded.
     known_weights = fold_batch_norm(network, nested=False).state_dict()
     remaining = fold_batch_norm(network).state_dict().keys()
     if remaining != known_weights.keys():
@@ -62,7 +64,7 @@ def _fold(network: StereoNetwork) -> None:
 
 
 def networks_of_library(module: nn.Module) -> Iterator[StereoNetwork]:
-    """The module if it is a network of the library, or else those within it."""
+    """Yield the module if it is a built-in network, otherwise the built-in networks among its submodules."""
     if isinstance(module, StereoNetwork) and module.architecture in NETWORKS:
         yield module
         return
@@ -71,7 +73,7 @@ def networks_of_library(module: nn.Module) -> Iterator[StereoNetwork]:
 
 
 def _compile(network: StereoNetwork) -> None:
-    """Give the layers of a network of the library the subclasses that use the kernels."""
+    """Switch the layers of a built-in network to subclasses that use the compiled kernels."""
     network.is_accelerated = True
     for module in network.modules():
         if isinstance(module, CONVOLUTIONS):

@@ -1,4 +1,4 @@
-"""Batch norm that is multiplied into the convolution before it."""
+"""Fold batch norms into the preceding convolutions."""
 
 from itertools import pairwise
 from typing import Any
@@ -18,15 +18,15 @@ def fold_batch_norm(network: nn.Module, *, nested: bool = True) -> nn.Module:
     With the norm's mean m, variance v, weight w and bias b, ``norm(convolution(x))`` is a convolution whose kernel is
     multiplied by f = w / sqrt(v + eps), and whose bias c becomes (c - m) f + b.
 
-    Saves 9 % of the time and 23 % of the memory of 2-D convolutions with their norms; of 3-D ones, 8 % and 11 %.
+    For 2-D convolutions with batch norm, folding saves 9 % of the time and 23 % of the memory; in 3-D, 8 % and 11 %.
 
-    A norm is folded if it is in evaluation mode and follows a convolution in a ``Sequential``. Other modules name their
-    convolutions and norms in an attribute ``norms``, a dictionary from the name of a convolution to that of its norm.
-    Layers with hooks or with code of a user stay as they are.
+    A norm is folded if it is in evaluation mode and follows a convolution in a ``Sequential``. Other modules can
+    declare an attribute ``norms``, a dictionary that maps each convolution's name to its norm's name. Layers with hooks
+    or user code are left unchanged.
 
     Args:
         network: the network to change. It can no longer be trained.
-        nested: whether the two may also be in nested ``Sequential`` modules.
+        nested: whether to also fold a convolution and a norm across the boundaries of nested ``Sequential`` modules.
 
     Returns:
         The same network.
@@ -49,7 +49,7 @@ def fold_batch_norm(network: nn.Module, *, nested: bool = True) -> nn.Module:
 
 
 def _neighbors(module: nn.Module, nested: bool) -> list[tuple[str, str]]:
-    """Names of pairs of a module's layers, the second of which is applied to the result of the first."""
+    """Return the name pairs of consecutive layers, where the second layer is applied to the output of the first."""
     norms: Any = getattr(module, "norms", {})
     neighbors: list[tuple[str, str]] = list(norms.items())
     if isinstance(module, nn.Sequential):
@@ -58,7 +58,7 @@ def _neighbors(module: nn.Module, nested: bool) -> list[tuple[str, str]]:
 
 
 def _names_in_order(layers: nn.Sequential) -> list[str]:
-    """The names of the layers, and in place of a nested ``Sequential`` those of its own."""
+    """Return the layer names in execution order, flattening nested ``Sequential`` modules."""
     names = []
     for name, layer in layers._modules.items():
         if type(layer) is nn.Sequential and not is_altered(layer):
@@ -69,7 +69,6 @@ def _names_in_order(layers: nn.Sequential) -> list[str]:
 
 
 def _fold(convolution: Any, norm: Any) -> None:
-    """Multiply the norm into the parameters of the convolution."""
     learns = convolution.weight.requires_grad
     weight, bias = with_norm(convolution, norm)
     convolution.weight = nn.Parameter(weight, requires_grad=learns)

@@ -1,8 +1,9 @@
-"""Our kernels for the frozen convolutions of any code, in searches alone, and without changing one of its modules.
+"""Run the frozen convolutions of a user's network with our kernels during attacks, without modifying its modules.
 
-A search is a pass with the gradient of the images, or a prediction that only ranks perturbations. Every other pass is
-plain PyTorch, so a fault in the kernels can weaken an attack, but falsifies no reported error. For each new shape, a
-search is first compared with the plain one, and stays plain if it differs or is slower.
+The kernels are used only in *search passes*: passes that compute image gradients, and predictions that only rank
+perturbations. All other passes use plain PyTorch, so a kernel bug can weaken an attack but cannot corrupt a reported
+metric. For each new input shape, the kernels are first compared with PyTorch, and disabled if they differ or are
+slower.
 """
 
 import copy
@@ -24,26 +25,26 @@ from supcore.ops.convolution_kernels import VARIABLE
 
 logger = logging.getLogger(__name__)
 
-MOST_DIFFERENCE = 0.01  # px on average
-MOST_GRADIENT_DIFFERENCE = 0.1  # of its norm; rounding moves some values across the kinks of ReLUs
-# Only a clear loss counts, or the load of the machine would decide about the last bits of results.
+MOST_DIFFERENCE = 0.01  # largest allowed mean disparity difference, in pixels
+MOST_GRADIENT_DIFFERENCE = 0.1  # relative to the gradient norm; rounding moves some values across ReLU kinks
+# Reject the kernels only if they are clearly slower. Otherwise, machine load would affect the last bits of the results.
 MOST_SLOWDOWN = 1.25
-NOTICEABLE = 0.03  # s
+NOTICEABLE = 0.03  # additional slowdown that is tolerated, in seconds
 
 
 class ForeignKernels:
-    """Runs the method ``estimate`` of one network, in searches by the kernels if they have passed the comparison."""
+    """Runs a network's ``estimate``, using the compiled kernels for attack passes once they have matched PyTorch."""
 
     def __init__(self, name: str) -> None:
         self.name = name
         self._mode = Convolutions()
-        self._is_usable: dict[tuple[Any, ...], bool] = {}  # by the shape of the images, and whether they get gradients
+        self._is_usable: dict[tuple[Any, ...], bool] = {}  # keyed by image shape and whether gradients are needed
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return ForeignKernels, (self.name,)  # copies and files do without the packed weights
+        return ForeignKernels, (self.name,)  # omit the packed weights from copies and pickles
 
     def __call__(self, network: StereoNetwork, left: Tensor, right: Tensor, **options: Any) -> list[Tensor]:
-        """``network.estimate(left, right, **options)``, up to rounding; the option ``is_search`` is for this class."""
+        """Call ``network.estimate``, with the kernels if image gradients are needed or ``is_search`` is passed."""
         needs_gradient = torch.is_grad_enabled() and (left.requires_grad or right.requires_grad)
         is_search = options.pop("is_search", False) or needs_gradient
         if not is_search or network.training or not kernels_apply(left):
@@ -57,23 +58,23 @@ class ForeignKernels:
             return network.estimate(left, right, **options)
 
     def _passes(self, trial: "_Trial") -> bool:
-        """Whether to use the kernels. The first reason against them is logged."""
+        """Return whether the kernels pass the comparison with PyTorch. Only the first failure is logged."""
         try:
             plain = trial.run(nullcontext())
         except Exception:
-            if trial.needs_gradient:  # the network may have none, which its caller explains
+            if trial.needs_gradient:  # the network may not be differentiable; the caller reports that
                 return False
             raise
         try:
             problem = self._problem(trial, plain)
-        except Exception as error:  # of any class, since it is the user's code
+        except Exception as error:  # user code can raise any exception
             problem = f"it fails ({sanitized(error, 100)})"
         if problem and all(self._is_usable.values()):
             logger.warning("%s: runs without our faster kernels, because with them %s", self.name, problem)
         return not problem
 
     def _problem(self, trial: "_Trial", plain: "_Outcome") -> str | None:
-        """What speaks against the kernels."""
+        """Return why the kernels should not be used (different results, or slower), or None if they pass."""
         fast = trial.run(self._mode)
         difference = float((fast.maps - plain.maps).abs().mean())
         if not difference <= MOST_DIFFERENCE:
@@ -83,12 +84,12 @@ class ForeignKernels:
         limit = MOST_SLOWDOWN * plain.seconds + NOTICEABLE
         if fast.seconds <= limit or os.environ.get(VARIABLE) == "cpp":
             return None
-        seconds = trial.run(self._mode).seconds  # the first run has also packed the weights
+        seconds = trial.run(self._mode).seconds  # time again: the first run included packing the weights
         return f"it takes {seconds / plain.seconds:.1f} times as long" if seconds > limit else None
 
 
 class _Outcome(NamedTuple):
-    """All values of the maps and of both gradients, and the processor time."""
+    """The flattened disparity maps, the gradients of both images, and the CPU time of one trial run."""
 
     maps: Tensor
     gradient: Tensor
@@ -96,7 +97,7 @@ class _Outcome(NamedTuple):
 
 
 class _Trial(NamedTuple):
-    """A call that can be repeated with the same random numbers, and leaves those of the caller alone."""
+    """A network call that can be repeated with the same random numbers, without changing the caller's RNG state."""
 
     network: StereoNetwork
     left: Tensor

@@ -1,4 +1,4 @@
-"""Instance norm that keeps the channels last."""
+"""Instance norm that preserves the channels-last memory format."""
 
 from typing import Any
 
@@ -11,11 +11,11 @@ from supcore.networks.fast.compiled_convolution import kernels_apply
 class InstanceNorm2d(nn.InstanceNorm2d):
     """The same as ``nn.InstanceNorm2d`` without weights and running statistics, up to rounding.
 
-    PyTorch's layer moves the channels to the front, and the next convolution moves them back.
+    PyTorch's layer converts its input to channels-first, so the next convolution would have to convert it back.
     """
 
     def forward(self, features: Tensor) -> Tensor:
-        """Give each channel of each of N×C×H×W features the mean 0 and the variance 1."""
+        """Normalize each channel of each sample in N×C×H×W features to mean 0 and variance 1."""
         if not kernels_apply(features) or features.dim() != 4:
             return super().forward(features)
         return _Normalize.apply(features, self.eps)
@@ -29,14 +29,14 @@ class _Normalize(torch.autograd.Function):
         mean = _mean(features)
         centered = features - mean
         factor = torch.rsqrt(_mean(centered * centered) + eps)
-        context.save_for_backward(features, mean, factor)  # not the result, which a ReLU may overwrite
+        context.save_for_backward(features, mean, factor)  # not the output, which an in-place ReLU may overwrite
         context.eps = eps
         return centered.mul_(factor)
 
     @staticmethod
     def backward(context: Any, gradient: Tensor) -> tuple[Tensor, None]:
         features, mean, factor = context.saved_tensors
-        if torch.is_grad_enabled():  # for a second derivative
+        if torch.is_grad_enabled():  # recompute the statistics in the graph, for second derivatives
             mean = _mean(features)
             factor = torch.rsqrt(_mean((features - mean).square()) + context.eps)
         centered = features - mean

@@ -1,8 +1,8 @@
-"""Our kernels in place of PyTorch's functions for convolutions, where they are faster although layouts stay the same.
+"""Replace PyTorch's convolution functions with our kernels where these are faster, preserving the memory layout.
 
-Code sees the order of values in memory: by ``view``, by writes through a view, and in operators that are wrong for one
-order. So outputs and gradients have the order that PyTorch gives them. That takes a copy, which many layers do not
-repay; these stay with PyTorch. The choice depends on shapes alone, so that results repeat.
+User code can depend on the memory layout: through ``view``, writes to a view, or operators that are incorrect for some
+layouts. Outputs and gradients therefore get the layout that PyTorch would produce. This requires a copy, and layers for
+which the copy outweighs the gain keep using PyTorch. The choice depends only on shapes, so results are reproducible.
 """
 
 import math
@@ -20,8 +20,8 @@ from supcore.ops.convolution_kernels import convolution_backend
 from supcore.ops.frozen.convolution import FrozenConvolution
 from supcore.ops.frozen.planar import PlanarConvolution
 
-FEW_PRODUCTS = 256  # inputs × outputs, up to which the kernel that keeps the channels first beats PyTorch
-MANY_CHANNELS = 64  # from which Winograd's method repays the copies in 2-D
+FEW_PRODUCTS = 256  # largest input × output channel count for which the channels-first kernel beats PyTorch
+MANY_CHANNELS = 64  # smallest channel count for which 2-D Winograd convolution outweighs the layout copies
 
 _ORDINARY = ("input", "weight", "bias", "stride", "padding", "dilation", "groups")
 _TRANSPOSED = ("input", "weight", "bias", "stride", "padding", "output_padding", "groups", "dilation")
@@ -31,15 +31,15 @@ _ARGUMENTS: dict[Any, tuple[str, ...]] = {
     F.conv_transpose2d: _TRANSPOSED,
     F.conv_transpose3d: _TRANSPOSED,
 }
-Setting = tuple[int, ...]  # a number for each axis
+Setting = tuple[int, ...]  # a convolution setting, such as the stride, with one value per spatial axis
 
 
 class Convolutions(TorchFunctionMode):
-    """Context in which convolutions with frozen weights run the kernels. Nothing else changes."""
+    """Context manager in which convolutions with frozen weights use the compiled kernels. Nothing else changes."""
 
     def __init__(self) -> None:
         super().__init__()
-        self._frozen: dict[tuple[Any, ...], tuple[Any, FrozenConvolution]] = {}  # by weight and settings
+        self._frozen: dict[tuple[Any, ...], tuple[Any, FrozenConvolution]] = {}  # keyed by weight and settings
 
     def __torch_function__(
         self, func: Callable[..., Any], types: Any, args: tuple[Any, ...] = (), kwargs: dict[str, Any] | None = None
@@ -55,8 +55,8 @@ class Convolutions(TorchFunctionMode):
     def _convolve(
         self, is_transposed: bool, input: Tensor, weight: Tensor, bias: Tensor | None = None, **given: Any
     ) -> Tensor | None:
-        """The output; None if the kernels do not apply."""
-        # A weight that is computed in every pass would be packed in every pass.
+        """Convolve with a compiled kernel, or return None if no kernel applies."""
+        # Accept only parameters: a weight that is recomputed in every pass would have to be repacked each time.
         parameters = [weight] if bias is None else [weight, bias]
         if not all(isinstance(values, nn.Parameter) and is_plain(values) for values in parameters):
             return None
@@ -67,7 +67,7 @@ class Convolutions(TorchFunctionMode):
         kernel = weight.detach().transpose(0, 1) if is_transposed else weight.detach()
         if input.dim() != kernel.dim() or input.shape[1] != kernel.shape[1]:
             return None
-        if not (_is_dense(input) and _is_dense(weight)):  # then PyTorch's choice of a layout depends on its backend
+        if not (_is_dense(input) and _is_dense(weight)):  # for other strides, PyTorch's output layout varies by backend
             return None
 
         defaults = {"stride": 1, "padding": 0, "dilation": 1, "output_padding": 0}
@@ -91,7 +91,7 @@ class Convolutions(TorchFunctionMode):
 def _faster_kernel(
     input: Tensor, kernel: Tensor, stride: Setting, padding: Setting, dilation: Setting
 ) -> type[FrozenConvolution] | None:
-    """The kind of kernel that beats PyTorch on a contiguous input, with its gradient; None if none does."""
+    """Return the kernel class that beats PyTorch (forward plus backward) on a contiguous input, or None."""
     outputs, inputs, *taps = kernel.shape
     if math.prod(taps) == 1:
         return None
@@ -106,12 +106,12 @@ def _faster_kernel(
 
 
 def _is_dense(tensor: Tensor) -> bool:
-    """Whether a tensor has the strides of a new one. ``is_contiguous`` ignores those of axes of length 1."""
+    """Return whether a tensor has default strides, even on size-1 axes, which ``is_contiguous`` ignores."""
     return all(tensor.stride(axis) == math.prod(tensor.shape[axis + 1 :]) for axis in range(1, tensor.dim()))
 
 
 class _Dense(torch.autograd.Function):
-    """A frozen convolution whose output and gradient have the strides of new tensors."""
+    """A frozen convolution whose output and gradient have default contiguous strides."""
 
     @staticmethod
     def forward(ctx: Any, input: Tensor, convolution: FrozenConvolution, size: Setting) -> Tensor:
@@ -126,6 +126,6 @@ class _Dense(torch.autograd.Function):
 
 
 def _per_axis(value: Any, axes: int) -> Setting:
-    """A setting of a convolution, which may be one number for all axes."""
+    """Expand a convolution setting, which may be a single number, to one value per axis."""
     values = tuple(value) if isinstance(value, list | tuple) else (value,)
     return values * axes if len(values) == 1 else values
