@@ -1,5 +1,5 @@
-"""The library's stereo networks. Each file reads like its paper, and long ones have their parts beside them.
+"""The built-in stereo networks. Each module follows its paper; large networks have helper modules next to them.
 
-Begin with ``psmnet``, or with ``rtstereonet``, the smallest. Then come the paper's other two, ``deeppruner`` and
-``aanet``, and the iterative ones, ``raft`` and ``igev``. Their options are in :mod:`supcore.networks.options`.
+Start reading with ``psmnet``, or with ``rtstereonet``, the smallest. The SUP paper also uses ``deeppruner`` and
+``aanet``. The iterative networks are ``raft`` and ``igev``. All options are in :mod:`supcore.networks.options`.
 """

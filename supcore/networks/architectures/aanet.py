@@ -1,7 +1,7 @@
-"""AANet (Xu and Zhang, CVPR 2020) and AANet+ as the SUP release runs them.
+"""AANet (Xu and Zhang, CVPR 2020) and AANet+, as implemented in the SUP authors' code.
 
-This file has the two networks and their adaptive aggregation of costs. ``aanet_features.py`` has their features, and
-``aanet_refinement.py`` what follows the aggregation.
+This module defines the two networks and their adaptive cost aggregation. ``aanet_features.py`` defines the feature
+extractors, and ``aanet_refinement.py`` the disparity refinement.
 """
 
 from typing import Any
@@ -30,14 +30,14 @@ SCALES = 3
 class AdaptiveAggregationNetwork(StereoNetwork):
     """The base class of AANet and AANet+: correlate features at three scales, aggregate the costs, refine twice.
 
-    The finest disparity map has the input's resolution. The auxiliary ones have a third and half of it, in pixels of
-    their own resolution. The release cuts too much padding off these two and loses image rows and columns; here they
-    cover the whole image.
+    The finest disparity map has the input's resolution. The auxiliary maps have 1/3 and 1/2 of that resolution, and are
+    in pixels of their own resolution. The SUP authors' code crops too much padding from the auxiliary maps and loses
+    image rows and columns; here they cover the whole image.
     """
 
     family = "correlation"
     year = 2020
-    # Heads of the coarser scales, which the authors supervise in training; the network of the SUP release lacks them.
+    # Heads for the coarser scales. AANet's authors use them in training; the SUP authors' network omits them.
     optional_weights = (
         "aggregation.fusions.5.fuse_layers.1.",
         "aggregation.fusions.5.fuse_layers.2.",
@@ -55,19 +55,19 @@ class AdaptiveAggregationNetwork(StereoNetwork):
         self.aggregation = AdaptiveAggregation(options)
 
     def _matched_features(self, images: Tensor) -> Tensor:
-        """The N×C×h×w features that are correlated, for the benchmark's attack on the matching costs."""
+        """Return the N×C×h×w features that are correlated, for the benchmark's attack on the matching costs."""
         return self.fpn(self.feature_extractor(images))[0]
 
     def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
-        """Disparity maps at full resolution, at a third and at half of it, each in pixels of its own resolution."""
-        # Features of both views by the same layers, at 1/3, 1/6 and 1/12 of the resolution.
+        """Return disparity maps at full, 1/3 and 1/2 resolution, each in pixels of its own resolution."""
+        # Extract features from both views with shared weights, at 1/3, 1/6 and 1/12 resolution.
         left_pyramid = self.fpn(self.feature_extractor(left))
         right_pyramid = self.fpn(self.feature_extractor(right))
 
-        # Correlation volumes at these scales, aggregated to logits at 1/3.
+        # Aggregate the correlation volumes of all three scales, and regress the disparity at 1/3 resolution.
         third = expected_disparity(self.aggregation(left_pyramid, right_pyramid))
 
-        # Refinement to half of the resolution, then to all of it.
+        # Refine to half resolution, then to full resolution.
         to_half, to_full = self.refinement
         left_half = F.interpolate(left, scale_factor=0.5, mode="bilinear", align_corners=False)
         right_half = F.interpolate(right, scale_factor=0.5, mode="bilinear", align_corners=False)
@@ -78,7 +78,7 @@ class AdaptiveAggregationNetwork(StereoNetwork):
         return [full, third, half]
 
     def loss(self, output: StereoOutput, target: Tensor) -> Tensor:
-        """Smooth-L1 of the finest map on 0 < target < max_disparity."""
+        """Return the smooth L1 loss of the finest map, over pixels with 0 < target < max_disparity."""
         mask = (target > 0) & (target < self.max_disparity)
         return masked_smooth_l1(output.disparity, target, mask)
 
@@ -104,8 +104,9 @@ class AANet(AdaptiveAggregationNetwork):
 class AANetPlus(AdaptiveAggregationNetwork):
     """AANet+: hourglass features (after GANet) with a pyramid derived from them, hourglass refinement.
 
-    The release pads to a multiple of 32 by adding 1 to 32 pixels, but its hourglasses at a third of the resolution need
-    a multiple of 96 and fail on anything else. Wherever the release works, padding to a multiple of 96 is the same.
+    The SUP authors' code pads to a multiple of 32 by adding 1 to 32 pixels, but its hourglasses at a third of the
+    resolution need a multiple of 96 and fail on anything else. This class pads to a multiple of 96, which is equivalent
+    for all sizes that the authors' code accepts.
     """
 
     padding_unit = 96
@@ -126,7 +127,7 @@ class AANetPlus(AdaptiveAggregationNetwork):
 
 
 class AdaptiveAggregation(nn.Module):
-    """A stack of aggregation modules, the last ones deformable, on correlation volumes at three scales.
+    """A stack of aggregation modules for correlation volumes at three scales. The last modules are deformable.
 
     Each scale has half as many candidate disparities as the next finer one.
     """
@@ -138,14 +139,14 @@ class AdaptiveAggregation(nn.Module):
         self.fusions = nn.Sequential()
         for number in range(options.aggregation_modules):
             modules_after = options.aggregation_modules - 1 - number
-            outputs = 1 if modules_after == 0 else SCALES  # the last one computes the finest scale alone
+            outputs = 1 if modules_after == 0 else SCALES  # the last module computes only the finest scale
             deformable = modules_after < options.deformable_modules
             self.fusions.append(AggregationModule(self.candidates, outputs, deformable=deformable))
-        # Only the finest scale is needed. It stays in a list, because the released weights call it `final_conv.0`.
+        # Only the finest scale is needed. The list preserves the name `final_conv.0` of the pretrained weights.
         self.final_conv = nn.ModuleList([nn.Conv2d(candidates, candidates, 1)])
 
     def forward(self, left: list[Tensor], right: list[Tensor]) -> Tensor:
-        """Feature pyramids, finest level first, to N×D×H×W logits at the finest level."""
+        """Compute N×D×H×W disparity logits at the finest level from two feature pyramids (finest level first)."""
         volumes = []
         for left_level, right_level, candidates in zip(left, right, self.candidates, strict=True):
             volumes.append(correlation_volume(left_level, right_level, candidates))
@@ -154,11 +155,11 @@ class AdaptiveAggregation(nn.Module):
 
 
 class AggregationModule(nn.Module):
-    """Aggregation within each scale, then between the scales.
+    """Intra-scale cost aggregation, followed by cross-scale aggregation.
 
     Args:
         candidates: number of disparities at each scale, finest first.
-        outputs: how many scales are computed, from the finest one on.
+        outputs: number of output scales, starting from the finest.
         deformable: use deformable convolutions.
     """
 
@@ -167,18 +168,18 @@ class AggregationModule(nn.Module):
         self.branches = nn.ModuleList(
             nn.Sequential(Bottleneck(count, count, count, deformable=deformable)) for count in candidates
         )
-        # For each computed scale, a layer from every scale to it.
+        # For each output scale, one fusion layer per input scale.
         self.fuse_layers = nn.ModuleList()
         for target in range(outputs):
             layers = nn.ModuleList(_exchange(candidates, source, target) for source in range(len(candidates)))
             self.fuse_layers.append(layers)
 
     def forward(self, volumes: list[Tensor]) -> list[Tensor]:
-        """Volumes N×D×H×W of every scale to those of the computed scales."""
-        # Within each scale.
+        """Aggregate the N×D×H×W cost volumes of all scales, and return one volume per output scale."""
+        # Intra-scale aggregation.
         volumes = [branch(volume) for branch, volume in zip(self.branches, volumes, strict=True)]
 
-        # Between the scales: each computed one is the sum of all.
+        # Cross-scale aggregation: each output is the sum of all scales, resized to the output's resolution.
         fused = []
         for target, layers in enumerate(self.fuse_layers):
             total = volumes[target]
@@ -195,7 +196,7 @@ class AggregationModule(nn.Module):
 
 
 def _exchange(candidates: tuple[int, ...], source: int, target: int) -> nn.Module:
-    """The layer that turns costs of the scale ``source`` into costs of the scale ``target``."""
+    """Build the layer that maps the cost volume at scale ``source`` to scale ``target``."""
     inputs = candidates[source]
     outputs = candidates[target]
     if source == target:

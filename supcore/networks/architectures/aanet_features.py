@@ -1,4 +1,4 @@
-"""The features that AANet and AANet+ correlate, at three resolutions."""
+"""Feature extractors and three-level feature pyramids for AANet and AANet+."""
 
 from collections.abc import Sequence
 
@@ -26,16 +26,16 @@ class BottleneckFeatures(nn.Module):
         self.layer1 = _stage(base, 4 * base, first, stride=1)
         self.layer2 = _stage(4 * base, 8 * base, second, stride=2)
         self.layer3 = _stage(8 * base, 16 * base, third, stride=2, deformable=deformable)
-        # The published initialization. It includes the offset convolutions, which start at zero elsewhere in the
-        # network, and excludes the deformable kernels.
+        # AANet's published initialization. It also covers the offset convolutions, which start at zero elsewhere in the
+        # network, but not the weights of the deformable convolutions.
         for module in self.modules():
             if isinstance(module, nn.Conv2d):
                 nn.init.kaiming_normal_(module.weight, mode="fan_out", nonlinearity="relu")
             if isinstance(module, Bottleneck) and isinstance(module.conv2, nn.Conv2d):
-                nn.init.zeros_(module.bn3.weight)  # the block starts as its shortcut
+                nn.init.zeros_(module.bn3.weight)  # so that the block initially outputs only its shortcut
 
     def forward(self, image: Tensor) -> list[Tensor]:
-        """N×3×H×W to N×4·base×H/3×W/3, N×8·base×H/6×W/6 and N×16·base×H/12×W/12."""
+        """Map N×3×H×W images to N×4·base×H/3×W/3, N×8·base×H/6×W/6 and N×16·base×H/12×W/12 features."""
         fine = self.layer1(self.conv1(image))
         middle = self.layer2(fine)
         coarse = self.layer3(middle)
@@ -43,7 +43,7 @@ class BottleneckFeatures(nn.Module):
 
 
 def _stage(inputs: int, outputs: int, blocks: int, stride: int, *, deformable: bool = False) -> nn.Sequential:
-    """Residual blocks, the first of which changes width and resolution."""
+    """Build a stage of residual blocks. The first block changes the channel count and the resolution."""
     width = outputs // 4
     stage = nn.Sequential(Bottleneck(inputs, width, outputs, stride, deformable=deformable))
     for _ in range(blocks - 1):
@@ -52,7 +52,7 @@ def _stage(inputs: int, outputs: int, blocks: int, stride: int, *, deformable: b
 
 
 class TopDownPyramid(nn.Module):
-    """AANet's feature pyramid: coarse levels are enlarged and added to the finer ones."""
+    """AANet's feature pyramid: coarse levels are upsampled and added to the finer levels."""
 
     def __init__(self, inputs: Sequence[int], channels: int) -> None:
         super().__init__()
@@ -67,9 +67,9 @@ class TopDownPyramid(nn.Module):
                 nn.init.zeros_(module.bias)
 
     def forward(self, levels: list[Tensor]) -> list[Tensor]:
-        """Levels finest first, each half the size of the one before, to the same sizes with equal width."""
+        """Merge the pyramid levels (finest first, each half the previous size) into maps with equal channel counts."""
         merged = [lateral(level) for lateral, level in zip(self.lateral_convs, levels, strict=True)]
-        # From the second-coarsest level to the finest one.
+        # Merge top-down, from the second-coarsest level to the finest.
         for index in reversed(range(len(merged) - 1)):
             enlarged = F.interpolate(merged[index + 1], scale_factor=2, mode="nearest")
             merged[index] = merged[index] + enlarged
@@ -77,7 +77,7 @@ class TopDownPyramid(nn.Module):
 
 
 class HourglassFeatures(nn.Module):
-    """AANet+'s features of one image, at a third of its resolution, by two hourglasses (after GANet)."""
+    """AANet+'s feature extractor: two hourglasses, as in GANet, at a third of the image resolution."""
 
     def __init__(self, channels: Sequence[int], deformable: bool) -> None:
         super().__init__()
@@ -90,12 +90,12 @@ class HourglassFeatures(nn.Module):
         add_hourglasses(self, channels, deformable=deformable)
 
     def forward(self, image: Tensor) -> Tensor:
-        """N×3×H×W to N×channels[0]×H/3×W/3; H and W must be multiples of 48."""
+        """Map N×3×H×W images to N×channels[0]×H/3×W/3 features. H and W must be multiples of 48."""
         return run_hourglasses(self, self.conv_start(image))
 
 
 class StridedPyramid(nn.Module):
-    """AANet+'s feature pyramid: two coarser levels, each half the size and twice as wide as the one before."""
+    """AANet+'s feature pyramid: two coarser levels, each with half the previous size and twice the channels."""
 
     def __init__(self, channels: int) -> None:
         super().__init__()
@@ -103,13 +103,12 @@ class StridedPyramid(nn.Module):
         self.out2 = self._halve(2 * channels)
 
     def forward(self, features: Tensor) -> list[Tensor]:
-        """N×channels×H×W to itself and two coarser levels."""
+        """Return the N×channels×H×W input and two coarser pyramid levels."""
         middle = self.out1(features)
         coarse = self.out2(middle)
         return [features, middle, coarse]
 
     @staticmethod
     def _halve(inputs: int) -> nn.Sequential:
-        """Half the resolution, twice the channels."""
         outputs = 2 * inputs
         return nn.Sequential(*conv_norm_leaky(inputs, outputs, stride=2), *conv_norm_leaky(outputs, outputs, kernel=1))

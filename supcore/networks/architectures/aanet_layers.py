@@ -1,4 +1,4 @@
-"""The layers that AANet and AANet+ are made of: convolutions with their norms, bottlenecks and hourglasses."""
+"""Building blocks of AANet and AANet+: convolutions with batch norm, bottleneck blocks and hourglasses."""
 
 from collections.abc import Sequence
 from itertools import pairwise
@@ -24,7 +24,7 @@ def conv_norm_leaky(inputs: int, outputs: int, kernel: int = 3, stride: int = 1)
 
 
 def deformable_3x3(inputs: int, outputs: int, stride: int = 1) -> DeformableConvolution:
-    """Deformable convolution with dilation 2. Its offsets start at zero, so that it begins as an ordinary one."""
+    """Build a 3×3 deformable convolution with dilation 2, whose offsets are initialized to zero."""
     layer = DeformableConvolution(inputs, outputs, stride, dilation=2)
     for parameter in layer.offset_conv.parameters():
         nn.init.zeros_(parameter)
@@ -52,26 +52,26 @@ class Bottleneck(nn.Module):
             self.downsample = conv_norm_2d(inputs, outputs, kernel=1, stride=stride)
 
     def forward(self, features: Tensor) -> Tensor:
-        """N×inputs×H×W to N×outputs×H/stride×W/stride."""
+        """Map N×inputs×H×W features to N×outputs×H/stride×W/stride."""
         shortcut = self.downsample(features)
         features = fused((self.conv1, self.bn1), features, then=RELU)
         features = fused((self.conv2, self.bn2), features, then=RELU)
         return fused((self.conv3, self.bn3), features, plus=shortcut, then=RELU)
 
 
-# ---- hourglasses, which AANet+ has in its features and in its refinement ---------------------------------------------
+# ---- hourglasses for AANet+'s feature extractor and refinement -------------------------------------------------------
 def add_hourglasses(module: nn.Module, channels: Sequence[int], *, deformable: bool) -> None:
-    """Add the layers of two hourglasses to a module; in the released files they are its direct children.
+    """Add the layers of two hourglasses to a module as direct children, to match the pretrained weight names.
 
     Args:
-        module: a feature extractor or refinement.
-        channels: the numbers of channels at full resolution and at the four halved ones.
-        deformable: use deformable convolutions on the way down to the two coarsest resolutions.
+        module: a feature extractor or refinement module.
+        channels: the numbers of channels at full resolution and after each of the four downsampling steps.
+        deformable: use deformable convolutions when downsampling to the two coarsest resolutions.
     """
-    # For each halving: its number, and the channels before and after it.
+    # For each downsampling step: its level, and the channel counts before and after it.
     halvings = list(enumerate(pairwise(channels), start=1))
 
-    # The first hourglass, conv1a … conv4a and deconv4a … deconv1a: on the way down it has no skips to merge with.
+    # First hourglass: conv1a … conv4a and deconv4a … deconv1a. Its encoder has no skip connections to merge.
     for level, (finer, coarser) in halvings:
         if deformable and level > 2:
             module.add_module(f"conv{level}a", deformable_3x3(finer, coarser, stride=2))
@@ -80,7 +80,7 @@ def add_hourglasses(module: nn.Module, channels: Sequence[int], *, deformable: b
     for level, (finer, coarser) in reversed(halvings):
         module.add_module(f"deconv{level}a", SkipStep(coarser, finer, doubles=True))
 
-    # The second one, conv1b … conv4b and deconv4b … deconv1b.
+    # Second hourglass: conv1b … conv4b and deconv4b … deconv1b.
     for level, (finer, coarser) in halvings:
         module.add_module(f"conv{level}b", SkipStep(finer, coarser, deformable=deformable and level > 2))
     for level, (finer, coarser) in reversed(halvings):
@@ -88,11 +88,10 @@ def add_hourglasses(module: nn.Module, channels: Sequence[int], *, deformable: b
 
 
 def run_hourglasses(module: nn.Module, features: Tensor) -> Tensor:
-    """Run the layers of :func:`add_hourglasses` on N×C×H×W features, H and W multiples of 16; keeps their shape."""
-    # The latest features of every resolution: at full size, and halved 1 to 4 times.
+    """Apply the layers of :func:`add_hourglasses` to N×C×H×W features (H, W multiples of 16), keeping the shape."""
+    # The most recent features at each resolution: index i is downsampled by 2**i, for i = 0 … 4.
     latest = [features]
 
-    # Down and up through the first hourglass.
     for level in (1, 2, 3, 4):
         convolution = module.get_submodule(f"conv{level}a")
         latest.append(convolution(latest[level - 1]))
@@ -100,7 +99,6 @@ def run_hourglasses(module: nn.Module, features: Tensor) -> Tensor:
         step = module.get_submodule(f"deconv{level}a")
         latest[level - 1] = step(latest[level], latest[level - 1])
 
-    # Down and up through the second one.
     for level in (1, 2, 3, 4):
         step = module.get_submodule(f"conv{level}b")
         latest[level] = step(latest[level - 1], latest[level])
@@ -111,7 +109,7 @@ def run_hourglasses(module: nn.Module, features: Tensor) -> Tensor:
 
 
 class SkipStep(nn.Module):
-    """Halve the resolution, or double it by a transposed convolution; then merge with a skip of the new resolution."""
+    """Halve the resolution, or double it with a transposed convolution, then merge with a skip connection."""
 
     def __init__(self, inputs: int, outputs: int, *, doubles: bool = False, deformable: bool = False) -> None:
         super().__init__()
@@ -123,5 +121,5 @@ class SkipStep(nn.Module):
             self.conv2 = conv_norm_relu(2 * outputs, outputs)
 
     def forward(self, features: Tensor, skip: Tensor) -> Tensor:
-        """N×inputs×H×W and N×outputs×H'×W' to the shape of the latter."""
+        """Resample N×inputs×H×W features and merge them with the N×outputs×h×w ``skip``. Returns N×outputs×h×w."""
         return self.conv2(torch.cat((self.conv1(features), skip), dim=1))

@@ -1,4 +1,4 @@
-"""How AANet and AANet+ enlarge a disparity map and correct it by the images."""
+"""Refinement modules of AANet and AANet+, which upsample a disparity map and correct it using the images."""
 
 from abc import ABC, abstractmethod
 from collections.abc import Sequence
@@ -20,7 +20,7 @@ from supcore.networks.layers.blocks import conv_norm_2d
 
 
 class Refinement(nn.Module, ABC):
-    """Enlarge a disparity map and correct it by the difference of the warped right image to the left one."""
+    """Upsample a disparity map and correct it using the photometric error of the warped right image."""
 
     def __init__(self, channels: int, align_corners: bool) -> None:
         super().__init__()
@@ -31,15 +31,15 @@ class Refinement(nn.Module, ABC):
 
     @abstractmethod
     def decode(self, features: Tensor) -> Tensor:
-        """N×channels×H×W to the same shape."""
+        """Transform N×channels×H×W refinement features, preserving their shape."""
 
     def forward(self, disparity: Tensor, left: Tensor, right: Tensor) -> Tensor:
-        """Refine to the resolution of the images.
+        """Upsample the disparity map to the resolution of the images and refine it.
 
         Args:
-            disparity: N×1×h×w, in its own pixels.
+            disparity: N×1×h×w, in pixels of the h×w resolution.
             left: normalized left image, N×3×H×W.
-            right: the same shape.
+            right: normalized right image, N×3×H×W.
 
         Returns:
             N×1×H×W, in pixels of that resolution, at least 0.
@@ -62,12 +62,12 @@ class ResidualRefinement(Refinement):
         self.dilated_blocks = nn.Sequential(*(_ResidualBlock(channels, dilation) for dilation in (1, 2, 4, 8, 1, 1)))
 
     def decode(self, features: Tensor) -> Tensor:
-        """N×channels×H×W to the same shape."""
+        """Apply the dilated residual blocks to N×channels×H×W features, preserving their shape."""
         return self.dilated_blocks(features)
 
 
 class HourglassRefinement(Refinement):
-    """AANet+'s refinement by two hourglasses with deformable convolutions; the sides must be multiples of 16."""
+    """AANet+'s refinement with two deformable hourglasses. Height and width must be multiples of 16."""
 
     def __init__(self, channels: Sequence[int], align_corners: bool) -> None:
         super().__init__(channels[0], align_corners)
@@ -75,7 +75,7 @@ class HourglassRefinement(Refinement):
         add_hourglasses(self, channels, deformable=True)
 
     def decode(self, features: Tensor) -> Tensor:
-        """N×channels[0]×H×W to the same shape."""
+        """Apply the hourglasses to N×channels[0]×H×W features, preserving their shape."""
         return run_hourglasses(self, self.conv_start(features))
 
 
@@ -105,7 +105,7 @@ def warp_right(image: Tensor, disparity: Tensor, *, align_corners: bool) -> Tens
             1.3, shifts the samples by up to half a pixel.
 
     Returns:
-        N×C×H×W; beyond the image its border is repeated.
+        The warped image, N×C×H×W. Samples outside the image take the nearest border value.
     """
     height, width = image.shape[-2:]
     x = torch.arange(width, device=image.device, dtype=image.dtype) - disparity.squeeze(1)

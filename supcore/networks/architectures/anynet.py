@@ -1,6 +1,6 @@
 """AnyNet (Wang et al., *Anytime Stereo Image Depth Estimation on Mobile Devices*, ICRA 2019).
 
-Layers have the names of the authors' code, because their checkpoints have them.
+Layer names follow the authors' code, so that their checkpoints load.
 """
 
 from typing import Any
@@ -19,14 +19,14 @@ from supcore.ops.maps import propagated
 from supcore.running.device import at_least_float32, full_precision
 
 PROPAGATED_CHANNELS = 8
-LOSS_WEIGHTS = (0.25, 0.5, 1.0, 1.0)  # of the stages, the coarsest first
+LOSS_WEIGHTS = (0.25, 0.5, 1.0, 1.0)  # one per stage, coarsest first
 
 
 class AnyNet(CascadeNetwork):
-    """U-Net features, three stages of distance volumes from coarse to fine, and a spatial propagation network."""
+    """AnyNet: U-Net features, three coarse-to-fine stages with L1 cost volumes, and spatial propagation."""
 
     year = 2019
-    optional_weights = ("refine_spn.",)  # without `propagation`
+    optional_weights = ("refine_spn.",)  # unused if the option `propagation` is off
     encoder_stages = ("block0", "blocks.0", "blocks.1", "upblocks.0", "upblocks.1")
 
     def __init__(self, options: AnyNetOptions = AnyNetOptions()) -> None:
@@ -38,7 +38,7 @@ class AnyNet(CascadeNetwork):
             self.refine_spn = SpatialPropagation()
 
     def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
-        """The disparity map of the last stage, then those of the others, the coarsest first."""
+        """Return the disparity map of the last stage, followed by the maps of the other stages, coarsest first."""
         size = left.shape[-2:]
         maps = self.cascade(*self._features(left, right), size)
 
@@ -52,11 +52,11 @@ class AnyNet(CascadeNetwork):
         return [finest] if finest_only else [finest, *coarser]
 
     def logits(self, stage: int, volume: Tensor) -> Tensor:
-        """The filtered costs, negated."""
+        """Return the disparity logits of a stage: its filtered cost volume, negated."""
         return -self.volume_postprocess[stage](volume).squeeze(1)
 
     def loss(self, output: StereoOutput, target: Tensor) -> Tensor:
-        """Smooth-L1 of the stages on target > 0, with the weights 0.25, 0.5, 1 and 1."""
+        """Sum the smooth L1 losses of the stages over pixels with target > 0, with weights 0.25, 0.5, 1 and 1."""
         mask = target > 0
         stages = [*output.auxiliary, output.disparity]
         losses = []
@@ -66,7 +66,7 @@ class AnyNet(CascadeNetwork):
 
 
 def cost_filter(channels: int) -> nn.Sequential:
-    """Six 3-D convolutions, from a cost volume with one channel to another one."""
+    """Build six 3-D convolutions that filter a single-channel cost volume."""
     inner = [preactivated_3d(channels, channels) for _ in range(4)]
     return nn.Sequential(preactivated_3d(1, channels), *inner, preactivated_3d(channels, 1))
 
@@ -83,7 +83,7 @@ class UNetFeatures(nn.Module):
         self.upblocks = nn.ModuleList((UpBlock(4 + 8, 4), UpBlock(2 + 4, 2)))
 
     def forward(self, image: Tensor) -> list[Tensor]:
-        """From N×3×H×W to features with 8, 4 and 2 channels, at 1/16, 1/8 and 1/4 of the size."""
+        """Map N×3×H×W images to features with 8, 4 and 2 channels, at 1/16, 1/8 and 1/4 resolution."""
         quarter = self.block0(image)
         eighth = self.blocks[0](quarter)
         sixteenth = self.blocks[1](eighth)
@@ -93,14 +93,14 @@ class UNetFeatures(nn.Module):
 
 
 class UpBlock(nn.Module):
-    """Joins features of the encoder with the enlarged ones of the next coarser resolution."""
+    """U-Net decoder block that merges encoder features with upsampled features from the next coarser level."""
 
     def __init__(self, inputs: int, outputs: int) -> None:
         super().__init__()
         self.conv = nn.Sequential(preactivated(inputs, outputs), preactivated(outputs, outputs))
 
     def forward(self, fine: Tensor, coarse: Tensor) -> Tensor:
-        """N×C×h×w and N×2C×h/2×w/2 to N×C×h×w."""
+        """Merge N×C×h×w fine features and N×2C×h/2×w/2 coarse features into N×C×h×w."""
         enlarged = F.interpolate(coarse, fine.shape[-2:], mode="bilinear", align_corners=True)
         return self.conv(torch.cat((fine, enlarged), dim=1))
 
@@ -120,7 +120,7 @@ def preactivated(inputs: int, outputs: int, stride: int = 1) -> nn.Sequential:
 class SpatialPropagation(nn.ModuleList):
     """The spatial propagation network of Liu et al. (NeurIPS 2017), from left to right only.
 
-    Its three entries compute the gates from the image, features from the disparity, and a disparity from these.
+    The three submodules compute the gates from the image, encode the disparity, and decode the propagated features.
     """
 
     def __init__(self) -> None:
@@ -139,11 +139,11 @@ class SpatialPropagation(nn.ModuleList):
         super().__init__((guidance, convolution(1, PROPAGATED_CHANNELS), convolution(PROPAGATED_CHANNELS, 1)))
 
     def forward(self, image: Tensor, disparity: Tensor) -> Tensor:
-        """From N×3×h×w images and their N×1×h×w disparities to new disparities, in the same unit."""
+        """Refine N×1×h×w disparities, guided by N×3×h×w images. The disparity unit is unchanged."""
         layers: list[Any] = list(self)
         guidance, encoder, decoder = layers
         gates = at_least_float32(guidance(image))
-        # What is propagated are disparities, which bfloat16 would round to whole pixels.
+        # Propagate in full precision, because bfloat16 would round the disparities to whole pixels.
         with full_precision(disparity):
             features = _in_full_precision(encoder, disparity)
             if getattr(encoder, "is_accelerated", False) and kernels_apply(features):
@@ -154,26 +154,27 @@ class SpatialPropagation(nn.ModuleList):
 
 
 def _in_full_precision(layer: Any, maps: Tensor) -> Tensor:
-    """A 3×3 convolution without bias in the precision of the maps, even after ``network.half()``."""
+    """Apply a bias-free 3×3 convolution in the precision of ``maps``, even after ``network.half()``."""
     if layer.weight.dtype == maps.dtype:
         return layer(maps)
     return F.conv2d(maps, at_least_float32(layer.weight), padding=1)
 
 
 def _propagate_normalized(features: Tensor, gates: Tensor) -> Tensor:
-    """:func:`propagate` by N×3C×h×w gates, after the sizes of each three are scaled to a sum of 1."""
+    """Call :func:`propagate` with N×3C×h×w gates, normalized so that each triple's absolute values sum to 1."""
     gates = gates.unflatten(1, (3, -1))
     return propagate(features, gates / (gates.abs().sum(dim=1, keepdim=True) + 1e-8))
 
 
 def propagate(features: Tensor, gates: Tensor) -> Tensor:
-    """Mix every value with three neighbors in the column to its left, which have been mixed before.
+    """Propagate features from left to right: blend each value with its three neighbors in the previous output column.
 
-    P(y, x) = (1 - Σ g_i) X(y, x) + Σ g_i P(y + i, x - 1), for i = -1, 0, 1. Gates that point outside count as zero.
+    P(y, x) = (1 - Σ g_i) X(y, x) + Σ g_i P(y + i, x - 1), for i = -1, 0, 1. Gates that point outside the image are set
+    to zero.
 
     Args:
         features: X, N×C×h×w.
-        gates: N×3×C×h×w, the weights g of the neighbor above, beside and below.
+        gates: N×3×C×h×w, the weights g of the upper left, left and lower left neighbors.
 
     Returns:
         P, N×C×h×w.
@@ -185,7 +186,7 @@ def propagate(features: Tensor, gates: Tensor) -> Tensor:
     gates = gates * is_inside
     own_share = (1 - gates.sum(dim=1)) * features
 
-    # With the columns first, the values of each lie together in memory.
+    # Move the width axis to the front, so that each column is contiguous in memory.
     own_columns = own_share.movedim(-1, 0).contiguous()  # w×N×C×h
     gate_columns = gates.permute(4, 0, 2, 1, 3).contiguous()  # w×N×C×3×h
     columns = [torch.zeros_like(own_columns[0])]

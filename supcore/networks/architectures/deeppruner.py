@@ -1,4 +1,4 @@
-"""DeepPruner (Duggal et al., ICCV 2019), its fast version and the one with deformable convolutions."""
+"""DeepPruner (Duggal et al., ICCV 2019), including its fast and deformable-convolution variants."""
 
 import zlib
 from collections.abc import Sequence
@@ -19,12 +19,12 @@ from supcore.networks.layers.residual_features import PyramidFeatures
 from supcore.networks.options import DeepPrunerOptions
 from supcore.running.device import at_least_float32, full_precision
 
-TEMPERATURE = 7.0  # of the choice among propagated candidates; larger is sharper
+TEMPERATURE = 7.0  # scales the softmax over the propagated PatchMatch candidates; larger is sharper
 _SLOPE = 0.1
 
 
 class DeepPruner(StereoNetwork):
-    """PatchMatch, a predicted disparity range per pixel, a narrow search inside it, refinement."""
+    """DeepPruner: runs PatchMatch, predicts a disparity range per pixel, searches in that range, and refines."""
 
     family = "PatchMatch"
     year = 2019
@@ -34,34 +34,34 @@ class DeepPruner(StereoNetwork):
     def __init__(self, options: DeepPrunerOptions = DeepPrunerOptions()) -> None:
         super().__init__()
         self.options = options
-        self.padding_unit = 8 * options.matching_scale  # the hourglasses halve three times
+        self.padding_unit = 8 * options.matching_scale  # the hourglasses halve the resolution three times
         self.pads_full_block = options.extra_padding_block
         self.limit = options.max_disparity // options.matching_scale
         base = options.base_channels
         channels = base // 2
         fast = options.matching_scale == 8
 
-        # Samples of a pixel's range, its two ends included: of the first search, and of the second.
+        # Disparity samples per pixel in the first and second search, including both ends of the range.
         first_samples = options.intervals + 2
         second_samples = options.range_samples + 2
 
         strides = (1, 2, 2, 1) if fast else (1, 2, 1, 1)
         self.feature_extraction = PyramidFeatures(options, strides, flat=True)
 
-        # Hourglasses on the volumes: left features, right features and the disparity of each sample, and context.
+        # 3-D hourglasses. Their input volumes hold left and right features, each sample's disparity, and context.
         volume = 2 * base + 1
         self.min_disparity_predictor = RangePredictor(channels)
         self.max_disparity_predictor = RangePredictor(channels)
         self.cost_aggregator = RangePredictor(channels)
         self.cost_aggregator.dres0, self.cost_aggregator.dres1 = reduction(volume + 2 * first_samples, channels)
 
-        # Refinement reads features of the left image: those of layer2 in the fast version, else those of layer1.
+        # The refinement uses the left image's features from layer2 in the fast variant, otherwise from layer1.
         image_channels = 2 * base if fast else base
         self.refinement_net = Refinement(image_channels + second_samples + 1, channels)
         self.refinement_net1 = Refinement(base + 1, channels) if fast else None
         self.dres0, self.dres1 = reduction(volume, channels)
 
-        # Smoothing of disparity maps, and of the logits that are context for the next part.
+        # Layers that smooth the disparity maps, and the logits that are passed to the next stage as context.
         self.min_disparity_conv = _smoothing()
         self.max_disparity_conv = _smoothing()
         self.ca_disparity_conv = _smoothing()
@@ -86,11 +86,11 @@ class DeepPruner(StereoNetwork):
         generator: torch.Generator | None = None,
         **options: Any,
     ) -> list[Tensor]:
-        """Disparity maps of normalized, padded images.
+        """Estimate disparity maps from normalized, padded images.
 
-        PatchMatch starts from random positions: ``noise``; or drawn from ``generator`` for every image of the batch; or
-        drawn from the option ``noise_seed`` (with ``redraw`` also from the left image), so that a prediction depends on
-        the pair alone.
+        PatchMatch starts from random positions, which are given by ``noise`` or drawn from ``generator`` for each
+        image. Without either, they are seeded by the option ``noise_seed`` (with ``redraw``, also by the left image),
+        so that a prediction depends only on the pair.
 
         Args:
             left: N×3×H×W.
@@ -99,7 +99,7 @@ class DeepPruner(StereoNetwork):
             noise: the positions of both searches, in [0, 1]: N×intervals×h×w and N×range_samples×h×w, where h×w is
                 the padded size divided by ``matching_scale``.
             generator: source of the positions; advances with every forward pass.
-            **options: none.
+            **options: must be empty.
 
         Returns:
             The refinements, last first (two if the option ``matching_scale`` is 8, else one), the map of the narrow
@@ -110,11 +110,11 @@ class DeepPruner(StereoNetwork):
         scale = self.options.matching_scale
         first_positions, second_positions = self._positions(left, noise, generator)
 
-        # Features of both views by the same layers; of the left one also those at higher resolutions, for refinement.
+        # Extract features from both views with shared weights. Keep the finer left features for the refinement.
         half, quarter, left_features = self.feature_extraction.stages(left)
         right_features = self.feature_extraction(right)
 
-        # PatchMatch on the whole range, then the range predictor. Samples are whole columns, without gradients.
+        # Run PatchMatch on the full disparity range, then predict the bounds. Samples are integers without gradients.
         with torch.no_grad():
             similarity = shift_similarity(at_least_float32(left_features), at_least_float32(right_features), self.limit)
             lowest = torch.zeros_like(similarity[:, :1])
@@ -125,18 +125,18 @@ class DeepPruner(StereoNetwork):
         upper, upper_logits = self.max_disparity_predictor(volume, samples)
         lower_context = self.min_disparity_features_conv(lower_logits)
         upper_context = self.max_disparity_features_conv(upper_logits)
-        with full_precision(left):  # as for all disparities
+        with full_precision(left):  # disparities are always computed in full precision
             lower = smoothed(lower, self.min_disparity_conv)
             upper = smoothed(upper, self.max_disparity_conv)
 
-        # The search within the predicted range.
+        # Search again, within the predicted disparity range.
         with torch.no_grad():
             lowest, highest = search_range(lower, upper, self.options.range_samples, self.limit)
             samples = self._search(similarity, lowest, highest, second_positions, self.options.post_crp_sampler)
         volume = reduced(self.cost_aggregator, left_features, right_features, samples, lower_context, upper_context)
         disparity, logits = self.cost_aggregator(volume, samples, residual=True)
 
-        # Refinement by features of the left image.
+        # Refine the disparity using the left image's features.
         with full_precision(left):
             disparity = smoothed(self._enlarge(disparity, 2), self.ca_disparity_conv)
         logits = self.ca_features_conv(self._resize(logits, 2))
@@ -153,7 +153,7 @@ class DeepPruner(StereoNetwork):
         return [*maps, self._enlarge(upper, scale), self._enlarge(lower, scale)]
 
     def loss(self, output: StereoOutput, target: Tensor) -> Tensor:
-        """Smooth-L1 of every map and quantile losses of the bounds on target > 0.
+        """Sum the smooth L1 losses of all maps and the quantile losses of the bounds, over pixels with target > 0.
 
         Weights: 1.6 (second refinement, if any), 1.3 (first), 1.0 (narrow search), 0.7 (bounds), 1.0 (quantiles 0.95
         of the upper and 0.05 of the lower bound).
@@ -170,7 +170,7 @@ class DeepPruner(StereoNetwork):
         return torch.stack(terms).sum()
 
     def _search(self, similarity: Tensor, lower: Tensor, upper: Tensor, positions: Tensor, sampler: str) -> Tensor:
-        """Whole samples of each pixel's range, its ends included."""
+        """Return integer disparity samples from each pixel's search range, including both ends of the range."""
         if sampler == "uniform":
             samples = uniform_samples(lower, upper, positions.shape[1])
         else:
@@ -178,7 +178,7 @@ class DeepPruner(StereoNetwork):
         return integer_samples(lower, samples, upper)
 
     def _enlarge(self, disparity: Tensor, factor: int) -> Tensor:
-        """A disparity map at ``factor`` times its resolution, in pixels of that resolution."""
+        """Upsample a disparity map by ``factor``, and scale its values by the same factor."""
         return self._resize(disparity * factor, factor)
 
     def _resize(self, maps: Tensor, factor: int) -> Tensor:
@@ -188,7 +188,7 @@ class DeepPruner(StereoNetwork):
     def _positions(
         self, images: Tensor, noise: Sequence[Tensor] | None, generator: torch.Generator | None
     ) -> Sequence[Tensor]:
-        """PatchMatch's initial positions of both searches; see :meth:`estimate`."""
+        """Return the initial PatchMatch positions for both searches; see :meth:`estimate`."""
         size = [side // self.options.matching_scale for side in images.shape[-2:]]
         shapes = [(len(images), count, *size) for count in (self.options.intervals, self.options.range_samples)]
         if noise is not None:
@@ -205,7 +205,7 @@ class DeepPruner(StereoNetwork):
         return [positions.to(images) for positions in noise]
 
     def _reproducible_noise(self, images: Tensor, shapes: Sequence[tuple[int, ...]]) -> list[Tensor]:
-        """Random positions of these shapes, drawn on the CPU, so that they are the same for every device."""
+        """Draw seeded random positions with the given shapes. Drawing on the CPU makes them device-independent."""
         generators = []
         for image in images:
             content = image.detach().float().cpu().numpy().tobytes() if self.options.redraw else b""
@@ -228,12 +228,12 @@ def leaky_3d(inputs: int, outputs: int, stride: int = 1) -> nn.Sequential:
 
 
 def _smoothing() -> nn.Sequential:
-    """5×5 convolution of a disparity map, which stays at least 0."""
+    """Build a 5×5 convolution that smooths a disparity map, followed by a ReLU."""
     return nn.Sequential(nn.Conv2d(1, 1, 5, padding=2), nn.ReLU(inplace=True))
 
 
 def smoothed(disparity: Tensor, smoothing: nn.Sequential) -> Tensor:
-    """An N×1×H×W map after its :func:`_smoothing`, in the precision of the map, also after ``network.half()``."""
+    """Apply a :func:`_smoothing` layer to an N×1×H×W map in the map's precision, even after ``network.half()``."""
     convolution: Any = smoothing[0]
     weight = convolution.weight.to(disparity.dtype)
     bias = convolution.bias.to(disparity.dtype)
@@ -248,17 +248,17 @@ def leaky_smoothing(channels: int) -> nn.Sequential:
 
 
 def reduction(inputs: int, outputs: int) -> tuple[nn.Sequential, nn.Sequential]:
-    """The four convolutions in front of an hourglass, named ``dres0`` and ``dres1`` by the authors."""
+    """Build the four 3-D convolutions that precede an hourglass, named ``dres0`` and ``dres1`` by the authors."""
     first_pair = nn.Sequential(leaky_3d(inputs, 4 * outputs), leaky_3d(4 * outputs, 2 * outputs))
     second_pair = nn.Sequential(leaky_3d(2 * outputs, 2 * outputs), leaky_3d(2 * outputs, outputs))
     return first_pair, second_pair
 
 
 def reduced(module: Any, left: Tensor, right: Tensor, samples: Tensor, *context: Tensor) -> Tensor:
-    """The volume of the samples after the :func:`reduction` of a module.
+    """Apply a module's :func:`reduction` layers to the matching volume of the disparity samples.
 
-    The volume has left features, right features warped by each sample, the samples, and context. It is never built,
-    since :func:`convolve_matching_volume` gives the same as its first convolution.
+    The volume consists of the left features, the right features warped by each sample, the samples, and the context. It
+    is never materialized: :func:`convolve_matching_volume` computes the output of the first convolution directly.
     """
     convolution, norm, activation = module.dres0[0]
     volume = convolve_matching_volume(convolution, left, right, samples, *context)
@@ -268,11 +268,11 @@ def reduced(module: Any, left: Tensor, right: Tensor, samples: Tensor, *context:
 
 
 class RangePredictor(nn.Module):
-    """Hourglass that turns a volume of disparity samples into a disparity; it halves rows and columns three times."""
+    """3-D hourglass that predicts a disparity from a volume of samples. It halves height and width three times."""
 
     def __init__(self, channels: int) -> None:
         super().__init__()
-        # Channels at a half, a quarter and an eighth of the resolution.
+        # Channel counts at 1/2, 1/4 and 1/8 resolution.
         half = 2 * channels
         quarter = 4 * channels
         eighth = 8 * channels
@@ -290,9 +290,10 @@ class RangePredictor(nn.Module):
         )
 
     def forward(self, volume: Tensor, samples: Tensor, *, residual: bool = False) -> tuple[Tensor, Tensor]:
-        """The mean of N×S×H×W disparities, N×1×H×W, under the softmax of their logits; and the logits.
+        """Return the softmax-weighted mean (N×1×H×W) of the N×S×H×W disparity samples, and their logits.
 
-        The volume is N×channels×S×H×W, H and W multiples of 8. If ``residual``, the hourglass adds to it.
+        The volume is N×channels×S×H×W, with H and W multiples of 8. If ``residual``, it is added to the hourglass
+        output.
         """
         half = self.conv1(volume)
         half = half + self.conv2(half)
@@ -310,7 +311,7 @@ class RangePredictor(nn.Module):
 
 
 class Refinement(nn.Module):
-    """2-D convolutions that correct a disparity map by image features of its resolution."""
+    """2-D convolutions that correct a disparity map using image features of the same resolution."""
 
     def __init__(self, inputs: int, channels: int) -> None:
         super().__init__()
@@ -326,14 +327,14 @@ class Refinement(nn.Module):
         self.classif1 = nn.Conv2d(channels, 1, 3, padding=1, bias=False)
 
     def forward(self, disparity: Tensor, *features: Tensor) -> Tensor:
-        """N×1×H×W disparity and features, ``inputs`` channels together, to the corrected map (at least 0)."""
+        """Return the corrected, non-negative N×1×H×W disparity. Disparity and features total ``inputs`` channels."""
         change = self.classif1(self.conv1(torch.cat((*features, disparity), dim=1)))
         return F.relu(disparity + change)
 
 
-# ---- the search: PatchMatch along image rows, ranges, and the volumes of the samples that are found ------------------
+# ---- disparity search: PatchMatch, search ranges and sampling --------------------------------------------------------
 def shift_similarity(left: Tensor, right: Tensor, largest: int) -> Tensor:
-    """Correlation at the shifts 0 … ``largest``, N×(largest + 1)×H×W; PatchMatch evaluates its candidates from it."""
+    """Return the correlation at disparities 0 … ``largest``, N×(largest + 1)×H×W, for scoring PatchMatch candidates."""
     return group_correlation_volume(left, right, largest + 1, groups=1).squeeze(1)
 
 
@@ -350,10 +351,10 @@ def patch_match_samples(
         minimum: N×1×H×W, lower ends of the search ranges, at least 0; rounded down.
         maximum: N×1×H×W, upper ends; rounded up.
         noise: N×K×H×W initial positions in the intervals, in [0, 1].
-        iterations: of both directions.
+        iterations: number of iterations, each covering both directions.
 
     Returns:
-        N×K×H×W disparities in columns, differentiable with respect to ``similarity``.
+        N×K×H×W disparities in feature map pixels, differentiable with respect to ``similarity``.
     """
     minimum = minimum.floor()
     span = maximum.ceil() - minimum
@@ -364,11 +365,11 @@ def patch_match_samples(
     along_rows = -1
     along_columns = -2
     for dim in (along_rows, along_columns) * iterations:
-        # The position of the pixel before, of the pixel itself, and of the next one: N×K×3×H×W.
+        # Stack the positions of the previous, current and next pixel as candidates: N×K×3×H×W.
         size = positions.shape[dim]
         padded = F.pad(positions, (1, 1) if dim == along_rows else (0, 0, 1, 1))
         candidates = torch.stack([padded.narrow(dim, first, size) for first in range(3)], dim=2)
-        # Not span * length * candidates: the samples are truncated later, so the order of rounding matters.
+        # Keep this order of multiplication: the samples are truncated later, so rounding differences matter.
         values = candidates * span.unsqueeze(2) * length + starts
         weights = F.softmax(TEMPERATURE * _look_up(similarity, values), dim=2)
         positions = (candidates * weights).sum(dim=2)
@@ -377,13 +378,13 @@ def patch_match_samples(
 
 
 def interval_starts(minimum: Tensor, span: Tensor, count: int) -> Tensor:
-    """Lower ends of ``count`` equal intervals of [minimum, minimum + span]: N×1×H×W to N×count×H×W."""
+    """Split each N×1×H×W range [minimum, minimum + span] into ``count`` equal intervals; return their starts."""
     fractions = torch.arange(count, device=span.device, dtype=torch.float64) * (1 / count)
     return minimum + span * fractions.to(span.dtype).view(-1, 1, 1)
 
 
 def _look_up(similarity: Tensor, disparities: Tensor) -> Tensor:
-    """Similarity at N×K×3×H×W disparities; one that leaves the image is matched with the first column."""
+    """Look up the similarity at N×K×3×H×W disparities. Matches left of the image use the first column."""
     width = similarity.shape[-1]
     columns = torch.arange(width, device=disparities.device)
     source = (columns - disparities).clamp(0, width - 1).long()
@@ -396,8 +397,8 @@ def search_range(first: Tensor, second: Tensor, count: int, limit: float) -> tup
 
     Args:
         first: N×1×H×W disparities, one end of the range.
-        second: the other end.
-        count: least width of the range.
+        second: the other end of the range.
+        count: minimum width of the range.
         limit: largest disparity.
 
     Returns:
@@ -406,16 +407,16 @@ def search_range(first: Tensor, second: Tensor, count: int, limit: float) -> tup
     low = torch.minimum(first, second)
     high = torch.maximum(first, second)
     lower = (low - (count - high + low).clamp(min=0) / 2).clamp(0, limit)
-    upper = (high + (count - high + lower).clamp(min=0)).clamp(0, limit)  # a range cut off at 0 grows upwards instead
+    upper = (high + (count - high + lower).clamp(min=0)).clamp(0, limit)  # a range clipped at 0 is extended upward
     return lower, upper
 
 
 def uniform_samples(minimum: Tensor, maximum: Tensor, count: int) -> Tensor:
-    """``count`` disparities evenly inside each N×1×H×W range, without its ends: N×count×H×W."""
+    """Return N×count×H×W evenly spaced disparities inside each N×1×H×W range, excluding the ends."""
     step = (maximum - minimum) / (count + 1)
     return minimum + step * torch.arange(1, count + 1, device=step.device, dtype=step.dtype).view(-1, 1, 1)
 
 
 def integer_samples(minimum: Tensor, samples: Tensor, maximum: Tensor) -> Tensor:
-    """N×K×H×W samples and both ends of their range, truncated to whole columns: int64 N×(K+2)×H×W."""
+    """Add both range ends to N×K×H×W disparity samples, and truncate to integers. Returns int64 N×(K+2)×H×W."""
     return torch.cat((minimum.floor(), samples, maximum.ceil()), dim=1).long()

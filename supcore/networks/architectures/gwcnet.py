@@ -1,6 +1,6 @@
 """GwcNet (Guo et al., *Group-wise Correlation Stereo Network*, CVPR 2019).
 
-Layers have the names of the authors' code (``dres0``, ``classif0`` …), because their checkpoints have them.
+Layer names follow the authors' code (``dres0``, ``classif0`` …), so that their checkpoints load.
 """
 
 from functools import partial
@@ -33,7 +33,8 @@ from supcore.networks.options import GwcNetOptions
 class GwcNet(StereoNetwork):
     """Residual features, a volume of group-wise correlations, three stacked hourglasses, soft-argmin.
 
-    In the shapes below, N pairs of H×W have D disparities (``max_disparity``, 192 in the paper).
+    In the shapes below, N is the batch size, H×W the image size, and D the number of disparities (``max_disparity``,
+    192 in the paper).
     """
 
     family = "volume"
@@ -55,7 +56,7 @@ class GwcNet(StereoNetwork):
         self.dres3 = GwcHourglass(channels)
         self.dres4 = GwcHourglass(channels)
 
-        # To logits, from the volume before the hourglasses and after each of them.
+        # Output heads that compute logits from the volume before the hourglasses and after each hourglass.
         self.classif0 = classifier_3d(channels)
         self.classif1 = classifier_3d(channels)
         self.classif2 = classifier_3d(channels)
@@ -64,16 +65,16 @@ class GwcNet(StereoNetwork):
         self.apply(initialize_convolution)
 
     def _matched_features(self, images: Tensor) -> Tensor:
-        """The N×C×h×w features that are correlated, for the benchmark's attack on the matching costs."""
+        """Return the N×C×h×w features that are correlated, for the benchmark's attack on the matching costs."""
         return self.feature_extraction(images)[0]
 
     def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
-        """The disparity maps of the last hourglass, of the volume before the first one, and of the first two."""
-        # Features of both views by the same layers, at a quarter of the resolution.
+        """Return the disparity maps of the last hourglass, the initial volume, and the first and second hourglasses."""
+        # Extract features from both views with shared weights, at 1/4 resolution.
         left_features, left_concatenated = self.feature_extraction(left)
         right_features, right_concatenated = self.feature_extraction(right)
 
-        # The cost volume, N×channels×D/4×H/4×W/4: correlations, and in GwcNet-gc also a few features of both views.
+        # The cost volume, N×channels×D/4×H/4×W/4: group-wise correlations, plus concatenated features in GwcNet-gc.
         disparities = self.options.max_disparity // 4
         correlate = grouped_correlation_volume if works_in_bands(self) else group_correlation_volume
         volume = correlate(left_features, right_features, disparities, self.options.groups)
@@ -87,7 +88,7 @@ class GwcNet(StereoNetwork):
         out2 = self.dres3(out1)
         out3 = self.dres4(out2)
 
-        # Enlarge the logits of each volume to N×D×H×W, and take the mean disparity under their softmax.
+        # Upsample each volume's logits to N×D×H×W, and compute the expected disparity under their softmax.
         size = (self.options.max_disparity, *left.shape[-2:])
         regress = partial(soft_argmin, size=size, align_corners=False, accelerated=self.is_accelerated)
         disparity3 = regress(self.classif3(out3))
@@ -99,7 +100,10 @@ class GwcNet(StereoNetwork):
         return [disparity3, disparity0, disparity1, disparity2]
 
     def loss(self, output: StereoOutput, target: Tensor) -> Tensor:
-        """0.5 S(volume) + 0.5 S(first) + 0.7 S(second) + S(last) on 0 < target < max_disparity, S = smooth-L1."""
+        """Sum the smooth L1 losses of all maps over pixels with 0 < target < max_disparity.
+
+        The weights are 0.5 for the initial volume, and 0.5, 0.7 and 1 for the three hourglasses.
+        """
         mask = (target > 0) & (target < self.options.max_disparity)
         disparity0, disparity1, disparity2 = output.auxiliary
         terms = [
@@ -112,9 +116,10 @@ class GwcNet(StereoNetwork):
 
 
 class GroupwiseFeatures(ResidualFeatures):
-    """Two kinds of features of an image: many to correlate, and optionally a few to concatenate.
+    """Feature extractor for the correlation volume and, optionally, for the concatenation volume.
 
-    The former are the outputs of the last three layers. Two convolutions make the latter of them.
+    The correlation features are the outputs of the last three stages. Two convolutions reduce them to the concatenation
+    features.
     """
 
     def __init__(self, options: GwcNetOptions) -> None:
@@ -129,7 +134,7 @@ class GroupwiseFeatures(ResidualFeatures):
             )
 
     def forward(self, image: Tensor) -> tuple[Tensor, Tensor | None]:
-        """N×3×H×W to N×10·base×H/4×W/4, and N×concatenated×H/4×W/4 or None."""
+        """Return N×10·base×H/4×W/4 correlation features, and N×C×H/4×W/4 concatenation features or None."""
         last_three = self.layers(image)[2:]
         features = torch.cat(last_three, dim=1)
         if self.lastconv is None:
@@ -138,7 +143,7 @@ class GroupwiseFeatures(ResidualFeatures):
 
 
 class GwcHourglass(nn.Module):
-    """Encoder-decoder on the cost volume with 1×1×1 convolutions in its skips, independent of the other hourglasses."""
+    """3-D encoder-decoder with 1×1×1 convolutions in its skip connections, and no links to the other hourglasses."""
 
     def __init__(self, channels: int) -> None:
         super().__init__()
@@ -154,7 +159,7 @@ class GwcHourglass(nn.Module):
         self.redir2 = nn.Sequential(Convolution3d(wide, wide, 1, bias=False), nn.BatchNorm3d(wide))
 
     def forward(self, volume: Tensor) -> Tensor:
-        """N×C×D×H×W to the same shape; D, H and W must be multiples of 4."""
+        """Filter an N×C×D×H×W cost volume, preserving its shape. D, H and W must be multiples of 4."""
         half = self.conv2(self.conv1(volume))
         quarter = self.conv4(self.conv3(half))
         half = fused(self.redir2, half, plus=self.conv5(quarter), then=RELU)

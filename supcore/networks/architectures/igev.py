@@ -1,6 +1,6 @@
 """IGEV-Stereo (Xu et al., CVPR 2023): RAFT-Stereo's iterations with a geometry encoding volume.
 
-``igev_features.py`` has the features of the images.
+``igev_features.py`` defines the feature extractor.
 """
 
 from collections import OrderedDict
@@ -20,8 +20,8 @@ from supcore.networks.layers.losses import masked_smooth_l1, sequence_loss
 from supcore.networks.layers.regression import expected_disparity
 from supcore.networks.options import IGEVStereoOptions
 
-SCALES = ("04", "08", "16")  # of the hidden states, as in the names of layers in the released files
-GROUPS = 8  # of the group-wise correlation
+SCALES = ("04", "08", "16")  # downsampling factors of the hidden states, as spelled in the pretrained layer names
+GROUPS = 8  # number of groups in the group-wise correlation
 MATCHED = 96  # channels of the features that are matched
 STEMS = (32, 48)  # channels of the stems at 1/2 and 1/4
 
@@ -29,7 +29,8 @@ STEMS = (32, 48)  # channels of the stems at 1/2 and 1/4
 class IGEVStereo(IterativeNetwork):
     """A regularized correlation volume gives the first disparity, which iterations correct.
 
-    Each iteration looks costs up around the disparity, both in that volume and in the correlations of all pairs.
+    Each iteration looks up the costs around the current disparity, both in that volume and in the all-pairs
+    correlation.
     """
 
     year = 2023
@@ -54,12 +55,12 @@ class IGEVStereo(IterativeNetwork):
         self.cost_agg = GeometryEncoding(GROUPS)
         self.classifier = Convolution3d(GROUPS, 1, 3, padding=1, bias=False)
 
-        # The iterations.
+        # Layers for the iterative updates.
         self.cnet = ContextEncoder(base, 2, "batch", SCALES)
         self.context_zqr_convs = nn.ModuleList(nn.Conv2d(hidden, 3 * hidden, 3, padding=1) for _ in SCALES)
         self.update_block = IGEVUpdate(options)
 
-        # The weights of the up-sampling, for the first disparity and for the iterations.
+        # Layers that predict the upsampling weights, for the initial disparity and for the iterations.
         self.spx_4 = _stem(MATCHED, 24, stride=1)
         self.spx_2 = Merge(24, 32, STEMS[0], "instance")
         self.spx_2_gru = Merge(32, 32, STEMS[0], "batch")
@@ -67,12 +68,12 @@ class IGEVStereo(IterativeNetwork):
         self.spx_gru = nn.Sequential(nn.ConvTranspose2d(32 + STEMS[0], 9, 4, 2, padding=1))
 
     def _matched_features(self, images: Tensor) -> Tensor:
-        """The N×C×h×w features that are correlated, for the benchmark's attack on the matching costs."""
+        """Return the N×C×h×w features that are correlated, for the benchmark's attack on the matching costs."""
         quarter = torch.cat((self.feature(images)[0], self.stem_4(self.stem_2(images))), dim=1)
         return self.desc(self.conv(quarter))
 
     def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
-        """The disparity map of the last iteration, the first estimate, and those of the other iterations in order."""
+        """Return the last iteration's disparity map, the initial estimate, and the other iterations' maps in order."""
         # Features of both views at 1/2, 1/4, 1/8, 1/16 and 1/32 of the resolution. Those at 1/4 are matched.
         pair = torch.cat((left, right))
         half = self.stem_2(pair)
@@ -80,7 +81,7 @@ class IGEVStereo(IterativeNetwork):
         quarter = torch.cat((quarter, self.stem_4(half)), dim=1)
         left_matched, right_matched = self.desc(self.conv(quarter)).chunk(2)
 
-        # From here on, the features of the left image alone guide the network.
+        # From here on, only the left image's features are used as guidance.
         half = half[: len(left)]
         quarter = quarter[: len(left)]
         eighth = eighth[: len(left)]
@@ -93,7 +94,7 @@ class IGEVStereo(IterativeNetwork):
         volume = self.cost_agg(volume, eighth, sixteenth, coarsest)
         first = expected_disparity(self.classifier(volume).squeeze(1))
 
-        # Iterations (section 3.3) look up that volume and the correlation of all pairs.
+        # The iterations (section 3.3) look up costs in the geometry encoding volume and in the all-pairs correlation.
         states, gates = self.begin(self.cnet.trunk(left))
         levels = self.options.correlation_levels
         radius = self.options.correlation_radius
@@ -102,7 +103,7 @@ class IGEVStereo(IterativeNetwork):
         columns = torch.arange(first.shape[-1], device=first.device, dtype=first.dtype)
 
         def update(states: list[Tensor], disparity: Tensor) -> tuple[list[Tensor], Tensor]:
-            """New hidden states, and the change of the disparity."""
+            """Run one iteration, and return the new hidden states and the disparity update."""
             windows = []
             for level in range(levels):
                 windows.append(geometry.window(disparity, level))
@@ -112,12 +113,12 @@ class IGEVStereo(IterativeNetwork):
             return states, self.update_block.disp_head(states[0])
 
         def upsample(disparity: Tensor, state: Tensor) -> Tensor:
-            """N×1×H/4×W/4 to N×1×H×W."""
+            """Upsample an N×1×H/4×W/4 disparity map to N×1×H×W."""
             features = self.update_block.mask_feat_4(state)
             logits = self.spx_gru(self.spx_2_gru(features, half))
             return _enlarge(disparity, logits)
 
-        # Each iteration updates the hidden states, adds the change to the disparity, and enlarges the result.
+        # Each iteration updates the hidden states, adds the change to the disparity, and upsamples the result.
         finest, *others = self.refine(first, states, update, upsample, finest_only=finest_only)
         if finest_only:
             return [finest]
@@ -125,7 +126,7 @@ class IGEVStereo(IterativeNetwork):
         return [finest, _enlarge(first, first_logits), *others]
 
     def loss(self, output: StereoOutput, target: Tensor) -> Tensor:
-        """Smooth-L1 of the first estimate and the sequence loss of the iterations on 0 < target < max_disparity."""
+        """Sum the initial estimate's smooth L1 loss and the iterations' sequence loss on 0 < target < max_disparity."""
         mask = (target > 0) & (target < self.options.max_disparity)
         first, *others = output.auxiliary
         first_loss = masked_smooth_l1(first, target, mask)
@@ -133,7 +134,7 @@ class IGEVStereo(IterativeNetwork):
 
 
 class IGEVUpdate(UpdateBlock):
-    """The update operator with its two heads: the change of the disparity, and features for the up-sampling."""
+    """The update block with two heads, which predict the disparity update and the features for upsampling."""
 
     def __init__(self, options: IGEVStereoOptions) -> None:
         base = options.base_channels
@@ -145,13 +146,13 @@ class IGEVUpdate(UpdateBlock):
 
 
 def _enlarge(disparity: Tensor, logits: Tensor) -> Tensor:
-    """N×1×h×w in pixels of a quarter of the resolution to N×1×4h×4w, by N×9×4h×4w logits of the weights."""
+    """Upsample an N×1×h×w disparity map and its values by 4, using N×9×4h×4w logits as convex upsampling weights."""
     height, width = disparity.shape[-2:]
     return convex_upsampling(4 * disparity, logits.view(-1, 9, height, 4, width, 4))
 
 
 def _stem(inputs: int, outputs: int, stride: int = 2) -> nn.Sequential:
-    """Two 3×3 convolutions with instance norm, the first of which has the stride."""
+    """Build two 3×3 convolutions with instance norm. Only the first convolution is strided."""
     return nn.Sequential(
         conv_2d(inputs, outputs, "instance", stride=stride),
         nn.Conv2d(outputs, outputs, 3, padding=1, bias=False),
@@ -173,7 +174,7 @@ class GeometryEncoding(nn.Module):
         self.conv3 = _down(second, third)
         self.conv3_up = conv_3d(third, second, doubles=True)
         self.conv2_up = conv_3d(second, first, doubles=True)
-        # Only the convolution is used. The norm is here because the released files have its weights.
+        # Only the convolution is used. The norm exists because the pretrained files contain its weights.
         self.conv1_up = nn.ModuleDict(dict(conv_3d(first, groups, doubles=True).named_children()))
         self.agg_0 = _aggregation(second)
         self.agg_1 = _aggregation(first)
@@ -184,7 +185,7 @@ class GeometryEncoding(nn.Module):
         self.feature_att_32 = Attention(third, 160)
 
     def forward(self, volume: Tensor, eighth: Tensor, sixteenth: Tensor, coarsest: Tensor) -> Tensor:
-        """N×groups×D×H/4×W/4 to the same shape, guided by features at 1/8, 1/16 and 1/32."""
+        """Regularize an N×groups×D×H/4×W/4 volume, guided by image features at 1/8, 1/16 and 1/32 resolution."""
         down1 = self.feature_att_8(self.conv1(volume), eighth)
         down2 = self.feature_att_16(self.conv2(down1), sixteenth)
         down3 = self.feature_att_32(self.conv3(down2), coarsest)
@@ -203,12 +204,12 @@ class Attention(nn.Module):
         self.feat_att = nn.Sequential(conv_2d(features, half, "batch", kernel=1), nn.Conv2d(half, volume, 1))
 
     def forward(self, volume: Tensor, features: Tensor) -> Tensor:
-        """N×C×D×H×W and N×features×H×W to the shape of the volume."""
+        """Multiply an N×C×D×H×W volume by attention weights computed from N×features×H×W image features."""
         return volume * torch.sigmoid(self.feat_att(features)).unsqueeze(2)
 
 
 def conv_3d(inputs: int, outputs: int, kernel: int = 3, stride: int = 1, *, doubles: bool = False) -> nn.Sequential:
-    """Convolution, batch norm, leaky ReLU; with ``doubles``, a transposed convolution that doubles every side."""
+    """Build a 3-D convolution, batch norm and leaky ReLU. ``doubles`` upsamples by 2 with a transposed convolution."""
     convolution: nn.Module
     if doubles:
         convolution = TransposedConvolution3d(inputs, outputs, 4, 2, padding=1, bias=False)
@@ -218,12 +219,11 @@ def conv_3d(inputs: int, outputs: int, kernel: int = 3, stride: int = 1, *, doub
 
 
 def _down(inputs: int, outputs: int) -> nn.Sequential:
-    """Two convolutions, the first of which halves every side."""
     return nn.Sequential(conv_3d(inputs, outputs, stride=2), conv_3d(outputs, outputs))
 
 
 def _aggregation(channels: int) -> nn.Sequential:
-    """Three convolutions, the first of which merges a volume with its skip."""
+    """Three convolutions, the first of which merges a volume with its skip connection."""
     return nn.Sequential(
         conv_3d(2 * channels, channels, kernel=1),
         conv_3d(channels, channels),

@@ -12,12 +12,12 @@ from supcore.networks.layers.context_encoder import make_norm
 
 
 class Features(nn.Module):
-    """Features of images at four resolutions, from 1/4 to 1/32. Batch norm is frozen.
+    """Feature extractor with four output resolutions, from 1/4 to 1/32. Batch norm is frozen.
 
-    The layers of MobileNetV2 have the names of PyTorch Image Models.
+    The MobileNetV2 layer names follow PyTorch Image Models (timm).
     """
 
-    # The norm behind each convolution, for `fold_batch_norm`. In a `Sequential`, the order says it.
+    # Maps each convolution to its batch norm, for `fold_batch_norm`. Pairs inside a `Sequential` need no entry.
     norms: ClassVar = {"conv_stem": "bn1"}
 
     def __init__(self) -> None:
@@ -32,7 +32,7 @@ class Features(nn.Module):
             conv_pw=nn.Conv2d(32, 16, 1, bias=False),
             bn2=FrozenBatchNorm2d(16),
         )
-        # Nested, so that parameters have the names in the released files, such as `block0.0.0.conv_dw`.
+        # The nesting reproduces the parameter names of the pretrained weights, such as `block0.0.0.conv_dw`.
         self.block0 = nn.Sequential(nn.Sequential(nn.Sequential(separable)))
         self.block1 = nn.Sequential(_stage(16, 24, layers=2, stride=2))
         self.block2 = nn.Sequential(_stage(24, 32, layers=3, stride=2))
@@ -46,7 +46,7 @@ class Features(nn.Module):
         self.conv4 = conv_2d(48, 48, "instance")
 
     def forward(self, images: Tensor) -> list[Tensor]:
-        """N×3×H×W to maps at 1/4 (48 channels), 1/8 (64), 1/16 (192) and 1/32 (160)."""
+        """Map N×3×H×W images to features at 1/4 (48 channels), 1/8 (64), 1/16 (192) and 1/32 (160) resolution."""
         half = self.block0(F.relu6(self.bn1(self.conv_stem(images))))
         quarter = self.block1(half)
         eighth = self.block2(quarter)
@@ -60,7 +60,7 @@ class Features(nn.Module):
 
 
 def _stage(inputs: int, outputs: int, layers: int, stride: int) -> nn.Sequential:
-    """Inverted residual layers, the first of which changes width and resolution."""
+    """Build a stage of inverted residual blocks. The first block changes the channel count and the resolution."""
     stage = nn.Sequential(InvertedResidual(inputs, outputs, stride))
     for _ in range(layers - 1):
         stage.append(InvertedResidual(outputs, outputs, 1))
@@ -68,7 +68,7 @@ def _stage(inputs: int, outputs: int, layers: int, stride: int) -> nn.Sequential
 
 
 class InvertedResidual(nn.Sequential):
-    """Six times as many channels, a depthwise 3×3 convolution, and a linear 1×1 convolution; a shortcut if it fits."""
+    """MobileNetV2 block: 6× expansion, depthwise 3×3 and linear 1×1 convolutions, and a shortcut if shapes match."""
 
     def __init__(self, inputs: int, outputs: int, stride: int) -> None:
         wide = 6 * inputs
@@ -85,7 +85,7 @@ class InvertedResidual(nn.Sequential):
         super().__init__(layers)
 
     def forward(self, features: Tensor) -> Tensor:
-        """N×inputs×H×W to N×outputs×H/stride×W/stride."""
+        """Map N×inputs×H×W features to N×outputs×H/stride×W/stride."""
         result = super().forward(features)
         if result.shape != features.shape:
             return result
@@ -93,7 +93,7 @@ class InvertedResidual(nn.Sequential):
 
 
 class Merge(nn.Module):
-    """Double the resolution, concatenate a skip, convolve."""
+    """Decoder block that doubles the resolution, concatenates a skip connection, and applies a convolution."""
 
     def __init__(self, inputs: int, outputs: int, skip: int, norm: str) -> None:
         super().__init__()
@@ -101,15 +101,12 @@ class Merge(nn.Module):
         self.conv2 = conv_2d(outputs + skip, outputs + skip, norm)
 
     def forward(self, coarse: Tensor, skip: Tensor) -> Tensor:
-        """N×inputs×h×w and N×skip×2h×2w to N×(outputs + skip)×2h×2w."""
+        """Merge N×inputs×h×w features with an N×skip×2h×2w skip connection into N×(outputs + skip)×2h×2w."""
         return self.conv2(torch.cat((self.conv1(coarse), skip), dim=1))
 
 
 def conv_2d(
     inputs: int, outputs: int, norm: str, kernel: int = 3, stride: int = 1, *, doubles: bool = False
 ) -> nn.Sequential:
-    """Convolution, instance norm or frozen batch norm, leaky ReLU; with ``doubles``, to twice the resolution.
-
-    The convolution has as many outputs as its norm.
-    """
+    """Build a convolution, instance or frozen batch norm, and leaky ReLU. ``doubles`` doubles the resolution."""
     return named_layers(inputs, make_norm(norm, outputs), nn.LeakyReLU(), kernel, stride, doubles=doubles)

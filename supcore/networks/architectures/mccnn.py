@@ -1,7 +1,8 @@
 """MC-CNN, the fast architecture (Zbontar and LeCun, JMLR 2016): learned descriptors, compared by their cosine.
 
-Nothing is learned after the comparison, so the network has no prior about scenes. The released weights (by CNES) are of
-a network without padding, which has no disparities within five pixels of the border. Here the border is repeated.
+Nothing is learned after the comparison, so the network has no prior about scenes. The pretrained weights (by CNES) come
+from a network without padding, which predicts no disparities within five pixels of the border. This implementation uses
+replicate padding.
 """
 
 from typing import Any
@@ -19,13 +20,13 @@ from supcore.networks.semi_global import semi_global_disparity
 from supcore.running.device import at_least_float32, full_precision
 
 LAYERS = 5
-BAND = 16  # rows
+BAND = 16  # image rows per band of the similarity volume
 _GRAY = (0.299, 0.587, 0.114)
-_SMALLEST_VARIANCE = 1e-10  # makes an image without contrast all zeros
+_SMALLEST_VARIANCE = 1e-10  # added to the variance, so that a constant image is normalized to zeros
 
 
 class MCCNN(StereoNetwork):
-    """Five convolutions on gray images, cosines along the rows, then soft-argmin or semi-global matching."""
+    """MC-CNN: five convolutions on gray images, cosine similarities, then soft-argmin or semi-global matching."""
 
     family = "matching"
     year = 2016
@@ -43,18 +44,18 @@ class MCCNN(StereoNetwork):
         self.conv_blocks = nn.Sequential(*layers)
 
     def describe(self, image: Tensor) -> Tensor:
-        """N×3×H×W images to N×C×H×W descriptors of length 1."""
-        # Each layer takes one pixel from every side.
+        """Map N×3×H×W images to N×C×H×W descriptors with unit norm."""
+        # Each unpadded convolution removes one pixel from every side.
         gray = F.pad(standardized(image), (LAYERS, LAYERS, LAYERS, LAYERS), "replicate")
         return F.normalize(at_least_float32(self.conv_blocks(gray)), dim=1)
 
     def _matched_features(self, images: Tensor) -> Tensor:
-        """The N×C×h×w features that are correlated, for the benchmark's attack on the matching costs."""
+        """Return the N×C×h×w features that are correlated, for the benchmark's attack on the matching costs."""
         return self.describe(images)
 
     def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
-        """One disparity map."""
-        # The cosines, in bands of rows, since all of them would take 126 MB for a pair of 256×640.
+        """Return a list that contains the network's only disparity map."""
+        # Compute the cosine similarities in bands of rows, because the full volume takes 126 MB for a 256×640 pair.
         rows = max(BAND, self.options.window) if works_in_bands(self) else int(left.shape[2])
         left_bands = self.describe(left).split(rows, dim=2)
         right_bands = self.describe(right).split(rows, dim=2)
@@ -69,17 +70,17 @@ class MCCNN(StereoNetwork):
         if not torch.is_grad_enabled():
             return [matched]
 
-        # The gradients are those of soft-argmin. Without any, the network would seem robust.
+        # Use soft-argmin's gradient as a surrogate. Without gradients, the network would falsely appear robust.
         soft = self._soft_argmin(cosines)
         return [matched + (soft - soft.detach())]
 
     def loss(self, output: StereoOutput, target: Tensor) -> Tensor:
-        """Smooth-L1 on 0 < target < max_disparity; the published training compares patches instead."""
+        """Return the smooth L1 loss on 0 < target < max_disparity. The MC-CNN paper trains on patch pairs instead."""
         mask = (target > 0) & (target < self.options.max_disparity)
         return masked_smooth_l1(output.disparity, target, mask)
 
     def _soft_argmin(self, cosines: list[Tensor]) -> Tensor:
-        """From bands of N×rows×W×D cosines to N×1×H×W disparities."""
+        """Compute N×1×H×W disparities from N×rows×W×D bands of cosine similarities."""
         # At disparity d, the match of column x is column x - d. Where d > x, it is outside of the right image.
         first = cosines[0]
         columns = torch.arange(first.shape[2], device=first.device).view(-1, 1)
@@ -95,7 +96,7 @@ class MCCNN(StereoNetwork):
 
 
 def standardized(image: Tensor) -> Tensor:
-    """N×3×H×W images to gray ones, N×1×H×W, each with mean 0 and standard deviation 1."""
+    """Convert N×3×H×W images to grayscale, N×1×H×W, and normalize each to mean 0 and standard deviation 1."""
     weights = image.new_tensor(_GRAY).view(1, 3, 1, 1)
     gray = (weights * image).sum(dim=1, keepdim=True)
     centered = gray - gray.mean(dim=(2, 3), keepdim=True)
@@ -104,7 +105,7 @@ def standardized(image: Tensor) -> Tensor:
 
 
 def cosine_volume(left: Tensor, right: Tensor, disparities: int) -> Tensor:
-    """Dot products of N×C×H×W descriptors, left ones at x and right ones at x - d: N×H×W×D, zero where undefined."""
+    """Return N×H×W×D dot products of N×C×H×W descriptors, left at x and right at x - d. Entries with d > x are 0."""
     with full_precision(left):
         left = at_least_float32(left).permute(0, 2, 3, 1)
         right = at_least_float32(right).permute(0, 2, 3, 1)

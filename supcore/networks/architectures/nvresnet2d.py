@@ -1,6 +1,6 @@
-"""ResNet-18 2D, the fastest network that NVIDIA released with Smolyanskiy et al. (CVPR Workshops 2018).
+"""ResNet-18 2D, the fastest network that NVIDIA published with Smolyanskiy et al. (CVPR Workshops 2018).
 
-Layers have the names of the records in the authors' file.
+Layer names follow the entries in the authors' weight file.
 """
 
 from typing import Any
@@ -31,7 +31,7 @@ class NVResNet2D(RedtailNetwork):
         super().__init__()
         self.options = options
 
-        # Features; the right view has the same weights.
+        # The feature extractor, shared by both views.
         self.left_conv1 = convolution(3, CHANNELS, kernel=5, stride=2)
         for block in BLOCKS:
             self.add_module(f"left_resblock{block}_conv1", convolution(CHANNELS, CHANNELS))
@@ -54,7 +54,7 @@ class NVResNet2D(RedtailNetwork):
         self.deconv2D_3 = nn.ConvTranspose2d(32, 1, 3, stride=2, padding=1)
 
     def describe(self, features: Tensor) -> Tensor:
-        """From the N×32×h×w features of the first layer to those that are matched, by eight residual blocks."""
+        """Compute the matching features from the first layer's N×32×h×w output, using eight residual blocks."""
         for block in BLOCKS:
             first = self.get_submodule(f"left_resblock{block}_conv1")
             second = self.get_submodule(f"left_resblock{block}_conv2")
@@ -62,35 +62,35 @@ class NVResNet2D(RedtailNetwork):
         return self.left_encoder2D_out(features)
 
     def _matched_features(self, images: Tensor) -> Tensor:
-        """The N×C×h×w features that are correlated, for the benchmark's attack on the matching costs."""
+        """Return the N×C×h×w features that are correlated, for the benchmark's attack on the matching costs."""
         return self.describe(with_elu(images, self.left_conv1))
 
     def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
-        """One disparity map."""
+        """Return a list that contains the network's only disparity map."""
         # Features at half the resolution.
         left_first = with_elu(left, self.left_conv1)
         right_first = with_elu(right, self.left_conv1)
         left_features = at_least_float32(self.describe(left_first))
         right_features = at_least_float32(self.describe(right_first))
 
-        # A first disparity, in cells of that resolution. The correlation is a sum over the channels, not their mean.
+        # Initial disparity, in half-resolution pixels. The factor `CHANNELS` turns the channel mean into a sum.
         with full_precision(left):
             correlation = correlation_volume(left_features, right_features, self.options.max_disparity // 2)
         matched = expected_disparity_of_scores(correlation, CHANNELS, in_bands=works_in_bands(self))
 
-        # Encode it, beside the first features of the left image, at a half, a quarter and an eighth of the resolution.
+        # Encode the initial disparity together with the first-layer left features, at 1/2, 1/4 and 1/8 resolution.
         half = with_elu(concatenated(left_first, matched), self.conv2D_1, self.conv2D_2)
         quarter = with_elu(half, self.conv2D_3ds, self.conv2D_4, self.conv2D_5)
         eighth = with_elu(quarter, self.conv2D_6ds, self.conv2D_7, self.conv2D_8)
 
-        # Decode it, with skip connections, to a number in (0, 1) for each pixel.
+        # Decode with skip connections. The final sigmoid yields a value in (0, 1) for each pixel.
         quarter = fused(self.deconv2D_1, eighth, plus=quarter, then=ELU)
         half = fused(self.deconv2D_2, quarter, plus=half, then=ELU)
-        # The last layer has the full precision: a step of bfloat16 in its result would change a disparity by up to 3 %.
+        # Run the last layer in full precision: one bfloat16 rounding step would change a disparity by up to 3 %.
         with full_precision(left):
             if self.deconv2D_3.weight.element_size() >= 4:
                 logit = self.deconv2D_3(at_least_float32(half))
-            else:  # after network.half()
+            else:  # the weights are in half precision after network.half()
                 weight, bias = map(at_least_float32, self.deconv2D_3.parameters())
                 logit = F.conv_transpose2d(at_least_float32(half), weight, bias, stride=2, padding=1)
         return [self.options.disparity_factor * torch.sigmoid(logit)]

@@ -1,6 +1,6 @@
 """NVTiny (Smolyanskiy et al., *On the Importance of Stereo for Accurate Depth Estimation*, CVPR Workshops 2018).
 
-Layers have the names of the records in the authors' file.
+Layer names follow the entries in the authors' weight file.
 """
 
 from typing import Any
@@ -27,7 +27,7 @@ class NVTiny(RedtailNetwork):
         super().__init__()
         self.options = options
 
-        # Features; the right view has the same weights.
+        # The feature extractor, shared by both views.
         self.left_conv1 = convolution(3, 32, kernel=5, stride=2)
         self.left_conv2 = convolution(32, 32)
         self.left_conv3 = convolution(32, 32)
@@ -50,26 +50,26 @@ class NVTiny(RedtailNetwork):
         self.deconv3D_3 = Doubling(16, 1)
 
     def describe(self, image: Tensor) -> Tensor:
-        """From N×3×H×W images to N×8×h×w features, with h = (H + 1) / 2 and w = (W + 1) / 2."""
+        """Map N×3×H×W images to N×8×h×w features, with h = (H + 1) / 2 and w = (W + 1) / 2."""
         features = with_elu(image, self.left_conv1, self.left_conv2, self.left_conv3, self.left_conv4)
         return self.left_conv5(features)
 
     def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
-        """One disparity map."""
-        # The cost volume, N×16×D/2×h×w. Unlike PSMNet's, it has the left features also where the right ones end.
-        # Each view has zeros in the channels of the other, since a sum is faster than a concatenation of short runs.
+        """Return a list that contains the network's only disparity map."""
+        # The cost volume, N×16×D/2×h×w. Unlike in PSMNet, left features are kept where the match is outside the right
+        # image. The views are zero-padded to 16 channels and added, which is faster than concatenating the channels.
         left_features = F.pad(self.describe(left).movedim(1, 3), (0, 8))
         right_features = F.pad(self.describe(right).movedim(1, 3), (8, 0)).movedim(3, 1)
         slices = [view.movedim(1, 3) for view in shifted(right_features, self.options.max_disparity // 2)]
         volume = torch.stack(slices, dim=1).add_(left_features.unsqueeze(1))
-        volume = volume.movedim(4, 1)  # with the channels last in memory, which is faster
+        volume = volume.movedim(4, 1)  # keeps the channels-last memory format, which is faster
 
-        # Encode it at a half, a quarter and an eighth of the resolution.
+        # Encode the volume at 1/2, 1/4 and 1/8 resolution.
         half = with_elu(volume, self.conv3D_1, self.conv3D_2)
         quarter = with_elu(half, self.conv3D_3ds, self.conv3D_4, self.conv3D_5)
         eighth = with_elu(quarter, self.conv3D_6ds, self.conv3D_7, self.conv3D_8)
 
-        # Decode it, with skip connections, to one cost for each pixel and disparity.
+        # Decode with skip connections, to one cost per pixel and disparity.
         quarter = fused(self.deconv3D_1, eighth, plus=quarter, then=ELU)
         half = fused(self.deconv3D_2, quarter, plus=half, then=ELU)
         costs = self.deconv3D_3(half).squeeze(1)
@@ -77,17 +77,17 @@ class NVTiny(RedtailNetwork):
 
 
 class Halving(Convolution3d):
-    """A convolution with stride 2 that pads the disparities at their far end only, as TensorFlow does."""
+    """A 3-D convolution with stride 2 that pads only the end of the disparity axis, as TensorFlow does."""
 
     def __init__(self, inputs: int, outputs: int) -> None:
         super().__init__(inputs, outputs, 3, stride=2, padding=(0, 1, 1))
 
     def by_pytorch(self, volume: Tensor) -> Tensor:
-        """From N×C×2d×(2h - 1)×(2w - 1) to N×outputs×d×h×w."""
+        """Convolve an N×C×2d×(2h - 1)×(2w - 1) volume with PyTorch's operator. Returns N×outputs×d×h×w."""
         return super().by_pytorch(F.pad(volume, (0, 0, 0, 0, 0, 1)))
 
     def output_size(self, sides: tuple[int, ...]) -> tuple[int, ...]:
-        """The sides of the output for those of an input."""
+        """Return the output size (D, H, W) for the input size ``sides``."""
         disparities, height, width = sides
         return super().output_size((disparities + 1, height, width))
 
@@ -99,10 +99,10 @@ class Doubling(TransposedConvolution3d):
         super().__init__(inputs, outputs, 3, stride=2, padding=(0, 1, 1))
 
     def by_pytorch(self, volume: Tensor) -> Tensor:
-        """From N×C×d×h×w to N×outputs×2d×(2h - 1)×(2w - 1)."""
+        """Upsample an N×C×d×h×w volume with PyTorch's operator. Returns N×outputs×2d×(2h - 1)×(2w - 1)."""
         return super().by_pytorch(volume)[:, :, :-1]
 
     def output_size(self, sides: tuple[int, ...]) -> tuple[int, ...]:
-        """The sides of the output for those of an input."""
+        """Return the output size (D, H, W) for the input size ``sides``."""
         disparities, height, width = super().output_size(sides)
         return disparities - 1, height, width

@@ -1,7 +1,7 @@
 """PSMNet (Chang and Chen, *Pyramid Stereo Matching Network*, CVPR 2018) and its variants with deformable convolutions.
 
-The steps of :meth:`PSMNet.estimate` are those of the paper, in its order. Layers have the names of the authors' code
-(``dres0``, ``classif1`` …), because their checkpoints have them.
+:meth:`PSMNet.estimate` follows the steps of the paper in order. Layer names follow the authors' code (``dres0``,
+``classif1`` …), so that their checkpoints load.
 """
 
 from functools import partial
@@ -29,8 +29,8 @@ from supcore.networks.options import PSMNetOptions
 class PSMNet(StereoNetwork):
     """Pyramid features, a concatenation cost volume, three stacked hourglasses, soft-argmin.
 
-    In the shapes below, N pairs of H×W have C features (``base_channels``, 32 in the paper) and D disparities
-    (``max_disparity``, 192).
+    In the shapes below, N is the batch size, H×W the image size, C the number of feature channels (``base_channels``,
+    32 in the paper), and D the number of disparities (``max_disparity``, 192).
     """
 
     family = "volume"
@@ -43,7 +43,7 @@ class PSMNet(StereoNetwork):
         self.options = options
         channels = options.base_channels
 
-        # Features, with deformable convolutions in the variants.
+        # The feature extractor, which has deformable convolutions in the deformable variants.
         self.feature_extraction = PyramidFeatures(options)
 
         # 3-D convolutions on the cost volume, and the three hourglasses.
@@ -52,7 +52,7 @@ class PSMNet(StereoNetwork):
         self.dres3 = Hourglass(channels)
         self.dres4 = Hourglass(channels)
 
-        # From the volume after each hourglass to logits.
+        # Output heads that compute disparity logits from the volume after each hourglass.
         self.classif1 = classifier_3d(channels)
         self.classif2 = classifier_3d(channels)
         self.classif3 = classifier_3d(channels)
@@ -60,34 +60,33 @@ class PSMNet(StereoNetwork):
         self.apply(initialize_convolution)
 
     def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
-        """The disparity map of the last hourglass, which is the prediction, and those of the first and the second."""
-        # Features of both views by the same layers, with spatial pyramid pooling: N×C×H/4×W/4.
+        """Return the disparity maps of the last hourglass (the prediction), the first and the second."""
+        # Extract features from both views with shared weights and spatial pyramid pooling: N×C×H/4×W/4.
         left_features = self.feature_extraction(left)
         right_features = self.feature_extraction(right)
 
-        # The cost volume, N×2C×D/4×H/4×W/4: left features and, beside them, right features shifted by each disparity.
-        # Its first convolution is computed without building it, since the volume would take 126 MB for a pair of
-        # 256×640.
+        # The cost volume, N×2C×D/4×H/4×W/4, concatenates left features with right features shifted by each disparity.
+        # It would take 126 MB for a 256×640 pair, so its first convolution is computed without materializing it.
         disparities = self.options.max_disparity // 4
         first_layer: Any = self.dres0[0]
         convolution, norm = first_layer
         cost0 = norm(convolve_concatenation_volume(left_features, right_features, disparities, convolution))
 
-        # The other 3-D convolutions, and three stacked hourglasses. All volumes are N×C×D/4×H/4×W/4, 63 MB for such a
-        # pair, so ``fused`` saves time and memory: it adds a shortcut while it convolves.
+        # The remaining 3-D convolutions, and three stacked hourglasses. Each volume is N×C×D/4×H/4×W/4 (63 MB for a
+        # 256×640 pair), so ``fused`` adds the shortcuts within the convolutions to save time and memory.
         cost0 = self.dres0[1:](cost0)
         cost0 = fused(self.dres1, cost0, plus=cost0)
         out1, pre1, post1 = _plus(cost0, self.dres2, cost0)
         out2, _, post2 = _plus(cost0, self.dres3, out1, pre1, post1)
-        # As in the authors' code, the third hourglass also takes pre1, not pre2.
+        # As in the authors' code, the third hourglass takes its skip connection from the first (pre1), not the second.
         out3, _, _ = _plus(cost0, self.dres4, out2, pre1, post2)
 
-        # Each hourglass corrects the logits of the one before.
+        # Each hourglass adds a correction to the logits of the previous hourglass.
         logits1 = self.classif1(out1)
         logits2 = self.classif2(out2) + logits1
         logits3 = self.classif3(out3) + logits2
 
-        # Disparity regression: enlarge the logits to N×D×H×W, and take the mean disparity under their softmax.
+        # Disparity regression: upsample the logits to N×D×H×W, and compute the expected disparity under their softmax.
         size = (self.options.max_disparity, *left.shape[-2:])
         regress = partial(
             soft_argmin, size=size, align_corners=self.options.align_corners, accelerated=self.is_accelerated
@@ -100,7 +99,7 @@ class PSMNet(StereoNetwork):
         return [disparity3, disparity1, disparity2]
 
     def loss(self, output: StereoOutput, target: Tensor) -> Tensor:
-        """0.5 S(first) + 0.7 S(second) + S(last) on target > 0, S = smooth-L1."""
+        """Sum the smooth L1 losses of the three hourglasses on target > 0, with weights 0.5, 0.7 and 1."""
         mask = target > 0
         disparity1, disparity2 = output.auxiliary
         loss1 = masked_smooth_l1(disparity1, target, mask)
@@ -110,7 +109,7 @@ class PSMNet(StereoNetwork):
 
 
 def _plus(shortcut: Tensor, hourglass: nn.Module, *volumes: Tensor) -> tuple[Tensor, ...]:
-    """The results of an hourglass, the first with the shortcut. Hooks see it without, as in the authors' code."""
+    """Run an hourglass and add ``shortcut`` to its first output. Hooks see that output before the addition."""
     if not is_altered(hourglass):
         return tuple(hourglass(*volumes, shortcut=shortcut))
     refined, pre, post = hourglass(*volumes)
@@ -118,7 +117,7 @@ def _plus(shortcut: Tensor, hourglass: nn.Module, *volumes: Tensor) -> tuple[Ten
 
 
 class Hourglass(nn.Module):
-    """Encoder-decoder on the cost volume, which halves all sides twice and has skips to the next hourglasses."""
+    """3-D encoder-decoder that halves the cost volume's size twice, with skip connections to later hourglasses."""
 
     def __init__(self, channels: int) -> None:
         super().__init__()
@@ -137,22 +136,22 @@ class Hourglass(nn.Module):
         skip_post: Tensor | None = None,
         shortcut: Tensor | None = None,
     ) -> tuple[Tensor, Tensor, Tensor]:
-        """Refine a volume.
+        """Refine a cost volume.
 
         Args:
             volume: N×C×d×h×w, where d, h and w are a quarter of the network's D, H and W, and multiples of 4.
-            skip_pre: the volume ``pre`` of another hourglass; by default this one's.
-            skip_post: the volume ``post`` of another hourglass; by default nothing is added.
-            shortcut: is added to the refined volume; by default nothing is.
+            skip_pre: the ``pre`` output of an earlier hourglass; by default this hourglass's own ``pre``.
+            skip_post: the ``post`` output of an earlier hourglass; by default nothing is added.
+            shortcut: optional tensor that is added to the refined volume.
 
         Returns:
-            The refined volume, and two of half its size with 2C channels: ``pre`` from before the coarsest layers, and
-            ``post`` from after them.
+            The refined volume, and two volumes of half its size with 2C channels: ``pre`` from before the coarsest
+            layers, and ``post`` from after them.
         """
-        # Down to a half.
+        # Downsample to 1/2 of the volume's size.
         pre = fused(self.conv2, self.conv1(volume), plus=skip_post, then=RELU)
 
-        # Down to a quarter, and up to a half again.
+        # Downsample to 1/4, then upsample back to 1/2.
         coarsest = self.conv4(self.conv3(pre))
         post = fused(self.conv5, coarsest, plus=pre if skip_pre is None else skip_pre, then=RELU)
 

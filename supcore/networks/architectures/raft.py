@@ -13,12 +13,12 @@ from supcore.networks.layers.iterative import ChangeHead, IterativeNetwork, Moti
 from supcore.networks.layers.losses import sequence_loss
 from supcore.networks.options import RAFTStereoOptions
 
-SCALES = ("08", "16", "32")  # of the hidden states, as in the names of layers in the released files
+SCALES = ("08", "16", "32")  # suffixes of the hidden states' layer names in the pretrained weights
 LARGEST_TARGET = 700  # pixels; the loss ignores larger ground truth
 
 
 class RAFTStereo(IterativeNetwork):
-    """All-pairs correlation along rows, looked up around a disparity that GRUs correct, starting at 0.
+    """RAFT-Stereo: GRUs refine a disparity, starting at 0, by looking up row-wise all-pairs correlations.
 
     In the shapes below, h×w is the resolution of the iterations: H×W halved ``halvings`` times.
     """
@@ -44,11 +44,11 @@ class RAFTStereo(IterativeNetwork):
             self.encoder_stages = ("fnet.layer1", "fnet.layer2", "fnet.layer3", "fnet")
 
     def _matched_features(self, images: Tensor) -> Tensor:
-        """The N×C×h×w features that are correlated, for the benchmark's attack on the matching costs."""
+        """Return the N×C×h×w features that are correlated, for the benchmark's attack on the matching costs."""
         return self.conv2(self.cnet.trunk(images)) if self.options.shared_backbone else self.fnet(images)
 
     def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
-        """The disparity map of the last iteration, then those of the others, in their order."""
+        """Return the last iteration's disparity map, followed by the maps of the earlier iterations in order."""
         levels = self.options.correlation_levels
         smallest = 2 ** (self.options.halvings + levels - 1)
         if left.shape[-1] < smallest:
@@ -57,7 +57,7 @@ class RAFTStereo(IterativeNetwork):
                 f"got {left.shape[-1]} after padding"
             )
 
-        # The features of both views that are matched, N×C×h×w, and the features from which the context is made.
+        # Compute the N×C×h×w matching features of both views, and the left view's input to the context heads.
         pair = torch.cat((left, right))
         if self.options.shared_backbone:
             trunk = self.cnet.trunk(pair)
@@ -67,7 +67,7 @@ class RAFTStereo(IterativeNetwork):
             left_features, right_features = self.fnet(pair).chunk(2)
             trunk = self.cnet.trunk(left)
 
-        # Context: the first hidden states of the GRUs, and a part of their gates.
+        # The context provides the initial GRU hidden states and a constant term for each GRU gate.
         states, gates = self.begin(trunk)
 
         # The correlation of all pairs of pixels in a row, N×h×w×1×w, at several resolutions.
@@ -79,12 +79,12 @@ class RAFTStereo(IterativeNetwork):
         columns = torch.arange(zero.shape[-1], device=zero.device, dtype=zero.dtype)
 
         def update(states: list[Tensor], disparity: Tensor) -> tuple[list[Tensor], Tensor]:
-            """New hidden states, and the change of the disparity."""
+            """Run one iteration, and return the new hidden states and the disparity update."""
             windows = [costs.window(columns - disparity, level) for level in range(levels)]
             flow = torch.cat((-disparity, zero), dim=1)
             motion = self.update_block.encoder(torch.cat(windows, dim=1), flow)
             if self.options.slow_fast:
-                # The coarser a GRU is, the more often it runs.
+                # Update the coarser GRUs more often than the finer GRUs.
                 for finest in range(len(states) - 1, 0, -1):
                     states = self.update_block(states, gates, motion, finest=finest)
             states = self.update_block(states, gates, motion)
@@ -92,24 +92,24 @@ class RAFTStereo(IterativeNetwork):
             return states, -horizontal_flow
 
         def upsample(disparity: Tensor, state: Tensor) -> Tensor:
-            """N×1×h×w to N×1×H×W."""
+            """Upsample an N×1×h×w disparity map to N×1×H×W."""
             factor = 2**self.options.halvings
             logits = 0.25 * self.update_block.mask(state)  # as in the authors' code, to balance gradients
             logits = logits.unflatten(1, (9, factor, factor)).permute(0, 1, 4, 2, 5, 3)
             return convex_upsampling(factor * disparity, logits)
 
-        # Each iteration updates the hidden states, adds the change to the disparity, and enlarges the result.
+        # Each iteration updates the hidden states, adds the change to the disparity, and upsamples the result.
         return self.refine(zero, states, update, upsample, finest_only=finest_only)
 
     def loss(self, output: StereoOutput, target: Tensor) -> Tensor:
-        """The sequence loss of all iterations on 0 < target < 700."""
+        """Return the sequence loss of all iterations, over pixels with 0 < target < 700."""
         mask = (target > 0) & (target < LARGEST_TARGET)
         maps = (*output.auxiliary, output.disparity)
         return sequence_loss(maps, target, mask)
 
 
 class RAFTUpdate(UpdateBlock):
-    """The update operator with its two heads: the change of the flow, and the weights of the up-sampling."""
+    """The update block with two heads, which predict the flow update and the upsampling weights."""
 
     def __init__(self, options: RAFTStereoOptions) -> None:
         base = options.base_channels
@@ -124,7 +124,7 @@ class RAFTUpdate(UpdateBlock):
 
 
 class FeatureEncoder(Encoder):
-    """Features to match, with instance norm."""
+    """Encoder with instance norm that computes the matching features."""
 
     def __init__(self, base: int, halvings: int) -> None:
         super().__init__(base, halvings, "instance")
@@ -132,5 +132,5 @@ class FeatureEncoder(Encoder):
         initialize_encoder(self)
 
     def forward(self, images: Tensor) -> Tensor:
-        """N×3×H×W to N×4·base×H/2^halvings×W/2^halvings."""
+        """Map N×3×H×W images to N×4·base×H/2^halvings×W/2^halvings features."""
         return self.conv2(self.trunk(images))

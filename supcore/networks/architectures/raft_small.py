@@ -1,7 +1,7 @@
 """The small model of RAFT (Teed and Deng, *Recurrent All-Pairs Field Transforms for Optical Flow*, ECCV 2020).
 
-It estimates the optical flow from the left image to the right one, and the disparity is minus its horizontal part. The
-layers are torchvision's. The authors' checkpoint has other names for them, and loads as it is.
+The network estimates the optical flow from the left image to the right image; the disparity is the negated horizontal
+flow. The layers come from torchvision. The authors' checkpoint uses other layer names, which are mapped on loading.
 """
 
 from typing import Any
@@ -24,7 +24,7 @@ LOSS_DECAY = 0.8
 
 
 def _names_in_torchvision() -> dict[str, str | None]:
-    """The names of the layers in the authors' checkpoint, and torchvision's."""
+    """Map the layer names in the authors' checkpoint to torchvision's names."""
     names: dict[str, str | None] = {
         "update_block.encoder.convc1.": "update_block.motion_encoder.convcorr1.0.",
         "update_block.encoder.convf1.": "update_block.motion_encoder.convflow1.0.",
@@ -43,7 +43,7 @@ def _names_in_torchvision() -> dict[str, str | None]:
 
 
 class RAFTSmall(StereoNetwork):
-    """Correlations of all pairs of positions, in all rows, and a GRU that corrects the flow by looking them up."""
+    """Small RAFT: a GRU refines the optical flow by looking up correlations between all pairs of 2-D positions."""
 
     family = "iterative"
     year = 2020
@@ -51,7 +51,7 @@ class RAFTSmall(StereoNetwork):
     padding_unit = STRIDE
     padding_mode = "replicate"
     padding_side = "centered"
-    smallest_image_side = 128  # the coarsest correlations, at 1/64, need two cells along each side
+    smallest_image_side = 128  # the coarsest correlation level, at 1/64 resolution, must be at least 2×2
     renamed_weights = _names_in_torchvision()
     encoder_stages = ("feature_encoder.layer1", "feature_encoder.layer2", "feature_encoder.layer3", "feature_encoder")
 
@@ -64,11 +64,11 @@ class RAFTSmall(StereoNetwork):
         self.update_block = layers.update_block
 
     def _matched_features(self, images: Tensor) -> Tensor:
-        """The N×C×h×w features that are correlated, for the benchmark's attack on the matching costs."""
+        """Return the N×C×h×w features that are correlated, for the benchmark's attack on the matching costs."""
         return self.feature_encoder(images)
 
     def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
-        """The disparity map of the last iteration, then those of the others in their order."""
+        """Return the last iteration's disparity map, followed by the maps of the earlier iterations in order."""
         # The pyramid of correlations, at an eighth of the resolution.
         left_features = at_least_float32(self.feature_encoder(left))
         right_features = at_least_float32(self.feature_encoder(right))
@@ -81,9 +81,9 @@ class RAFTSmall(StereoNetwork):
         state = torch.tanh(encoded[:, :HIDDEN_CHANNELS])
         context = F.relu(encoded[:, HIDDEN_CHANNELS:])
 
-        # The iterations. As published, gradients pass between them through the hidden state alone.
+        # Refine the flow. In the published model, gradients pass between iterations only through the hidden state.
         positions = _positions(left_features)
-        order = memory_format(encoded)  # one for all, or every concatenation and convolution would reorder its input
+        order = memory_format(encoded)  # a single memory format avoids copies in concatenations and convolutions
         flow = torch.zeros_like(positions, memory_format=order)
         flows = []
         for _ in range(self.options.iterations):
@@ -101,9 +101,9 @@ class RAFTSmall(StereoNetwork):
         return [F.interpolate(-STRIDE * flow[:, :1], size, mode="bilinear", align_corners=True) for flow in supervised]
 
     def loss(self, output: StereoOutput, target: Tensor) -> Tensor:
-        """The sum of 0.8^(T - t) times the mean absolute error of iteration t; targets <= 0 count as no error.
+        """Sum the mean absolute errors of iterations t = 1 … T with weights 0.8^(T - t). Targets <= 0 contribute 0.
 
-        The authors' loss also has the vertical flow, which a disparity lacks.
+        The authors' loss also includes the vertical flow, which a disparity map does not have.
         """
         losses = []
         for age, disparity in enumerate(reversed([*output.auxiliary, output.disparity])):
@@ -113,10 +113,10 @@ class RAFTSmall(StereoNetwork):
 
 
 class _Correlations(CorrBlock):
-    """torchvision's pyramid, up to rounding. Correlations are linear, so the small features are scaled and pooled."""
+    """Faster equivalent of torchvision's correlation pyramid that scales and pools the features, not the volume."""
 
     def build_pyramid(self, fmap1: Tensor, fmap2: Tensor) -> None:
-        """Correlate each cell of the N×C×h×w left features with all cells of the right ones, at each level."""
+        """Correlate each position of the N×C×h×w left features with all right positions, at each pyramid level."""
         left = fmap1.flatten(2).transpose(1, 2) / fmap1.shape[1] ** 0.5
         self.corr_pyramid = []
         for level in range(self.num_levels):
@@ -125,7 +125,7 @@ class _Correlations(CorrBlock):
 
 
 def _positions(features: Tensor) -> Tensor:
-    """The column and the row of every cell of N×C×h×w features: N×2×h×w."""
+    """Return the N×2×h×w grid of (column, row) coordinates for N×C×h×w features."""
     batch, _, height, width = features.shape
     columns = torch.arange(width, device=features.device).expand(height, width)
     rows = torch.arange(height, device=features.device).view(-1, 1).expand(height, width)

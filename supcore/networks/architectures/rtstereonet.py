@@ -1,7 +1,7 @@
 """RTStereoNet, a network of 23,000 parameters (Chang et al., ACCV 2020).
 
-Its paper is *Attention-Aware Feature Aggregation for Real-time Stereo Matching on Edge Devices*. Layers have the names
-of the authors' code, because their checkpoint has them.
+Its paper is *Attention-Aware Feature Aggregation for Real-time Stereo Matching on Edge Devices*. Layer names follow the
+authors' code, so that their checkpoint loads.
 """
 
 from typing import Any
@@ -19,11 +19,11 @@ from supcore.networks.layers.cascade import CascadeNetwork, preactivated_3d
 from supcore.networks.layers.losses import masked_smooth_l1
 from supcore.networks.options import RTStereoNetOptions
 
-CHANNELS = (4, 8, 20)  # of the features at 1/4, 1/8 and 1/16 of the resolution
+CHANNELS = (4, 8, 20)  # feature channels at 1/4, 1/8 and 1/16 resolution
 
 
 class RTStereoNet(CascadeNetwork):
-    """Separable convolutions, attention-aware aggregation of three scales, and distance volumes from coarse to fine."""
+    """RTStereoNet: separable convolutions, attention-based fusion of three scales, coarse-to-fine L1 cost volumes."""
 
     year = 2020
     encoder_stages = ("firstconv", "stage2", "stage3", "fusion")
@@ -35,23 +35,23 @@ class RTStereoNet(CascadeNetwork):
         self.volume_postprocess = nn.ModuleList(cost_filter(channels) for channels in (8, 4, 4))
 
     def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
-        """The disparity map of the third stage, then those of the first and the second."""
+        """Return the disparity maps of the third, first and second stages."""
         first, second, third = self.cascade(*self._features(left, right), left.shape[-2:])
         return [third] if finest_only else [third, first, second]
 
     def coarse_volume(self, left: Tensor, right: Tensor) -> Tensor:
-        """The cost volume of the first stage. It is zero where the match would be outside of the right image."""
+        """Build the first stage's cost volume, with zeros where the match would be outside the right image."""
         volume = super().coarse_volume(left, right)
         disparities = torch.arange(volume.shape[2], device=volume.device).view(-1, 1, 1)
         columns = torch.arange(volume.shape[4], device=volume.device)
         return volume.masked_fill(disparities > columns, 0)
 
     def logits(self, stage: int, volume: Tensor) -> Tensor:
-        """The filtered costs as they are: the filters have learned the sign."""
+        """Return a stage's filtered cost volume as logits, without negation: the filters learn the sign."""
         return self.volume_postprocess[stage](volume).squeeze(1)
 
     def loss(self, output: StereoOutput, target: Tensor) -> Tensor:
-        """0.5 S(first) + 0.7 S(second) + S(last) on target > 0, S = smooth-L1, as in the training on KITTI."""
+        """Sum the stages' smooth L1 losses on target > 0, with the authors' KITTI weights 0.5, 0.7 and 1."""
         mask = target > 0
         first, second = output.auxiliary
         loss1 = masked_smooth_l1(first, target, mask)
@@ -61,13 +61,13 @@ class RTStereoNet(CascadeNetwork):
 
 
 def cost_filter(channels: int) -> nn.Sequential:
-    """Five 3-D convolutions, from a cost volume with one channel to another one."""
+    """Build five 3-D convolutions that filter a single-channel cost volume."""
     inner = [preactivated_3d(channels, channels) for _ in range(3)]
     return nn.Sequential(ThinConvolution3d(1, channels), *inner, preactivated_3d(channels, 1))
 
 
 class AttentiveFeatures(nn.Module):
-    """Features at three scales, which exchange their content under an attention over the channels."""
+    """Feature extractor with three scales, which are fused using channel attention."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -93,7 +93,7 @@ class AttentiveFeatures(nn.Module):
         self.fusion = Aggregation()
 
     def forward(self, image: Tensor) -> list[Tensor]:
-        """From N×3×H×W to features with 20, 8 and 4 channels, at 1/16, 1/8 and 1/4 of the size."""
+        """Map N×3×H×W images to features with 20, 8 and 4 channels, at 1/16, 1/8 and 1/4 resolution."""
         quarter = self.firstconv(image)
         eighth = self.stage2(quarter)
         sixteenth = self.stage3(eighth)
@@ -109,7 +109,7 @@ def separable(inputs: int, outputs: int, stride: int = 1) -> list[nn.Module]:
 
 
 class Aggregation(nn.Module):
-    """Adds the features of the two other scales to each scale, then a residual that the attention weights."""
+    """Adds the features of the other two scales to each scale, followed by an attention-weighted residual."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -127,7 +127,7 @@ class Aggregation(nn.Module):
         self.x8_fusion = residual(coarse)
 
     def forward(self, quarter: Tensor, eighth: Tensor, sixteenth: Tensor, attention: Tensor) -> list[Tensor]:
-        """New features of the same shapes, the coarsest first; ``attention`` is N×32×1×1, the finest scale first."""
+        """Return the fused features, coarsest first, in their input shapes. ``attention`` is N×32×1×1, finest first."""
         halved_quarter = self.downconv4(quarter)
         fine = quarter + _pointwise(self.upconv4, eighth, 2) + _pointwise(self.upconv8, sixteenth, 4)
         middle = eighth + halved_quarter + _pointwise(self.upconv8_2, sixteenth, 2)
@@ -141,18 +141,18 @@ class Aggregation(nn.Module):
 
 
 def residual(channels: int) -> nn.Sequential:
-    """Two 3×3 convolutions, each behind a ReLU."""
+    """Build two 3×3 convolutions, each preceded by a ReLU."""
     last = nn.Conv2d(channels, channels, 3, padding=1, bias=False)
     return nn.Sequential(nn.ReLU(), conv_norm_2d(channels, channels), nn.ReLU(inplace=True), last)
 
 
 def _pointwise(layer: nn.Module, features: Tensor, factor: int) -> Tensor:
-    """A 1×1 convolution of enlarged features. An accelerated network convolves first, which gives the same sooner."""
+    """Upsample and apply a 1×1 convolution. Accelerated networks convolve first, which is equivalent but faster."""
     if isinstance(layer, FusedSequential) and not layer.training and not has_altered_part(layer):
         return enlarged(layer(features), factor)
     return layer(enlarged(features, factor))
 
 
 def enlarged(features: Tensor, factor: int) -> Tensor:
-    """N×C×h×w features with every value repeated ``factor`` times along both sides."""
+    """Upsample N×C×h×w features by ``factor`` with nearest-neighbor interpolation."""
     return F.interpolate(features, scale_factor=factor, mode="nearest")
