@@ -1,10 +1,11 @@
-"""An ONNX file as a network: what is deployed, often quantized and with one fixed size.
+"""Use an ONNX file as a stereo network. Deployed models are often quantized and have a fixed input size.
 
-``onnx_file`` checks and runs a file. ``normalization`` reads some of its conventions from the graph, and
-:mod:`supcore.networks.probe` finds the others. ``gradients`` runs the graph in PyTorch, and ``network`` joins them.
+``onnx_file`` validates and runs a file. ``normalization`` infers some input conventions from the graph, and
+:mod:`supcore.networks.probe` auto-detects the others. ``gradients`` runs the graph in PyTorch, and ``network`` combines
+these parts.
 """
 
 import os
 
-# Official builds of ONNX Runtime report to their maker unless this is set before they are imported.
+# Official ONNX Runtime builds send telemetry unless this variable is set before the import.
 os.environ["ORT_DISABLE_TELEMETRY"] = "1"

@@ -1,7 +1,8 @@
-"""Find the L1 cost volumes in a recorded graph, such as HITNet's, and give them to one kernel.
+"""Find L1 cost volumes, such as HITNet's, in a traced graph, and replace each with a single fused kernel.
 
-Exporters write such a volume as a gather of right features, perhaps an interpolation between two gathers, a difference,
-its size and a sum. Each of these is a tensor of cells × channels, which the kernel never stores.
+Exporters express an L1 cost volume as a gather of right features, optionally an interpolation between two gathers, a
+subtraction, an absolute value and a sum. Each intermediate has cells × channels values, where a *cell* is one element
+of the cost volume. The kernel never stores these intermediates.
 """
 
 import math
@@ -29,7 +30,7 @@ _REARRANGING = (
 
 
 def gather_whole_rows(node: Any) -> None:
-    """Replace ``features[first, second]`` of A×B×C features, which copies single values, by a copy of rows."""
+    """Replace ``features[first, second]`` on A×B×C features, which copies element by element, with a row gather."""
     if not calls(node, aten.index.Tensor):
         return
     features, indices = node.args
@@ -39,7 +40,7 @@ def gather_whole_rows(node: Any) -> None:
 
 
 def _flat_index(first: Tensor, second: Tensor, shape: tuple[int, ...]) -> Tensor:
-    """Negative indices count from the end. Their sign bit tells that faster than a remainder does."""
+    """Combine two indices into a flat row index. Negative indices wrap via the sign bit, which is faster than ``%``."""
     rows, columns = first.int(), second.int()
     return (rows + ((rows >> 31) & shape[0])) * shape[1] + columns + ((columns >> 31) & shape[1])
 
@@ -49,7 +50,7 @@ def _gathered(features: Tensor, index: Tensor) -> Tensor:
 
 
 class _Origin(NamedTuple):
-    """Where one side of a difference comes from: a node, its axis of channels, and its row for each cell."""
+    """The source of one subtraction operand: its node, its channel axis, and its row for each cost volume element."""
 
     node: Any
     axis: int
@@ -57,7 +58,7 @@ class _Origin(NamedTuple):
 
 
 def fuse_distance(node: Any) -> None:
-    """Replace ``(left - gathered).abs().sum(-1)``."""
+    """If the node computes ``(left - gathered).abs().sum(-1)``, replace it with the fused L1 distance kernel."""
     if not (calls(node, aten.sum.dim_IntList) and calls(node.args[0], aten.abs.default)):
         return
     difference = node.args[0].args[0]
@@ -80,7 +81,10 @@ def fuse_distance(node: Any) -> None:
 
 
 def _call_kernel(node: fx.Node, left: _Origin, right: _Origin, features: fx.Node, *of_samples: Any) -> None:
-    """``of_samples`` are the lower rows, the upper rows and the shares, which may be None."""
+    """Replace ``node`` with the distance kernel. ``of_samples`` is (lower rows, upper rows, interpolation weights).
+
+    The last two are None if there is no interpolation.
+    """
     instructions, shape = convolution_backend(), node.meta["shape"]
     axis, own_rows, samples = left.axis, left.rows, right.rows
 
@@ -97,7 +101,7 @@ def _call_kernel(node: fx.Node, left: _Origin, right: _Origin, features: fx.Node
 
 
 def _samples(node: Any) -> tuple[Any, Any, Any, Any] | None:
-    """Features, lower rows, upper rows and shares of a gather, or of ``lower + (upper - lower) * share``."""
+    """Match a gather or ``lower + (upper - lower) * share``; return (features, lower rows, upper rows, share)."""
     if calls(node, _gathered):
         return node.args[0], node.args[1], None, None
     product, start = _split(node, aten.add.Tensor, aten.mul.Tensor)
@@ -118,7 +122,7 @@ def _samples(node: Any) -> tuple[Any, Any, Any, Any] | None:
 
 
 def _split(node: Any, operator: Any, inner: Any) -> tuple[Any, Any]:
-    """The arguments of a commutative operator, first the one that calls ``inner``; otherwise None twice."""
+    """Return the operands of a commutative ``operator``, with the call to ``inner`` first, or (None, None)."""
     for first, second in (node.args, node.args[::-1]) if calls(node, operator) else ():
         if calls(first, inner):
             return first, second
@@ -130,12 +134,15 @@ def _without_reshapes(node: Any) -> Any:
 
 
 def _chain(node: Any) -> list[Any]:
-    """The node, and those whose values it only rearranges, the earliest last."""
+    """Trace a node back through operators that only rearrange values. Returns the visited nodes, source last."""
     return [node, *_chain(node.args[0])] if calls(node, *_REARRANGING) else [node]
 
 
 def _origin(chain: list[Any], shape: tuple[int, ...], axes: list[int]) -> _Origin | None:
-    """Send the numbers of all values through a chain. None unless whole rows along one of the axes arrive."""
+    """Find the source row of each cost volume element by passing element indices through the rearranging ``chain``.
+
+    Returns None unless the chain preserves whole feature vectors along one of ``axes``.
+    """
     *steps, source = chain
     channels = shape[-1]
     for axis in axes:

@@ -1,4 +1,4 @@
-"""What is known of the nodes of a recorded graph, and how one is replaced."""
+"""Helpers to annotate, inspect and replace the nodes of a traced FX graph."""
 
 from collections.abc import Callable, Sequence
 from typing import Any
@@ -8,7 +8,7 @@ from torch import Tensor, fx
 
 
 def note_facts(module: fx.GraphModule, inputs: Sequence[Tensor]) -> None:
-    """Run the graph once. ``meta`` of each node then has ``shape`` and ``dtype``, and ``value`` if it is constant."""
+    """Run the graph once, and store ``shape``, ``dtype`` and, for constants, ``value`` in each node's ``meta``."""
     with torch.no_grad():
         _Observer(module).run(*inputs)
 
@@ -24,17 +24,17 @@ class _Observer(fx.Interpreter):
 
 
 def is_constant(node: fx.Node) -> bool:
-    """Whether a node is a tensor that does not depend on the images."""
+    """Return whether a node is a tensor that does not depend on the images."""
     return "value" in node.meta
 
 
 def calls(node: Any, *functions: Any) -> bool:
-    """Whether an argument is a node that calls one of these, without keywords such as ``alpha``."""
+    """Return whether ``node`` is a call to one of ``functions`` without keyword arguments such as ``alpha``."""
     return isinstance(node, fx.Node) and node.target in functions and not node.kwargs.keys() - {"memory_format"}
 
 
 def added(before: fx.Node, function: Callable[..., Tensor], *arguments: Any) -> fx.Node:
-    """A new node. Of constants, it is a constant."""
+    """Insert a call node ahead of ``before`` and return it. Its value is precomputed if its inputs are constant."""
     with before.graph.inserting_before(before):
         node = before.graph.call_function(function, arguments)
     if all(map(is_constant, node.all_input_nodes)):
@@ -43,7 +43,7 @@ def added(before: fx.Node, function: Callable[..., Tensor], *arguments: Any) -> 
 
 
 def substitute(node: fx.Node, function: Callable[..., Tensor], *arguments: Any) -> None:
-    """Let all users of a node take the equal result of another function."""
+    """Replace all uses of a node with a call to an equivalent function."""
     new = added(node, function, *arguments)
     new.meta |= node.meta
     node.replace_all_uses_with(new)

@@ -1,4 +1,4 @@
-"""Operators of ONNX that onnx2pytorch computes wrongly: equal ones that it gets right, and the name of any other."""
+"""Replace ONNX operators that onnx2pytorch computes incorrectly, and identify any remaining faulty operator."""
 
 import warnings
 from collections.abc import Iterator, Mapping, Sequence
@@ -14,27 +14,27 @@ from onnx2pytorch import ConvertModel
 from supcore.errors import NoGradientError
 from supcore.networks.exported.trial import new_session
 
-# The kinds of Resize that it knows, by mode and coordinates, and for nearest neighbors by their rounding.
+# Resize variants that onnx2pytorch supports: (mode, coordinate transformation), plus the rounding mode for "nearest".
 _KNOWN_RESIZES = {
     (b"linear", b"half_pixel"),
     (b"linear", b"pytorch_half_pixel"),
     (b"linear", b"align_corners"),
     (b"nearest", b"asymmetric", b"floor"),
 }
-# Attributes of newer opsets that it refuses, with their defaults, which can be left out.
+# Attributes from newer opsets that onnx2pytorch rejects. They can be removed if they have these default values.
 _UNKNOWN_DEFAULTS = {
     ("BatchNormalization", "training_mode"): 0,
     ("Cast", "round_mode"): b"up",
     ("CastLike", "round_mode"): b"up",
     ("SpaceToDepth", "mode"): b"DCR",
 }
-_MOST_DIFFERENCE = 1e-3  # of the largest value of an output
+_MOST_DIFFERENCE = 1e-3  # tolerance, relative to the largest absolute value of an output
 
 
 def replace_misread_operators(model: onnx.ModelProto) -> None:
-    """Write operators in the forms that onnx2pytorch knows; in place.
+    """Rewrite operators, in place, into forms that onnx2pytorch supports.
 
-    The inputs of the graph have fixed shapes, and what is constant has been computed.
+    The graph must have fixed input shapes, and its constants must already be folded.
     """
     graph = model.graph
     inferred = onnx.shape_inference.infer_shapes(model).graph
@@ -53,7 +53,7 @@ def replace_misread_operators(model: onnx.ModelProto) -> None:
             elif node.op_type in ("Gather", "GatherElements") and attribute.name == "axis" and attribute.i < 0:
                 attribute.i += len(shape)
 
-        # It takes every constant factor for the matrix of a linear layer.
+        # onnx2pytorch treats every constant MatMul operand as a 2-D linear weight, so hide it behind an Identity.
         if node.op_type == "MatMul" and node.input[1] in constants and len(shapes[node.input[1]]) != 2:
             nodes.append(helper.make_node("Identity", [node.input[1]], [f"{node.output[0]}_factor"]))
             node.input[1] = nodes[-1].output[0]
@@ -74,28 +74,32 @@ def _settings(node: onnx.NodeProto) -> dict[str, Any]:
 
 
 def _needs_products(node: onnx.NodeProto, shape: list[int], new_shape: list[int]) -> bool:
-    """Whether a node is linear along each axis, in a form that onnx2pytorch lacks. Its output has ``new_shape``."""
+    """Return whether a node is a Resize, AveragePool or Pad variant that must be rewritten as matrix products."""
     settings = _settings(node)
     if node.op_type == "AveragePool":
         return _is_padded_widely(node) or max(settings.get("dilations", [1])) > 1
-    if node.op_type == "Pad":  # PyTorch repeats and mirrors neither batches nor channels
+    if node.op_type == "Pad":  # PyTorch cannot replicate-pad or reflect-pad the batch and channel axes
         return settings.get("mode", b"constant") != b"constant" and bool(new_shape) and new_shape[:2] != shape[:2]
     return node.op_type == "Resize" and _is_misread_resize(node, shape, new_shape)
 
 
 def _is_padded_widely(node: onnx.NodeProto) -> bool:
-    """Whether a pooling is padded by more than half its window, which PyTorch refuses."""
+    """Return whether a pooling node's padding exceeds half its window, which PyTorch rejects."""
     settings = _settings(node)
     return any(2 * pad > side for pad, side in zip(settings.get("pads", ()), cycle(settings["kernel_shape"])))
 
 
 def _needs_own_padding(node: onnx.NodeProto) -> bool:
-    """Whether a MaxPool needs a Pad before it. That would move its indices, and add a window in ``ceil_mode``."""
+    """Return whether a MaxPool's padding must and can be moved into a separate Pad node.
+
+    This is not possible if the node returns indices, which would shift, or uses ``ceil_mode``, which would add a
+    window.
+    """
     return _is_padded_widely(node) and len(node.output) == 1 and not _settings(node).get("ceil_mode")
 
 
 def _padded_before(model: onnx.ModelProto, node: onnx.NodeProto) -> list[onnx.NodeProto]:
-    """A MaxPool as a Pad with a value that never wins, and a pooling without padding."""
+    """Split a MaxPool into a Pad with the lowest float32 value and a MaxPool without padding."""
     (attribute,) = [attribute for attribute in node.attribute if attribute.name == "pads"]
     begins, ends = np.split(np.array(attribute.ints), 2)
     pads, value = np.array([0, 0, *begins, 0, 0, *ends]), np.finfo(np.float32).min
@@ -114,10 +118,10 @@ def _is_misread_resize(node: onnx.NodeProto, shape: list[int], new_shape: list[i
     settings = _settings(node)
     if "axes" in settings or settings.get("antialias"):
         return True
-    # PyTorch resizes neither batches nor channels, and the kinds of coordinates disagree on where a single row lies.
+    # PyTorch cannot resize the batch or channel axis, and the coordinate modes differ for an output of length 1.
     if (new_shape and new_shape[:2] != shape[:2]) or 1 in new_shape[2:]:
         return True
-    if len(node.input) == 2:  # of opset 10, whose coordinates have another default
+    if len(node.input) == 2:  # opset 10, which has a different default coordinate mode
         return True
     kind = [settings.get("mode", b"nearest"), settings.get("coordinate_transformation_mode", b"half_pixel")]
     if kind[0] == b"nearest":
@@ -126,10 +130,10 @@ def _is_misread_resize(node: onnx.NodeProto, shape: list[int], new_shape: list[i
 
 
 def _by_products(model: onnx.ModelProto, node: onnx.NodeProto, shape: Sequence[int]) -> list[onnx.NodeProto]:
-    """A Resize, an AveragePool or a Pad as a product with one matrix for each axis. ONNX Runtime tells these matrices.
+    """Express a Resize, AveragePool or Pad as one matrix product per axis, measuring the matrices with ONNX Runtime.
 
     Returns:
-        Nodes with the same result; the node itself if its sizes are computed.
+        The equivalent nodes, or the original node if its size inputs are not constant.
     """
     constants = {
         tensor.name: numpy_helper.to_array(tensor) for tensor in model.graph.initializer if tensor.name in node.input
@@ -142,16 +146,16 @@ def _by_products(model: onnx.ModelProto, node: onnx.NodeProto, shape: Sequence[i
         return np.asarray(session.run(None, {node.input[0]: np.ascontiguousarray(values, np.float32)})[0])
 
     of_zeros = resized(np.zeros(shape))
-    corner = resized(np.ones(shape)).flat[0]  # less than 1 where a pooling counts its padding
+    corner = resized(np.ones(shape)).flat[0]  # less than 1 if the pooling includes padding in its average
     if of_zeros.any() or not corner > 0:
         raise NoGradientError(
             f"it has the operator {node.op_type} with a region beyond the image; export it with a Pad"
         )
-    first = next((axis for axis in (0, 1) if of_zeros.shape[axis] != shape[axis]), 2)  # of the axes that may change
+    first = next((axis for axis in (0, 1) if of_zeros.shape[axis] != shape[axis]), 2)  # first axis to transform
     maps = int(np.prod(shape[:first]))
 
     def matrix(axis: int) -> np.ndarray:
-        """What becomes of each slice along an axis, side × new side. Every map of a pass carries another slice."""
+        """Measure the operator's old length × new length matrix for an axis. Each channel tests another unit input."""
         sides = [side if other < first or other == axis else 1 for other, side in enumerate(shape)]
         parts = []
         for start in range(0, shape[axis], maps):
@@ -159,14 +163,14 @@ def _by_products(model: onnx.ModelProto, node: onnx.NodeProto, shape: Sequence[i
             parts.append(np.moveaxis(result, axis, -1).reshape(maps, -1, result.shape[axis])[:, 0].copy())
         return np.concatenate(parts)[: shape[axis]]
 
-    # Each turn multiplies the last axis and moves it to the front, so that the axes end in their first order.
+    # Each step multiplies the last axis and rotates it to the front, so the axes end up in their original order.
     last = len(shape) - 1
     turn = [*range(first), last, *range(first, last)]
     nodes = []
     source = node.input[0]
     for axis in range(last, first - 1, -1):
         name = f"{node.output[0]}_axis{axis}"
-        # Each matrix was read at the corner of all other axes. So all but one have its factor too much.
+        # Every measured matrix includes the factor `corner`. Divide it out of all but one, so that it applies once.
         factors = matrix(axis) if axis == last else matrix(axis) / corner
         model.graph.initializer.append(numpy_helper.from_array(factors, f"{name}_matrix"))
         nodes.append(helper.make_node("MatMul", [source, f"{name}_matrix"], [name]))
@@ -176,9 +180,10 @@ def _by_products(model: onnx.ModelProto, node: onnx.NodeProto, shape: Sequence[i
 
 
 def wrong_operator(model: onnx.ModelProto, inputs: Sequence[np.ndarray]) -> str:
-    """The first operator that onnx2pytorch fails on or computes differently, with its attributes; or an empty text.
+    """Return the name and attributes of the first operator that fails or differs in onnx2pytorch, or an empty string.
 
-    Each kind of node is tried once, alone, on the values that ONNX Runtime has at its place for these inputs.
+    Each kind of node is tested once, in isolation, on the intermediate values that ONNX Runtime computes for
+    ``inputs``.
     """
     constants = {tensor.name: numpy_helper.to_array(tensor) for tensor in model.graph.initializer}
     by_kind: dict[tuple[str, str, int], onnx.NodeProto] = {}
@@ -196,19 +201,19 @@ def wrong_operator(model: onnx.ModelProto, inputs: Sequence[np.ndarray]) -> str:
 
 
 def _gives(file: bytes, inputs: Sequence[np.ndarray], expected: np.ndarray) -> bool:
-    """Whether the first output of a file has these values in onnx2pytorch."""
+    """Return whether onnx2pytorch reproduces ``expected`` as the first output of a serialized model."""
     try:
         with warnings.catch_warnings(action="ignore"), torch.no_grad():
             output = ConvertModel(onnx.load_from_string(file)).eval()(*map(torch.tensor, inputs))
         found = np.asarray(output[0] if isinstance(output, list) else output).astype(float)
-    except Exception:  # those of the package have no class in common
+    except Exception:  # onnx2pytorch's exceptions have no common base class
         return False
     tolerance = _MOST_DIFFERENCE * np.abs(np.nan_to_num(expected, posinf=0, neginf=0)).max(initial=0)
     return found.shape == expected.shape and np.allclose(found, expected, rtol=0, atol=tolerance, equal_nan=True)
 
 
 def _values_at(model: onnx.ModelProto, names: set[str], inputs: Mapping[str, np.ndarray]) -> dict[str, np.ndarray]:
-    """The values of some tensors within a graph."""
+    """Compute the values of the named intermediate tensors with ONNX Runtime."""
     opened = onnx.ModelProto.FromString(model.SerializeToString())
     del opened.graph.output[:]
     opened.graph.output.extend(onnx.ValueInfoProto(name=name) for name in sorted(names))
@@ -218,7 +223,7 @@ def _values_at(model: onnx.ModelProto, names: set[str], inputs: Mapping[str, np.
 def _alone(
     model: onnx.ModelProto, node: onnx.NodeProto, inputs: Mapping[str, np.ndarray], constants: Mapping[str, np.ndarray]
 ) -> bytes:
-    """A file with one node of a model, for inputs like these."""
+    """Serialize a model that contains only ``node``, with the shapes and dtypes of ``inputs``."""
     declared = []
     for name, value in inputs.items():
         declared.append(helper.make_tensor_value_info(name, helper.np_dtype_to_tensor_dtype(value.dtype), value.shape))
@@ -231,7 +236,7 @@ def _alone(
 
 
 def _attributes(node: onnx.NodeProto) -> Iterator[str]:
-    """Its attributes that are one number or word, as ``name=value``."""
+    """Yield the node's integer and string attributes as ``name=value``."""
     for attribute in node.attribute:
         value = helper.get_attribute_value(attribute)
         if isinstance(value, bytes | int):

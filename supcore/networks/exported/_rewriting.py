@@ -1,4 +1,4 @@
-"""Rewrite the recorded graph of an ONNX file for our kernels."""
+"""Rewrite the traced graph of an ONNX file to use our compiled kernels."""
 
 import math
 from collections.abc import Sequence
@@ -15,10 +15,10 @@ from supcore.networks.fast.convolution_3d import Convolution3d, TransposedConvol
 from supcore.networks.fast.fusion import ELU, RELU, Activation, fused
 
 aten = torch.ops.aten
-FEW_CHANNELS = 8  # the median of a graph whose layers are fastest with the channels first
-MOST_COPIES = 4  # of a repetition whose gradient is faster by slices
+FEW_CHANNELS = 8  # up to this median channel count, a graph's convolutions are faster in channels-first layout
+MOST_COPIES = 4  # up to this many copies, `repeat` has a faster backward pass if it is written as a concatenation
 _CONVOLUTIONS = (aten.convolution.default, aten_convolution)
-# By the number of axes of the weight, and whether it is transposed.
+# Layer classes, keyed by the weight's number of dimensions and whether the convolution is transposed.
 _LAYERS: dict[tuple[int, bool], Any] = {
     (4, False): Convolution2d,
     (4, True): TransposedConvolution2d,
@@ -28,7 +28,7 @@ _LAYERS: dict[tuple[int, bool], Any] = {
 
 
 def rewrite(module: fx.GraphModule, inputs: Sequence[Tensor]) -> None:
-    """Change a graph in place. Its tensors get another order in memory, so compare its results afterwards."""
+    """Rewrite a graph in place to use our kernels. This changes memory layouts, so verify the results afterward."""
     graph = module.graph
     for node in graph.nodes:
         _without_side_effect(node)
@@ -36,7 +36,7 @@ def rewrite(module: fx.GraphModule, inputs: Sequence[Tensor]) -> None:
     channels = [node.meta["shape"][1] for node in graph.nodes if calls(node, *_CONVOLUTIONS)]
     has_few_channels = bool(channels) and median(channels) <= FEW_CHANNELS
 
-    # The distances are found first, among the operators that exporters write.
+    # Fuse the distance volumes before other operators are replaced, because their pattern uses the exported operators.
     steps = [_simplify, gather_whole_rows, fuse_distance, _replace_slow_operator]
     steps.append(lambda node: _fuse_convolution(node, has_few_channels))
     for step in steps:
@@ -49,7 +49,7 @@ def rewrite(module: fx.GraphModule, inputs: Sequence[Tensor]) -> None:
 
 
 def _without_side_effect(node: Any) -> None:
-    """Let an operator such as ``relu_`` make a new tensor. The recorder has given later users its result anyway."""
+    """Make an in-place operator such as ``relu_`` out-of-place. This is safe: later nodes already use its output."""
     schema = getattr(node.target, "_schema", None)
     if schema is not None and schema.is_mutable and node.users:
         operator = getattr(aten, schema.name.removeprefix("aten::").removesuffix("_"))
@@ -58,17 +58,17 @@ def _without_side_effect(node: Any) -> None:
 
 def _simplify(node: Any) -> None:
     if calls(node, aten.view.default, aten._unsafe_view.default):
-        node.target = aten.reshape.default  # which takes any order in memory
+        node.target = aten.reshape.default  # unlike `view`, `reshape` accepts any memory layout
     elif calls(node, aten.alias.default):
         node.replace_all_uses_with(node.args[0])
     elif calls(node, aten.amin.default, aten.amax.default) and node.args[1:] == ([0],):
-        stacked = node.args[0]  # onnx2pytorch's way to the smaller one of two tensors
+        stacked = node.args[0]  # onnx2pytorch computes an elementwise min or max by stacking two tensors
         if calls(stacked, aten.stack.default) and len(stacked.args) == 1 and len(stacked.args[0]) == 2:
             substitute(node, torch.minimum if node.target is aten.amin.default else torch.maximum, *stacked.args[0])
 
 
 def _replace_slow_operator(node: Any) -> None:
-    """Replace what exporters make of an enlargement by nearest neighbors, and of indices that may be negative."""
+    """Speed up ``repeat`` and ``remainder``, which exporters use for nearest upsampling and negative indices."""
     if calls(node, aten.repeat.default):
         values, factors = node.args
         if len(factors) == len(values.meta["shape"]) and 1 < math.prod(factors) <= MOST_COPIES:
@@ -78,7 +78,7 @@ def _replace_slow_operator(node: Any) -> None:
 
 
 def _repeated(values: Tensor, factors: Sequence[int]) -> Tensor:
-    """``values.repeat(factors)``. Its gradient adds whole slices, where PyTorch's sums single values."""
+    """Compute ``values.repeat(factors)`` by concatenation, whose backward pass adds whole slices and is faster."""
     for axis, factor in enumerate(factors):
         if factor > 1:
             values = torch.cat([values] * factor, dim=axis)
@@ -86,13 +86,13 @@ def _repeated(values: Tensor, factors: Sequence[int]) -> Tensor:
 
 
 def _wrapped(indices: Tensor, length: int) -> Tensor:
-    """``indices % length``, without the divisions if they would change nothing."""
+    """Return ``indices % length``, skipping the division if all indices are already in range."""
     lowest, highest = indices.aminmax()
     return indices if lowest >= 0 and highest < length else indices % length
 
 
 def _fuse_convolution(node: Any, has_few_channels: bool) -> None:
-    """Replace a convolution, and a shortcut and an activation that alone use its result."""
+    """Fuse a convolution with the residual addition and activation that follow it, if nothing else uses its output."""
     layer = _layer(node) if calls(node, *_CONVOLUTIONS) else None
     if layer is None:
         return
@@ -115,7 +115,7 @@ def _fuse_convolution(node: Any, has_few_channels: bool) -> None:
 
 
 def _layer(node: Any) -> nn.Module | None:
-    """The convolution of a node as a layer; None if its weights depend on the images."""
+    """Build a layer from a convolution node, or return None if it is unsupported or its weights are not constant."""
     _, weight, bias, stride, padding, dilation, is_transposed, extra, groups = node.args
     layer_class = _LAYERS.get((len(node.meta["shape"]), is_transposed))
     if layer_class is None or not is_constant(weight) or not (bias is None or is_constant(bias)):
@@ -142,7 +142,7 @@ def _activation(node: Any) -> Activation | None:
 
 
 def _store_constants(module: fx.GraphModule) -> None:
-    """Compute once what does not depend on the images, and forget all other values."""
+    """Store image-independent values as buffers, and free all other cached values."""
     graph = module.graph
     for node in list(graph.nodes):
         if node.op == "call_function" and is_constant(node) and not all(map(is_constant, node.users)):

@@ -1,4 +1,4 @@
-"""Run an ONNX graph in PyTorch, by the package onnx2pytorch, so that it has gradients."""
+"""Run an ONNX graph in PyTorch with onnx2pytorch, to obtain gradients."""
 
 import warnings
 from collections import Counter
@@ -25,17 +25,18 @@ from supcore.networks.exported.trial import new_session
 
 
 class TorchGraph:
-    """The graph of a file for inputs of fixed shapes. It may be wrong without an error: compare it with the file.
+    """An ONNX graph converted to PyTorch for fixed input shapes.
 
-    A quantized graph computes without rounding here, so its gradient is that of a smooth substitute.
+    The conversion can be silently wrong, so compare its outputs with ONNX Runtime's. Quantized graphs run without
+    rounding, so their gradient is that of a smooth surrogate.
 
     Attributes:
-        repetitions: how often the graph applies the weights of one convolution, at most.
-        by_kernels: whether it is rewritten for our kernels.
+        repetitions: the largest number of convolutions that share one weight tensor.
+        by_kernels: whether the graph is rewritten to use our compiled kernels.
 
     Raises:
         NoGradientError: the graph is quantized dynamically.
-        Exception: of any class, if the graph has something that the package does not know.
+        Exception: any exception from onnx2pytorch, if it does not support the graph.
     """
 
     def __init__(self, file: OnnxFile, shapes: Sequence[Sequence[int]], *, by_kernels: bool = False) -> None:
@@ -53,35 +54,35 @@ class TorchGraph:
             rewrite(self.module, self._inputs(noise))
 
     def __call__(self, tensors: Sequence[Tensor]) -> list[Tensor]:
-        """All outputs for a tensor of each input. Several threads may call it at once."""
+        """Run the graph on one tensor per input, and return all outputs. This method is thread-safe."""
         return self.module(*self._inputs(tensors))
 
     def _inputs(self, tensors: Sequence[Tensor]) -> list[Tensor]:
-        """In the types of the file, but bytes stay floating-point numbers, which have gradients."""
+        """Cast the inputs to the file's dtypes. Inputs declared as uint8 stay floating-point, to keep gradients."""
         inputs = [
             tensor.to(kind) if kind.is_floating_point else tensor
             for tensor, kind in zip(tensors, self.kinds, strict=True)
         ]
-        # Unlike `contiguous`, this also gives the recorded strides to axes of length 1.
+        # Unlike `contiguous`, `clone` also resets the strides of size-1 axes to those used during tracing.
         return [tensor.clone(memory_format=torch.contiguous_format) for tensor in inputs]
 
 
 def blamed_operator(file: OnnxFile, tensors: Sequence[Tensor]) -> str:
-    """Words for a message on the operator that keeps a file from having gradients; empty if none is found."""
+    """Return an error message suffix that names the operator that prevents gradients, or "" if none is found."""
     kinds = [given.kind.replace("float16", "float32") for given in file.inputs]
     inputs = [tensor.detach().numpy().astype(kind) for tensor, kind in zip(tensors, kinds, strict=True)]
     try:
         operator = wrong_operator(_prepared(file, [tensor.shape for tensor in tensors]), inputs)
-    except Exception:  # of any class; the message does without
+    except Exception:  # if the diagnosis fails, the message just omits the operator
         return ""
     return f", at the operator {sanitized(operator, 200)}" if operator else ""
 
 
 def _prepared(file: OnnxFile, shapes: Sequence[Sequence[int]]) -> onnx.ModelProto:
-    """The graph as onnx2pytorch gets it, for inputs of these shapes."""
+    """Prepare the graph for onnx2pytorch, for inputs of the given shapes."""
     model = _folded(file, shapes)
     if any(node.op_type == "DynamicQuantizeLinear" for node in model.graph.node):
-        # A gradient would pass through the scale of each tensor alone, so through two of its values.
+        # The gradient would flow only through each tensor's scale, and thus only through its minimum and maximum.
         raise NoGradientError(
             "it is quantized dynamically; optimize a SUP on the float model, and evaluate it on the quantized one"
         )
@@ -92,13 +93,12 @@ def _prepared(file: OnnxFile, shapes: Sequence[Sequence[int]]) -> onnx.ModelProt
 
 
 def _outputs(module: ConvertModel, *inputs: Tensor) -> list[Tensor]:
-    """A list, even of one output."""
     outputs = module(*inputs)
     return outputs if isinstance(outputs, list) else [outputs]
 
 
 def _folded(file: OnnxFile, shapes: Sequence[Sequence[int]]) -> onnx.ModelProto:
-    """The graph after ONNX Runtime has computed all that is constant, such as all arithmetic on shapes."""
+    """Return the graph after constant folding by ONNX Runtime, which also removes all shape arithmetic."""
     model = read_with_data(file.path)
     shape_of = {given.name: shape for given, shape in zip(file.inputs, shapes, strict=True)}
     for value in model.graph.input:
@@ -118,7 +118,7 @@ def _folded(file: OnnxFile, shapes: Sequence[Sequence[int]]) -> onnx.ModelProto:
 def _without_rounding(graph: onnx.GraphProto) -> None:
     """Replace each pair of QuantizeLinear and DequantizeLinear by a clip to its range, in place.
 
-    The clip must stay, because quantizers remove a ReLU whose work it does.
+    The clip is required, because quantizers remove a ReLU if the quantization range already clips at zero.
     """
     constants = {tensor.name: tensor for tensor in graph.initializer}
     clipped = set()
@@ -144,8 +144,8 @@ def _without_rounding(graph: onnx.GraphProto) -> None:
 
 
 def _without_float16(graph: onnx.GraphProto) -> None:
-    """Let a graph and its branches compute in float32 where they have float16, in place."""
-    del graph.value_info[:]  # their types and shapes are inferred anew
+    """Convert a graph and its subgraphs from float16 to float32, in place."""
+    del graph.value_info[:]  # intermediate types and shapes are inferred again
     half, single = onnx.TensorProto.FLOAT16, onnx.TensorProto.FLOAT
     tensors = list(graph.initializer)
     for node in graph.node:
@@ -165,7 +165,7 @@ def _without_float16(graph: onnx.GraphProto) -> None:
 
 
 def _without_final_casts(graph: onnx.GraphProto) -> None:
-    """Let outputs in fixed point stay floating-point numbers, in place, since integers have no gradient."""
+    """Remove the casts at the graph's outputs, in place, because fixed-point (integer) outputs have no gradient."""
     outputs = {value.name for value in graph.output}
     for node in graph.node:
         if node.op_type == "Cast" and node.output[0] in outputs:

@@ -30,25 +30,25 @@ from supcore.ops.convolution_kernels import convolution_backend
 
 logger = logging.getLogger(__name__)
 
-# How far PyTorch's disparities may be from those of ONNX Runtime, on average, for its gradients to count.
-MOST_DIFFERENCE = 0.05  # px
-MOST_DIFFERENCE_WITHOUT_ROUNDING = 1.0  # px, for a quantized file
-SLOPE_STEPS = (1e-4, 1e-5, 1e-3)  # of finite differences; networks with jumps need a large one, steep ones a small one
-MOST_SLOPE_RATIO = 2.0  # of a finite difference to the gradient, either way
-MOST_REPETITIONS = 4  # of a convolution, for two views at two sizes; a graph with more iterates
-OPEN_SIDES_UNIT = 64  # px; open sides are padded to a multiple of this, which the halvings of usual networks divide
+# PyTorch's gradients are used only if its disparities are within this mean distance of ONNX Runtime's.
+MOST_DIFFERENCE = 0.05  # in pixels
+MOST_DIFFERENCE_WITHOUT_ROUNDING = 1.0  # in pixels, for a quantized file
+SLOPE_STEPS = (1e-4, 1e-5, 1e-3)  # finite-difference steps: large for discontinuous networks, small for steep ones
+MOST_SLOPE_RATIO = 2.0  # largest allowed factor between a finite difference and the gradient, in either direction
+MOST_REPETITIONS = 4  # uses of one convolution (two views at two sizes); more indicate an iterative network
+OPEN_SIDES_UNIT = 64  # dynamic input sizes are padded to a multiple of this, which suits common downsampling factors
 
 
 class OnnxNetwork(StereoNetwork):
-    """Predictions by ONNX Runtime, and gradients by PyTorch where it computes the same.
+    """A network that predicts with ONNX Runtime, and computes gradients with PyTorch if both give the same output.
 
-    Both run on the CPU. The graph is converted when gradients are first needed, or ``target_only`` is asked for.
+    Both run on the CPU. The graph is converted to PyTorch when gradients or ``target_only`` are first needed.
 
     Attributes:
-        options: the given ones, completed by the conventions that were found and by the hash of the file.
+        options: the user's options, completed with the auto-detected conventions and the file's hash.
     """
 
-    image_mean = (0.0, 0.0, 0.0)  # the conventions of the file normalize
+    image_mean = (0.0, 0.0, 0.0)  # no normalization here: the file's input conventions are applied later
     image_std = (1.0, 1.0, 1.0)
     padding_mode = "replicate"
     padding_side = "bottom right"
@@ -79,14 +79,14 @@ class OnnxNetwork(StereoNetwork):
         else:
             self.fixed_image_size = (found.pair.left.shape[2], found.pair.left.shape[3])
 
-        self._graphs: dict[tuple[int, ...], TorchGraph] = {}  # by the size of the views
+        self._graphs: dict[tuple[int, ...], TorchGraph] = {}  # keyed by image size
         self._known_pair = found.pair
         self._target_only: bool | None = None
         logger.warning(self._report(options, stated, found))
 
     @property
     def target_only(self) -> bool:
-        """Whether the file has no gradients. Finding out takes the memory of a backward pass, and is logged."""
+        """Whether the file lacks gradients. The first access runs a backward pass and logs the outcome."""
         if self._target_only is None:
             gradients = "by PyTorch, whose disparities agree with those of ONNX Runtime"
             try:
@@ -102,7 +102,7 @@ class OnnxNetwork(StereoNetwork):
         self._target_only = value
 
     def estimate(self, left: Tensor, right: Tensor, *, finest_only: bool, **options: Any) -> list[Tensor]:
-        """The disparity map of the file, as the only element of the list."""
+        """Return a list that contains the disparity map predicted by the ONNX file."""
         if left.device.type != "cpu":
             _say_on_cpu(self.options.path)
         views = left.cpu(), right.cpu()
@@ -116,7 +116,7 @@ class OnnxNetwork(StereoNetwork):
         return [side_by_side(partial(self._differentiable, graph), *views).to(left.device)]
 
     def loss(self, output: StereoOutput, target: Tensor) -> Tensor:
-        """Smooth L1 on target > 0, since a file does not have the loss that it was trained with."""
+        """Return the smooth L1 loss over pixels with target > 0. An ONNX file does not contain its training loss."""
         return masked_smooth_l1(output.disparity, target, target > 0)
 
     def _use_range(self, values: Any) -> None:
@@ -124,28 +124,28 @@ class OnnxNetwork(StereoNetwork):
         self.options = replace(self.options, values=values)
 
     def _exact(self, left: Tensor, right: Tensor) -> Tensor:
-        """The map of one pair by ONNX Runtime, 1×1×H×W in pixels."""
+        """Predict one pair's 1×1×H×W disparity map, in pixels, with ONNX Runtime."""
         tensors = self.feeding.tensors(self.file.inputs, left, right)
         return self._disparity(self.file.run(tensors), left.shape[2:])
 
     def _disparity(self, outputs: Sequence[Tensor], size: Sequence[int]) -> Tensor:
-        """The map in the outputs for views of this (H, W), 1×1×H×W in pixels."""
+        """Convert the graph's outputs to a 1×1×H×W disparity map in pixels, for images of size (H, W)."""
         return self.reading.disparity(outputs, size)
 
     def _differentiable(self, graph: TorchGraph, left: Tensor, right: Tensor) -> Tensor:
-        """The same map, with a gradient."""
+        """Predict one pair's disparity map with the PyTorch graph, so that it is differentiable."""
         tensors = self.feeding.tensors(self.file.inputs, left, right)
         smooth = self._disparity(graph(tensors), left.shape[2:])
         if not self.file.is_quantized:
             return smooth
-        # A straight-through gradient: the values are those of the file.
+        # Straight-through estimator: use ONNX Runtime's values with the unquantized graph's gradient.
         return smooth + (self._exact(left, right) - smooth).detach()
 
     def _graph(self, left: Tensor, right: Tensor) -> TorchGraph:
-        """The graph in PyTorch for views of this size. A new one is compared with ONNX Runtime on these views.
+        """Return the cached PyTorch graph for this image size. A new graph is first checked against ONNX Runtime.
 
         Raises:
-            NoGradientError: it fails, has no gradient, or computes something else.
+            NoGradientError: the converted graph fails, has no gradient, or disagrees with ONNX Runtime.
         """
         size = tuple(left.shape[2:])
         if size in self._graphs:
@@ -161,7 +161,10 @@ class OnnxNetwork(StereoNetwork):
         return self._graphs[size]
 
     def _checked_graph(self, left: Tensor, right: Tensor, by_kernels: bool) -> TorchGraph:
-        """A new graph, see :meth:`_graph`."""
+        """Convert the graph to PyTorch, and verify its disparities and gradients.
+
+        With ``by_kernels``, errors do not name the faulty operator, because :meth:`_graph` retries without the kernels.
+        """
         size = tuple(left.shape[2:])
         with torch.inference_mode(False), torch.enable_grad():
             views = [view.detach().clone().requires_grad_() for view in (left, right)]
@@ -173,7 +176,7 @@ class OnnxNetwork(StereoNetwork):
                 gradients = torch.autograd.grad(smooth.mean(), views)
             except NoGradientError:
                 raise
-            except Exception as error:  # those of the package have no class in common
+            except Exception as error:  # onnx2pytorch's exceptions have no common base class
                 place = "" if by_kernels else blamed_operator(self.file, tensors)
                 text = f"onnx2pytorch cannot differentiate it ({sanitized(error, 200)}){place}"
                 raise NoGradientError(text) from error
@@ -181,7 +184,7 @@ class OnnxNetwork(StereoNetwork):
         difference = float((smooth.detach() - exact).abs().mean())
         limit = MOST_DIFFERENCE_WITHOUT_ROUNDING if self.file.is_quantized else MOST_DIFFERENCE
         if not difference <= limit:
-            place = "" if by_kernels else blamed_operator(self.file, tensors)  # with them, it is tried again
+            place = "" if by_kernels else blamed_operator(self.file, tensors)
             text = (
                 f"onnx2pytorch computes disparities that differ from those of ONNX Runtime by {difference:.2f} "
                 f"px{place}"
@@ -201,20 +204,20 @@ class OnnxNetwork(StereoNetwork):
         return graph
 
     def _compare_with_plain(self, views: Sequence[Tensor], gradient: Tensor) -> None:
-        """Raise a ``NoGradientError`` unless the 2×1×3×H×W gradient by our kernels is that of the plain conversion."""
+        """Raise ``NoGradientError`` unless our kernels' 2×1×3×H×W gradient matches the gradient without the kernels."""
         with torch.inference_mode(False), torch.enable_grad():
             tensors = self.feeding.tensors(self.file.inputs, *views)
             try:
                 plain = TorchGraph(self.file, [tensor.shape for tensor in tensors])
                 disparity = self._disparity(plain(tensors), views[0].shape[2:])
                 expected = torch.stack(torch.autograd.grad(disparity.mean(), views))
-            except Exception as error:  # of any class; the attempt without the kernels explains it
+            except Exception as error:  # the retry without the kernels will report the cause
                 raise NoGradientError(sanitized(error, 200)) from error
         if not (gradient - expected).norm() <= MOST_GRADIENT_DIFFERENCE * expected.norm():
             raise NoGradientError("our kernels change its gradient")
 
     def _check_slope(self, graph: TorchGraph, views: Tensor, gradient: Tensor) -> None:
-        """Doubt a gradient that no finite difference confirms; ``views`` and ``gradient`` are 2×1×3×H×W."""
+        """Report a failed plausibility check if no finite difference confirms the gradient. Tensors are 2×1×3×H×W."""
 
         def smooth(left: Tensor, right: Tensor) -> Tensor:
             return self._disparity(graph(self.feeding.tensors(self.file.inputs, left, right)), left.shape[2:])
@@ -231,7 +234,7 @@ class OnnxNetwork(StereoNetwork):
         report(Doubt(text))
 
     def _report(self, given: OnnxNetworkOptions, stated: Collection[str], found: Conventions) -> str:
-        """What the signature says, what was found and what was guessed, in the words of the options."""
+        """Describe the file's input signature and its given, detected and guessed conventions, by option name."""
         last = self.file.inputs[-1]
         sides = "any size" if self.fixed_image_size is None else "{}x{}".format(*self.fixed_image_size)
         layout = "NHWC" if last.channels_last else "NCHW"

@@ -1,7 +1,7 @@
-"""Read the range of values that a file takes from its graph, if that begins by normalizing its images.
+"""Infer an ONNX file's expected input range from the normalization at the start of its graph, if there is one.
 
-Photographs hardly tell: some networks predict nearly the same for any range, and weak ones gain from a wrong one. But
-a graph that begins with ``x / 255``, or with ImageNet's mean, says what it expects.
+Testing on real images is unreliable: some networks predict almost the same for any range, and weak networks can even
+improve with a wrong range. A graph that starts with ``x / 255``, or subtracts ImageNet's mean, reveals its input range.
 """
 
 from collections import Counter, defaultdict
@@ -20,15 +20,15 @@ from supcore.networks.probe.conventions import RANGES
 Numbers = NDArray[np.float64]
 
 _ARITHMETIC = {"Add": np.add, "Sub": np.subtract, "Mul": np.multiply, "Div": np.divide}
-# These change neither the values of their first input, nor the order of its colors.
+# These operators change neither the values of their first input nor its color channel order.
 _NEUTRAL = ("Identity", "Cast", "Reshape", "Unsqueeze", "Transpose", "Pad", "Concat", "Split", "Slice")
-_TOLERANCE = 0.005  # of a range's length; constants may be rounded to float16
+_TOLERANCE = 0.005  # relative to the width of a range; constants may be rounded to float16
 
 
 def stated_conventions(graph: onnx.GraphProto, name: str) -> dict[str, Any]:
-    """The options ``values`` and ``bgr``, as far as a graph takes its input of this name to another known range."""
+    """Infer the options ``values`` and ``bgr`` if the graph maps its input ``name`` from one known range to another."""
     steps = list(_first_steps(graph, name))
-    fits: Counter[tuple[OnnxValues, bool]] = Counter()  # after how many steps the images are in another known range
+    fits: Counter[tuple[OnnxValues, bool]] = Counter()  # per (range, order): steps that yield another known range
     for values, bgr in product(RANGES, (False, True)):
         order = slice(None, None, -1 if bgr else 1)
         ends = _ends(values)[:, order]
@@ -40,13 +40,13 @@ def stated_conventions(graph: onnx.GraphProto, name: str) -> dict[str, Any]:
     if len({values for values, _ in fits}) != 1:
         return {}
 
-    # Constants that differ between the channels fit one order of the colors only.
+    # Per-channel constants fit only one channel order (RGB or BGR).
     (values, bgr), count = fits.most_common(1)[0]
     return {"values": values} if fits[values, not bgr] == count else {"values": values, "bgr": bgr}
 
 
 def _ends(values: OnnxValues) -> Numbers:
-    """What black and white become in a range: 2×3, for red, green and blue."""
+    """Return the values of black and white in an input range, as a 2×3 array with RGB columns."""
     mean, deviation = RANGES[values]
     return (np.array([[0.0], [1.0]]) - mean) / deviation
 
@@ -56,7 +56,7 @@ def _are_alike(ends: Numbers, expected: Numbers) -> bool:
 
 
 def _first_steps(graph: onnx.GraphProto, name: str) -> Iterator[tuple[np.ufunc, Numbers]]:
-    """The arithmetic with constants that an input undergoes, until anything else reads its values."""
+    """Yield the arithmetic operations with constants that are applied to an input, up to the first other operator."""
     constants = _small_constants(graph)
     readers = defaultdict(list)
     for node in graph.node:
@@ -73,18 +73,18 @@ def _first_steps(graph: onnx.GraphProto, name: str) -> Iterator[tuple[np.ufunc, 
 
 
 def _is_plain(node: onnx.NodeProto, name: str, constants: dict[str, Numbers]) -> bool:
-    """Whether a node passes the tensor of this name on, as it is or after arithmetic with a constant."""
+    """Return whether a node forwards the tensor ``name``, either unchanged or after arithmetic with a constant."""
     if node.op_type in _ARITHMETIC:
         first, second = node.input
         is_commutative = node.op_type in ("Add", "Mul")
         return second in constants or (is_commutative and first in constants)
-    if node.op_type == "Slice" and len(node.input) == 5:  # a negative step may reverse the colors
+    if node.op_type == "Slice" and len(node.input) == 5:  # a negative step may reverse the channel order
         return node.input[4] in constants and bool((constants[node.input[4]] > 0).all())
     return node.op_type in _NEUTRAL and (node.op_type == "Concat" or node.input[0] == name)
 
 
 def _small_constants(graph: onnx.GraphProto) -> dict[str, Numbers]:
-    """The constants of one number or three, flat, by their names."""
+    """Return the constants that have one or three elements, flattened and keyed by name."""
     tensors = {tensor.name: tensor for tensor in graph.initializer}
     for node in graph.node:
         if node.op_type == "Constant" and node.attribute[0].name == "value":

@@ -1,4 +1,4 @@
-"""The graph in an ONNX file, and its hash. Without PyTorch, so that a workflow is planned quickly."""
+"""Read and hash ONNX files. This module does not import PyTorch, so that workflow planning stays fast."""
 
 import hashlib
 from collections.abc import Iterator
@@ -10,11 +10,11 @@ from google.protobuf.message import DecodeError, Message
 from supcore.errors import SupError, file_errors, sanitized
 from supcore.files import require_regular, sha256
 
-LARGEST_FILE = 2**31  # bytes, the limit of the format; larger weights are in files beside it
+LARGEST_FILE = 2**31  # the ONNX format's limit in bytes; larger weights are stored as external data
 
 
 def read_graph(path: Path) -> onnx.ModelProto:
-    """The graph of a file, without its external data."""
+    """Read the model from an ONNX file, without its external data."""
     with file_errors(f"{path}: cannot be read", "check the path"):
         require_regular(path)
         if path.stat().st_size > LARGEST_FILE:
@@ -30,14 +30,14 @@ def read_graph(path: Path) -> onnx.ModelProto:
 
 
 def content_hash(path: Path, model: onnx.ModelProto) -> str:
-    """The SHA-256 of a file; if it has external data, that of the hashes of all of its files.
+    """Return the SHA-256 of an ONNX file. With external data, return the SHA-256 of the hashes of all its files.
 
     Raises:
         SupError: external data is outside of the file's folder, or missing.
     """
     locations: set[str] = set()
     for tensor in _external_tensors(model):
-        # A tensor may name several. Each is checked, whichever ONNX Runtime takes.
+        # A tensor may list several locations. Check all of them, because ONNX Runtime could use any.
         locations.update(str(entry.value) for entry in tensor.external_data if entry.key == "location")
     hashes = [sha256(path)]
     hashes += [sha256(_data_file(path, location)) for location in sorted(locations)]
@@ -45,7 +45,7 @@ def content_hash(path: Path, model: onnx.ModelProto) -> str:
 
 
 def read_with_data(path: Path) -> onnx.ModelProto:
-    """The graph of a file, with its external data in it. ``onnx.load`` would refuse data behind any link."""
+    """Read an ONNX model and embed its external data. ``onnx.load`` is not used, because it rejects symlinked data."""
     model = read_graph(path)
     for tensor in _external_tensors(model):
         entries = _external_entries(tensor)
@@ -58,13 +58,13 @@ def read_with_data(path: Path) -> onnx.ModelProto:
 
 
 def _data_file(path: Path, location: str) -> Path:
-    """The file of external data that a graph names.
+    """Resolve the path of an external data file that the graph refers to.
 
-    It is beside the graph. A link may lead from there to the folder that the graph's own link leads to, as in the cache
-    of the Hugging Face Hub, but nowhere else.
+    The file must be in the graph's folder. If the graph is a symlink, as in the Hugging Face Hub cache, the file may
+    also link into the folder of that symlink's target.
 
     Raises:
-        SupError: it is elsewhere, or missing.
+        SupError: the file is outside these folders, or missing.
     """
     folders = (path.parent.resolve(), path.resolve().parent)
     data = (folders[0] / location).resolve() if location.isprintable() else None
@@ -76,12 +76,12 @@ def _data_file(path: Path, location: str) -> Path:
 
 
 def _external_entries(tensor: onnx.TensorProto) -> dict[str, str]:
-    """Where the data of a tensor is: ``location``, and perhaps ``offset`` and ``length`` in bytes."""
+    """Return a tensor's external data entries: ``location``, and optionally ``offset`` and ``length`` in bytes."""
     return {entry.key: str(entry.value) for entry in tensor.external_data}
 
 
 def _external_tensors(message: Message) -> Iterator[onnx.TensorProto]:
-    """The tensors with external data, wherever they are: also in attributes, subgraphs and functions."""
+    """Yield all tensors with external data, including those in attributes, subgraphs and functions."""
     if isinstance(message, onnx.TensorProto):
         if message.external_data:
             yield message

@@ -1,4 +1,4 @@
-"""An ONNX file from a stranger: check it, read its signature, and run it by ONNX Runtime."""
+"""Validate an untrusted ONNX file, read its signature, and run it with ONNX Runtime."""
 
 import json
 import re
@@ -19,7 +19,7 @@ from supcore.networks.exported.onnx_content import content_hash, read_graph
 from supcore.networks.probe.inputs import FREE_SIZE as FREE_SIZE
 from supcore.networks.probe.inputs import Input as Input
 
-MOST_PIXELS = 2**24  # of one input, such as 4096×4096
+MOST_PIXELS = 2**24  # limit per input, such as 4096×4096
 
 _TYPES = {
     onnx.TensorProto.FLOAT: "float32",
@@ -27,28 +27,28 @@ _TYPES = {
     onnx.TensorProto.DOUBLE: "float64",
     onnx.TensorProto.UINT8: "uint8",
 }
-_CHANNELS = (1, 2, 3, 6)  # gray or color, of one view or both
+_CHANNELS = (1, 2, 3, 6)  # valid channel counts: gray or color, for one view or both
 
 
 class OnnxFile:
-    """A checked file, ready to run.
+    """A validated ONNX file that is ready to run.
 
     Args:
-        path: the file. Its external data must be in its folder.
-        gigabytes: the memory that loading it and one prediction may take.
-        seconds: the time that they may take.
-        image_size: (H, W) of a view in this first prediction, if the file leaves its sides open.
-        packing: where the views are, if the user has said so.
+        path: the ONNX file. Its external data must be in the same folder.
+        gigabytes: memory limit for a trial that loads the file and runs one prediction.
+        seconds: time limit for that trial.
+        image_size: (H, W) of each view in the trial, if the file has dynamic input sizes.
+        packing: how the two views are arranged in the inputs, if the user specified it.
 
     Attributes:
-        sha256: the hash of the file, and of its external data if it has any.
-        inputs: its inputs, in their order.
-        output_names: the names of its outputs.
+        sha256: the hash of the file, including any external data.
+        inputs: the graph's inputs, in order.
+        output_names: the names of the graph's outputs.
         output_work: for each output, the number of nodes that it depends on.
-        is_quantized: whether it computes with fewer than 32 bits.
+        is_quantized: whether the graph computes with fewer than 32 bits.
 
     Raises:
-        SupError: the file is damaged, takes no images, or is beyond one of the limits.
+        SupError: the file is damaged, its inputs are not images, or it exceeds a limit.
     """
 
     _remedy = "check the file, or specify its conventions as options"
@@ -80,14 +80,14 @@ class OnnxFile:
         self._session = trial.new_session(str(path), torch.get_num_threads())
 
     def run(self, tensors: Sequence[Tensor]) -> list[Tensor]:
-        """All outputs in float32, for a tensor of each input; without gradients."""
+        """Run the file on one tensor per input, and return all outputs as float32 tensors without gradients."""
         arrays = {}
         for given, tensor in zip(self.inputs, tensors, strict=True):
             values = tensor.detach().round().clamp(0, 255) if given.kind == "uint8" else tensor.detach()
             arrays[given.name] = np.ascontiguousarray(values.cpu().numpy(), given.kind)
         try:
             outputs = self._session.run(None, arrays)
-        except Exception as error:  # those of ONNX Runtime have no class in common
+        except Exception as error:  # ONNX Runtime's exceptions have no common base class
             raise SupError(
                 f"{self.path}: fails on inputs of {tuple(tensors[-1].shape)} ({sanitized(error, 200)}); set its option "
                 "image_size to the size that it was exported for"
@@ -99,7 +99,7 @@ class OnnxFile:
         ]
 
     def _try_apart(self, gigabytes: float, seconds: float, view_size: tuple[int, int], packing: str | None) -> None:
-        """Load and run the file in a process of its own, within the limits."""
+        """Load and run the file once in a subprocess, under the memory and time limits."""
         height = view_size[0] * (2 if packing == "above" else 1)
         width = view_size[1] * (2 if packing == "beside" else 1)
         inputs = {}
@@ -123,7 +123,7 @@ class OnnxFile:
             return
         if re.search("bad_alloc|allocate|MemoryError|size overflow", tried.stdout + tried.stderr, re.IGNORECASE):
             raise SupError(f"{self.path}: needs more than {gigabytes:g} GB of memory; raise its option memory")
-        # The reason follows the place in ONNX Runtime's source, and the signature of a C++ function.
+        # Strip the source location and C++ function signature that ONNX Runtime prints before the actual reason.
         message = re.sub(r"\S+\.(cc|cpp|h):\d+ [^(]*\((?:[^()]|\([^()]*\))*\)( const)? ?", "", tried.stdout.strip())
         reason = sanitized(message, 300) or f"it crashes with status {tried.returncode}"
         remedy = "export it again"
@@ -133,7 +133,7 @@ class OnnxFile:
 
 
 def _work_of_outputs(graph: onnx.GraphProto) -> list[int]:
-    """For each output, the number of nodes that it depends on."""
+    """Count the nodes that each graph output depends on."""
     maker_of = {}
     for number, node in enumerate(graph.node):
         for name in filter(None, node.output):
@@ -153,7 +153,7 @@ def _work_of_outputs(graph: onnx.GraphProto) -> list[int]:
 
 
 def _input(path: Path, value: Any) -> Input:
-    """An input of the graph, which must be a batch of images."""
+    """Parse a graph input, and raise ``SupError`` unless it is an image or a batch of images."""
     tensor = value.type.tensor_type
     shape = [side.dim_value if side.dim_value > 0 else None for side in tensor.shape.dim]
     described = f"its input {sanitized(value.name)} of {sanitized(shape)}"

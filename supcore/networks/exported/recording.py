@@ -1,7 +1,7 @@
-"""Record the operators that a function runs, to repeat them without the Python around them.
+"""Trace the operators that a function runs, so that they can be replayed without the surrounding Python code.
 
-onnx2pytorch interprets its graph at every call, which takes a fifth of a step and lets no other thread run. PyTorch's
-own tracers do not fit: `make_fx` takes more than ten seconds for HITNet, and `jit.trace` is deprecated.
+onnx2pytorch interprets its graph on every call, which takes a fifth of an attack step and blocks other threads.
+PyTorch's tracers are unsuitable: `make_fx` takes more than ten seconds for HITNet, and `jit.trace` is deprecated.
 """
 
 import operator
@@ -16,10 +16,9 @@ from supcore.networks.fast.convolution_3d import aten_convolution
 
 
 def recorded(function: Callable[..., Sequence[Tensor]], inputs: Sequence[Tensor]) -> fx.GraphModule:
-    """What a function does with tensors of these shapes and types, as a module that threads can share.
+    """Trace a function for the shapes and dtypes of ``inputs``, and return a thread-safe module.
 
-    Wherever the function looks at the values of a tensor, the module repeats the choice that it made for these inputs.
-    So compare the two on others.
+    Data-dependent control flow is fixed to the path taken for ``inputs``, so verify the module on other inputs.
     """
     recorder = _Recorder(inputs)
     with torch.no_grad(), recorder:
@@ -30,13 +29,13 @@ def recorded(function: Callable[..., Sequence[Tensor]], inputs: Sequence[Tensor]
 
 
 class _Recorder(TorchDispatchMode):
-    """Adds a node to ``graph`` for every operator. Tensors that none has made are buffers of ``constants``."""
+    """Adds a node to ``graph`` for every operator call. Tensors that no operator produced become ``constants``."""
 
     def __init__(self, inputs: Sequence[Tensor]) -> None:
         super().__init__()
         self.graph = fx.Graph()
         self.constants = nn.Module()
-        # Tensors are hashed by their identity.
+        # Maps each tensor to its graph node. Tensors are hashed by identity, not by value.
         self.nodes = {tensor: self.graph.placeholder(f"input_{number}") for number, tensor in enumerate(inputs)}
 
     def __torch_dispatch__(self, function: Any, types: Any, args: Any = (), kwargs: Any = None) -> Any:
@@ -54,7 +53,7 @@ class _Recorder(TorchDispatchMode):
         return result
 
     def argument(self, value: Any) -> Any:
-        """The node of a tensor; any other value as it is."""
+        """Return the graph node for a tensor. Other values are returned unchanged."""
         if not isinstance(value, Tensor):
             return value
         if value not in self.nodes:
@@ -65,8 +64,8 @@ class _Recorder(TorchDispatchMode):
 
 
 def _substitute(function: Any, args: Sequence[Any]) -> Any:
-    """What repeats an operator best: mostly itself."""
-    # Later views need the recorded layout in memory, which all kernels give only to a contiguous volume.
+    """Return the function to call when an operator is replayed: usually the operator itself."""
+    # Later views need the traced memory layout, and the kernels agree on the output layout only for contiguous inputs.
     if function is torch.ops.aten.convolution.default and args[0].dim() == 5 and args[0].is_contiguous():
         return aten_convolution
     if function is torch.ops.aten.native_batch_norm.default and args[5]:
@@ -75,9 +74,9 @@ def _substitute(function: Any, args: Sequence[Any]) -> Any:
 
 
 def _instance_norm(features: Tensor, weight: Tensor | None, bias: Tensor | None, *settings: Any) -> tuple[Tensor]:
-    """A batch norm by the statistics of its input, as which PyTorch computes an instance norm.
+    """Apply batch norm with the input's own statistics, which is how PyTorch implements instance norm.
 
-    The backward pass of PyTorch's operator is wrong if the features and their gradient have different orders in memory.
+    The backward pass of PyTorch's operator is wrong if the features and their gradient have different memory layouts.
     """
     axes = (0, *range(2, features.dim()))
     per_channel = (1, -1, *[1] * (features.dim() - 2))

@@ -1,6 +1,6 @@
-"""Compute the pairs of a batch side by side, each in a thread, for a function that takes one pair.
+"""Apply a single-pair function to a batch of stereo pairs in parallel, with one thread per pair.
 
-The operators of a small network are too short to be divided among cores; whole pairs are not.
+The operators of a small network are too short to parallelize well across cores, but whole pairs parallelize well.
 """
 
 import os
@@ -16,10 +16,10 @@ OfOnePair = Callable[[Tensor, Tensor], Tensor]
 
 
 def side_by_side(function: OfOnePair, left: Tensor, right: Tensor) -> Tensor:
-    """The maps of all pairs, N×1×H×W, with a gradient if a view asks for it.
+    """Compute the N×1×H×W disparity maps of all pairs in parallel, with gradients if either view requires them.
 
     Args:
-        function: from two views of 1×3×H×W to a map of 1×1×H×W. Several threads call it at once.
+        function: maps two 1×3×H×W views to a 1×1×H×W disparity map. It must be thread-safe.
         left: N×3×H×W.
         right: N×3×H×W.
     """
@@ -29,13 +29,13 @@ def side_by_side(function: OfOnePair, left: Tensor, right: Tensor) -> Tensor:
 
 
 class _SideBySide(torch.autograd.Function):
-    """Each pair has a graph of its own, since PyTorch would go back through a common one in a single thread."""
+    """Builds a separate autograd graph per pair, because PyTorch would backpropagate a shared graph in one thread."""
 
     @staticmethod
     def forward(ctx: Any, function: OfOnePair, left: Tensor, right: Tensor) -> Tensor:
         lefts = [view.clone().requires_grad_() for view in left.detach().split(1)]
         rights = [view.clone().requires_grad_() for view in right.detach().split(1)]
-        maps = _in_threads(function, lefts, rights)  # unlike this thread, they record gradients
+        maps = _in_threads(function, lefts, rights)  # unlike this thread, the workers have grad mode enabled
         ctx.save_for_backward(*maps, *lefts, *rights)
         return torch.cat(maps)
 
@@ -45,7 +45,7 @@ class _SideBySide(torch.autograd.Function):
             raise RuntimeError("an ONNX file has no second derivatives; leave out create_graph")
 
         def of_one_pair(gradient: Tensor, disparity: Tensor, left: Tensor, right: Tensor) -> Sequence[Tensor]:
-            # The graphs are freed with the saved tensors, unless the caller retains them.
+            # Allow repeated backward passes. Each pair's graph is freed along with the saved tensors anyway.
             return torch.autograd.grad(disparity, (left, right), gradient, retain_graph=True)
 
         saved, count = ctx.saved_tensors, len(gradients[0])
@@ -55,11 +55,11 @@ class _SideBySide(torch.autograd.Function):
 
 
 def _in_threads(function: Callable[..., Any], *arguments: Sequence[Tensor]) -> list[Any]:
-    """As ``map``, with as many calls at once as PyTorch has threads."""
+    """Run ``map`` in a thread pool with as many workers as PyTorch has threads."""
     return list(_pool(torch.get_num_threads(), os.getpid()).map(function, *arguments))
 
 
 @cache
 def _pool(threads: int, process: int) -> ThreadPoolExecutor:
-    """Threads that stay, since new ones take a third longer to get their memory. A forked process needs its own."""
+    """Return a cached thread pool per process. New threads would be a third slower, because they allocate memory."""
     return ThreadPoolExecutor(threads)
