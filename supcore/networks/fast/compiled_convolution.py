@@ -1,7 +1,7 @@
-"""Convolutional layers that run our compiled kernels once their network is accelerated, wherever these apply.
+"""Convolution layers that use our compiled kernels, where applicable, once their network is accelerated.
 
-The kernels take float32 on a CPU, and give no gradient of the weight. Everything else goes to PyTorch, as does a pass
-that PyTorch records or transforms: it cannot look into them.
+The kernels support only float32 on the CPU, and compute no weight gradients. All other cases fall back to PyTorch. So
+do passes that PyTorch traces or transforms, because the kernels are opaque to PyTorch.
 """
 
 from collections.abc import Sequence
@@ -19,42 +19,43 @@ from supcore.ops.frozen.convolution import Activation, FrozenConvolution
 from supcore.ops.frozen.planar import PlanarConvolution
 from supcore.running.device import is_exporting
 
-MOST_GROUPED_CHANNELS = 24  # up to which the kernels are faster with all groups at once than PyTorch is
+MOST_GROUPED_CHANNELS = 24  # up to this many channels, running a grouped convolution as a dense one beats PyTorch
 
 
 class CompiledConvolution(nn.modules.conv._ConvNd):
-    """Base class of layers that compute the same as PyTorch's convolutions, up to rounding.
+    """Base class for layers that are equivalent to PyTorch's convolutions, up to rounding.
 
     Attributes:
         is_accelerated: whether the kernels may be used; ``accelerate`` sets it.
     """
 
     is_accelerated = False
-    _is_planar = False  # whether it has so few channels that these stay first
-    _prefers_channels_last = False  # where PyTorch convolves; otherwise it gives the bytes of a plain layer
-    # The convolution for the kernels, and what it was made of.
+    _is_planar = False  # whether to use the channels-first kernel, which is faster for few channels
+    _prefers_channels_last = False  # for the PyTorch fallback; if False, the fallback matches a plain layer bit for bit
+    # Cache: the settings and weight state that the packed convolution was built from, and that convolution.
     _frozen: tuple[tuple[Any, ...], FrozenConvolution] | None = None
 
     def __getstate__(self) -> dict[str, Any]:
-        # Copies and files do without the packed weights, which are large and for one kind of processor.
+        # Omit the packed weights from copies and pickles, because they are large and specific to one CPU type.
         return {**super().__getstate__(), "_frozen": None}
 
     def forward(self, input: Tensor) -> Tensor:
-        """Convolve N×C×H×W or N×C×D×H×W."""
+        """Convolve an N×C×H×W or N×C×D×H×W input, with the compiled kernels if they apply."""
         output = self.by_kernels(input)
         return self.by_pytorch(input) if output is None else output
 
     def by_pytorch(self, input: Tensor) -> Tensor:
-        """The convolution by PyTorch's operators."""
+        """Convolve with PyTorch's operators instead of the compiled kernels."""
         order = self._order_for(input, self.weight)
         output: Tensor = super().forward(input if order is None else input.contiguous(memory_format=order))
         return output
 
     def _order_for(self, input: Tensor, weight: Tensor) -> torch.memory_format | None:
-        """The layout in which PyTorch is to convolve for an accelerated layer; None for that of the input.
+        """Return the memory format for an accelerated layer's PyTorch fallback, or None to keep the input's format.
 
-        With the channels last, it saves 18 % of the time and 11 % of the memory. But PyTorch 2.14 then overwrites
-        memory in the gradient of some weights. The weights keep their layout, which pruning and optimizers rely on.
+        Channels-last saves 18 % of the time and 11 % of the memory, but makes PyTorch 2.14 corrupt memory when it
+        computes the gradients of some weights. The weights keep their layout, because pruning and optimizers rely on
+        it.
         """
         if not (self.is_accelerated and input.is_cpu and input.dim() == weight.dim()):
             return None
@@ -65,11 +66,11 @@ class CompiledConvolution(nn.modules.conv._ConvNd):
     def by_kernels(
         self, input: Tensor, shortcut: Tensor | None = None, activation: Activation | None = None
     ) -> Tensor | None:
-        """``activation(self(input) + shortcut)`` in one pass; None if the kernels do not apply."""
+        """Compute ``activation(self(input) + shortcut)`` in one pass, or return None if the kernels do not apply."""
         return self._fused(input, None, shortcut, activation) if kernels_apply(input) else None
 
     def _fused(self, input: Tensor, norm: Any, shortcut: Tensor | None, activation: Activation | None) -> Tensor | None:
-        """:meth:`by_kernels` with a batch norm or None behind the convolution, once :func:`kernels_apply` holds."""
+        """Like :meth:`by_kernels`, but also apply an optional batch norm. The caller checks :func:`kernels_apply`."""
         convolution = self._frozen_with(input, norm)
         if convolution is None:
             return None
@@ -77,17 +78,17 @@ class CompiledConvolution(nn.modules.conv._ConvNd):
         return convolution(input, size, shortcut, activation) if self._can_write(len(input), size, shortcut) else None
 
     def _can_write(self, batch: int, size: tuple[int, ...], shortcut: Tensor | None) -> bool:
-        """Whether the kernels can write an output of these sides, and add the shortcut to it."""
-        if min(size) < 1:  # PyTorch has the message for it
+        """Return whether the kernels can produce an output of this spatial size and add ``shortcut`` to it."""
+        if min(size) < 1:  # let PyTorch raise the error for an empty output
             return False
         return shortcut is None or (is_plain(shortcut) and shortcut.shape == (batch, self.out_channels, *size))
 
     def frozen_for(self, input: Tensor) -> FrozenConvolution | None:
-        """The convolution that the kernels compute for this layer; None if they do not apply to this input."""
+        """Return this layer's cached ``FrozenConvolution``, or None if the kernels do not apply to the input."""
         return self._frozen_with(input, None) if kernels_apply(input) else None
 
     def _frozen_with(self, input: Tensor, norm: Any) -> FrozenConvolution | None:
-        """:meth:`frozen_for` with a batch norm or None behind the convolution."""
+        """Like :meth:`frozen_for`, but also fold an optional batch norm into the convolution."""
         weight, bias = self.weight, self.bias
         if not (self.is_accelerated and is_plain(weight) and is_plain(input) and self.padding_mode == "zeros"):
             return None
@@ -108,15 +109,15 @@ class CompiledConvolution(nn.modules.conv._ConvNd):
         return self._frozen[1]
 
     def uses_kernels(self, input: Tensor, weight: Tensor, bias: Tensor | None) -> bool:
-        """Whether the kernels apply to this input, with the layer's own weight and bias or with parts of them."""
+        """Return whether the kernels apply to this input, given the layer's weight and bias or slices of them."""
         if not self.is_accelerated or not kernels_apply(input) or not is_plain(weight) or input.dim() != weight.dim():
             return False
         return not (torch.is_grad_enabled() and (weight.requires_grad or (bias is not None and bias.requires_grad)))
 
     def freeze(self, weight: Tensor, bias: Tensor | None) -> FrozenConvolution:
-        """The convolution of this layer for the kernels."""
+        """Build a ``FrozenConvolution`` with this layer's settings and the given weight and bias."""
         assert not isinstance(self.padding, str)
-        if self.groups > 1:  # as one group, whose other weights are zero
+        if self.groups > 1:  # convert to a dense convolution with a block-diagonal weight
             taps = weight.flatten(2).unbind(2)
             matrices = [torch.block_diag(*tap.chunk(self.groups)) for tap in taps]
             weight = torch.stack(matrices, dim=2).unflatten(2, self.kernel_size)
@@ -128,7 +129,7 @@ class CompiledConvolution(nn.modules.conv._ConvNd):
         return FrozenConvolution(weight, bias, *settings, convolution_backend())
 
     def output_size(self, sides: tuple[int, ...]) -> tuple[int, ...]:
-        """The sides of the output for those of an input."""
+        """Return the spatial output size for the spatial input size ``sides``."""
         settings = (self.stride, self.padding, self.dilation, self.output_padding, self.transposed)
         return output_size(tuple(sides), self.kernel_size, *settings)
 
@@ -145,13 +146,14 @@ _COMPILED_CLASSES: dict[type, type] = {nn.Conv2d: Convolution2d, nn.ConvTranspos
 
 
 def compile_convolution(layer: nn.Module, *, has_few_channels: bool = False) -> None:
-    """Let a layer use the kernels, if it is a convolution that they know. It keeps its parameters and its hooks.
+    """Enable the compiled kernels for a layer if it is a supported convolution. Parameters and hooks are kept.
 
-    In a network that ``has_few_channels`` in most layers, these stay first, except where they fill whole vectors.
+    Set ``has_few_channels`` if most layers of the network have few channels. The layer then uses the channels-first
+    kernel, unless its input or output channel count is a multiple of 16 and thus fills whole SIMD vectors.
     """
     if not isinstance(layer, nn.modules.conv._ConvNd):
         return
-    # As one group, two have twice the products, of which Winograd's method leaves a quarter.
+    # Merging two groups doubles the multiplications, but Winograd's method then cuts them to a quarter.
     is_worth_joining = layer.groups == 2 and set(layer.kernel_size) == {3} and set(layer.stride) == {1}
     if layer.groups > 1 and layer.in_channels > MOST_GROUPED_CHANNELS and not is_worth_joining:
         return
@@ -164,17 +166,17 @@ def compile_convolution(layer: nn.Module, *, has_few_channels: bool = False) -> 
 
 
 def kernels_apply(input: Tensor) -> bool:
-    """Whether this machine has the kernels, and they can stand for PyTorch's operators on this tensor now."""
+    """Return whether the kernels are available and can replace PyTorch's operators for this tensor in this context."""
     if torch.compiler.is_compiling() or is_exporting() or not is_plain(input) or torch.is_autocast_enabled("cpu"):
         return False
-    # Modes of dispatch count or record operators; torch.func and forward derivatives need rules for each.
+    # Dispatch modes must see every operator, and torch.func and forward-mode AD need rules that the kernels lack.
     if torch._C._len_torch_dispatch_stack() or torch._C._are_functorch_transforms_active():
         return False
     return forward_ad._current_level < 0 and convolution_backend() != "torch"
 
 
 def is_plain(tensor: Tensor) -> bool:
-    """Whether this is an ordinary tensor of float32 on the CPU, with at least one value."""
+    """Return whether the tensor is a non-empty float32 CPU tensor or parameter, and not another subclass."""
     return (
         type(tensor) in (Tensor, nn.Parameter)
         and tensor.dtype == torch.float32
@@ -193,7 +195,7 @@ def output_size(
     output_padding: Sequence[int],
     is_transposed: bool,
 ) -> tuple[int, ...]:
-    """The sides of the output of a convolution; all sequences are tuples with a number for each axis."""
+    """Return a convolution's spatial output size. Each sequence must be a tuple with one value per spatial axis."""
     size = []
     for axis, side in enumerate(sides):
         reach = dilation[axis] * (kernel[axis] - 1) - 2 * padding[axis]
@@ -205,9 +207,9 @@ def output_size(
 
 
 def state_of(instructions: str, *tensors: Tensor | None) -> list[Any]:
-    """Changes with the values of tensors on the CPU.
+    """Return a cache key that changes whenever the contents of the given CPU tensors change.
 
-    PyTorch's counter of versions would not do: ``.data``, fused optimizers and inference mode leave it as it is.
+    PyTorch's version counter is not sufficient: ``.data``, fused optimizers and inference mode do not update it.
     """
     state: list[Any] = [instructions]
     for tensor in tensors:
@@ -220,14 +222,14 @@ def state_of(instructions: str, *tensors: Tensor | None) -> list[Any]:
 
 
 def _order_of(tensor: Tensor) -> torch.memory_format:
-    """A memory format that the tensor probably has."""
+    """Guess the tensor's memory format: contiguous, or otherwise channels-last."""
     if tensor.is_contiguous():
         return torch.contiguous_format
     return CHANNELS_LAST.get(tensor.dim(), torch.contiguous_format)
 
 
 def can_fold(layer: nn.Module) -> bool:
-    """Whether a layer is a batch norm that only scales and shifts."""
+    """Return whether a layer is a batch norm that applies a fixed scale and shift, and can therefore be folded."""
     if not isinstance(layer, (nn.BatchNorm2d, nn.BatchNorm3d)) or layer.training or is_altered(layer):
         return False
     return layer.affine and layer.running_mean is not None
@@ -235,7 +237,7 @@ def can_fold(layer: nn.Module) -> bool:
 
 @torch.no_grad()
 def with_norm(convolution: Any, norm: Any) -> tuple[Tensor, Tensor]:
-    """Weight and bias of a convolution with the batch norm behind it; in float64, so only the result is rounded."""
+    """Return a convolution's weight and bias with the following batch norm folded in, computed in float64."""
     factor = torch.rsqrt(norm.running_var.double() + norm.eps) * norm.weight.double()
     old_weight = convolution.weight
     old_bias = 0 if convolution.bias is None else convolution.bias.double()

@@ -1,15 +1,15 @@
-"""The first 3-D convolution on a concatenation volume, without building the volume.
+"""Compute the first 3-D convolution of a concatenation cost volume without materializing the volume.
 
-The volume repeats the left features for every disparity d and shifts the right ones by d columns. So a 3×3×3
-convolution computes the same sums many times. With the offset e = x - d of a cell from the undefined part of the volume
-(x < d, which is zero), its value is the sum of two parts:
+The volume repeats the left features for every disparity d and shifts the right features by d columns, so a 3×3×3
+convolution computes the same sums many times. The volume is undefined (zero) where x < d. In terms of the offset e = x
+- d, each output value is the sum of two parts:
 
-- What the right features contribute depends on e alone: one 2-D convolution with a kernel of 3×5 gives it.
-- What the left features contribute depends on x, and on how many of the kernel's 3×3 taps along d and x are defined.
-  All are from e = 2 on, and none below e = -2. So five 2-D convolutions give it, one for each e from -2 to 2.
+- The contribution of the right features depends only on e. One 2-D convolution with a 3×5 kernel computes it.
+- The contribution of the left features depends on x, and on which of the kernel's 3×3 taps along d and x are defined.
+  All taps are defined for e >= 2, and none for e < -2. Five 2-D convolutions, for e = -2 … 2, therefore compute it.
 
-This holds in the interior. The first disparity, the last one and the last column lack taps for another reason, and are
-convolved by themselves.
+This holds in the interior of the volume. At the first disparity, the last disparity and the last column, some taps fall
+into the padding, so these faces are convolved separately.
 """
 
 from collections.abc import Iterator
@@ -28,7 +28,7 @@ OFFSETS = range(-2, 3)
 
 
 def convolve_concatenation_volume(left: Tensor, right: Tensor, disparities: int, layer: nn.Conv3d) -> Tensor:
-    """``layer(concatenation_volume(left, right, disparities))``, up to rounding.
+    """Compute ``layer(concatenation_volume(left, right, disparities))``, up to rounding.
 
     Saves 83 % of the time and 71 % of the memory.
 
@@ -46,15 +46,15 @@ def convolve_concatenation_volume(left: Tensor, right: Tensor, disparities: int,
         return convolved
     left_weight, right_weight = layer.weight.chunk(2, dim=1)
 
-    # Which of the taps, 3 depths × 3 columns, are defined at each offset e, and which read the right features that many
-    # columns beside x - d.
+    # Masks over the 3 depth × 3 column taps, for each offset e: the taps that are defined, and the taps that read the
+    # right features at column x - d + e.
     depth = torch.arange(3, device=left.device).view(3, 1)
     column = torch.arange(3, device=left.device)
     offsets = torch.arange(OFFSETS.start, OFFSETS.stop, device=left.device).view(-1, 1, 1)
     is_defined = (depth - column <= offsets).to(left.dtype)
     reads_beside = (column - depth == offsets).to(left.dtype)
 
-    # 2-D kernels: sums of these taps.
+    # Sum the selected 3-D taps to obtain the 2-D kernels.
     left_kernels = torch.einsum("ocdhw,edw->eochw", left_weight, is_defined).flatten(0, 1)
     left_kernels = _in_order_of(layer, left_kernels)
     right_kernel = torch.einsum("ocdhw,edw->oche", right_weight, reads_beside)
@@ -70,17 +70,17 @@ def convolve_concatenation_volume(left: Tensor, right: Tensor, disparities: int,
 
 
 def _in_order_of(layer: nn.Conv3d, kernels: Tensor) -> Tensor:
-    """Kernels of 2-D convolutions in the memory format of the layer, which their results inherit."""
+    """Convert 2-D convolution weights to the layer's memory format, so that their outputs have that format too."""
     return kernels.contiguous(memory_format=_planes_format(layer))
 
 
 def _convolve_faces(left: Tensor, right: Tensor, disparities: int, layer: nn.Conv3d) -> tuple[Tensor, Tensor, Tensor]:
-    """Results at the first and the last disparity, N×outputs×H×W, and in the last column, N×outputs×D×H."""
+    """Compute the output at the first and last disparity (N×outputs×H×W) and in the last column (N×outputs×D×H)."""
     rights = shifted(right, disparities)
     column = torch.arange(left.shape[-1], device=left.device)
 
     def volume(disparity: int, columns: slice) -> Tensor:
-        """The concatenation volume at one disparity and some columns, N×2C×H×columns."""
+        """Build the slice of the concatenation volume at one disparity and the given columns, N×2C×H×columns."""
         is_defined = (column >= disparity)[columns].to(left)
         return torch.cat((left[..., columns] * is_defined, rights[disparity][..., columns]), dim=1)
 
@@ -88,7 +88,7 @@ def _convolve_faces(left: Tensor, right: Tensor, disparities: int, layer: nn.Con
         """Convolve two neighboring slices of the volume, N×2C×2×…, by a 2-D convolution with twice as many channels."""
         return F.conv2d(slices.flatten(1, 2), _in_order_of(layer, kernel.flatten(1, 2)), padding=1)
 
-    # At either end, one of the three taps along the disparities is outside.
+    # At the first and last disparity, one of the three taps along the disparity axis falls into the padding.
     everywhere = slice(None)
     front_kernel = layer.weight[:, :, 1:]
     back_kernel = layer.weight[:, :, :2]
@@ -97,7 +97,7 @@ def _convolve_faces(left: Tensor, right: Tensor, disparities: int, layer: nn.Con
     last_two = torch.stack([volume(disparities - 2, everywhere), volume(disparities - 1, everywhere)], dim=2)
     back = convolve(last_two, back_kernel)
 
-    # In the last column, one of the three taps along the columns is.
+    # In the last column, one of the three taps along the width falls into the padding.
     last_columns = torch.stack([volume(d, slice(-2, None)) for d in range(disparities)], dim=2)  # N×2C×D×H×2
     side_kernel = layer.weight[..., :2]
     side = convolve(last_columns.movedim(-1, 2), side_kernel.movedim(-1, 2))
@@ -105,14 +105,14 @@ def _convolve_faces(left: Tensor, right: Tensor, disparities: int, layer: nn.Con
 
 
 class _Assemble(torch.autograd.Function):
-    """Add the parts up to N×C×D×H×W.
+    """Assemble the N×C×D×H×W output from the left and right contributions and the three separately convolved faces.
 
     Args:
         lefts: N×5×C×H×W, the left features' part at each offset.
         rights: N×C×H×(W + 2), the right features' part at the offsets -2 … W - 1.
         front: N×C×H×W, the result at the first disparity.
-        back: N×C×H×W, that at the last one.
-        side: N×C×D×H, that in the last column.
+        back: N×C×H×W, the result at the last disparity.
+        side: N×C×D×H, the result in the last column.
     """
 
     @staticmethod
@@ -152,7 +152,7 @@ class _Assemble(torch.autograd.Function):
             lefts[:, -1, ..., level + 3 : -1] += inside[:, :, level, :, level + 3 :]
         for number, diagonal, columns in _diagonals(inside):
             lefts[:, number, ..., columns] = diagonal
-        # The last column belongs to the side.
+        # The last column comes from `side`, so it contributes no gradient to `front` and `back`.
         front = grad[:, :, 0].clone()
         back = grad[:, :, -1].clone()
         front[..., -1] = 0
@@ -161,10 +161,10 @@ class _Assemble(torch.autograd.Function):
 
 
 def _levels(inside: Tensor) -> Iterator[tuple[int, slice, slice]]:
-    """For every disparity of the interior, level + 1: the columns that are not zero, and the columns that they read.
+    """Yield (level, output columns, source columns in ``rights``) for each interior disparity d = level + 1.
 
-    Yields the level, its columns with an offset of at least -2, and the columns of ``rights`` for them. From the column
-    ``level + 3`` on, the offset is at least 2, and all taps of the left features are defined.
+    The output columns are those with an offset x - d >= -2; the others are zero. From column ``level + 3`` on, the
+    offset is at least 2, so all taps of the left features are defined.
     """
     levels = inside.shape[2]
     width = inside.shape[-1]
@@ -175,9 +175,9 @@ def _levels(inside: Tensor) -> Iterator[tuple[int, slice, slice]]:
 
 
 def _diagonals(inside: Tensor) -> Iterator[tuple[int, Tensor, slice]]:
-    """The cells with an offset of -2, -1, 0 and 1, where some taps of the left features are undefined.
+    """Yield the volume's diagonals with offsets x - d = -2 … 1, where some taps of the left features are undefined.
 
-    Yields the offset's number, its diagonal as a view N×C×H×length, and the columns that this crosses.
+    Each item consists of the offset's index, the diagonal as an N×C×H×length view, and the columns that it covers.
     """
     for number, offset in enumerate(OFFSETS[:-1]):
         diagonal = inside.diagonal(offset + 1, 2, 4)

@@ -1,11 +1,11 @@
 """3-D convolutions that avoid PyTorch's slow CPU kernels.
 
-For a single float32 volume C×D×H×W with C·D·H <= 20480, PyTorch 2 does not use oneDNN. Two ways lead around that:
+For a single float32 volume C×D×H×W with C·D·H <= 20480, PyTorch 2 does not use oneDNN. There are two workarounds:
 
-- The width does not count. So exchanging depth and width, in the kernel as well, often passes the limit. Saves 71 % of
-  the time and 86 % of the memory; of a transposed convolution, 14 % and 31 %.
-- PyTorch uses oneDNN for all batches. So if exchanging does not help, a batch of two copies of the volume is convolved.
-  Saves 45 % of the time and 71 % of the memory.
+- The limit ignores the width, so swapping depth and width in the volume and the kernel often exceeds it. This swap
+  saves 71 % of the time and 86 % of the memory; for a transposed convolution, 14 % and 31 %.
+- PyTorch uses oneDNN for every batch size above 1. If swapping does not help, a batch of two copies of the volume is
+  convolved. This saves 45 % of the time and 71 % of the memory.
 """
 
 from collections.abc import Callable
@@ -19,24 +19,24 @@ from supcore.networks.fast.channels_last import memory_format
 from supcore.networks.fast.compiled_convolution import CompiledConvolution
 from supcore.running.device import is_exporting
 
-SLOW_UP_TO = 20480  # values of channels × depth × height
+SLOW_UP_TO = 20480  # PyTorch uses its slow kernel if channels × depth × height is at most this
 
 
 class Convolution3d(CompiledConvolution, nn.Conv3d):
     """The same as ``nn.Conv3d``, up to rounding."""
 
     def by_pytorch(self, volume: Tensor) -> Tensor:
-        """Convolve N×C×D×H×W."""
+        """Convolve an N×C×D×H×W volume with PyTorch's operators."""
         return self._by_pytorch_with(volume, self.weight, self.bias)
 
     def convolve(self, volume: Tensor, weight: Tensor, bias: Tensor | None = None) -> Tensor:
-        """Convolve with another weight, such as a part of the layer's."""
+        """Convolve with the layer's settings but a different weight, such as a slice of the layer's weight."""
         if self.uses_kernels(volume, weight, bias):
             return self.freeze(weight, bias)(volume, self.output_size(volume.shape[2:]))
         return self._by_pytorch_with(volume, weight, bias)
 
     def _by_pytorch_with(self, volume: Tensor, weight: Tensor, bias: Tensor | None) -> Tensor:
-        """Convolve with a weight and a bias by PyTorch's operators."""
+        """Convolve with the given weight and bias, using PyTorch's operators."""
         volume, weight = _arranged(self._order_for(volume, weight), volume, weight)
         return _convolve(F.conv3d, volume, weight, bias, self.stride, self.padding, self.dilation, self.groups)
 
@@ -45,19 +45,18 @@ class TransposedConvolution3d(CompiledConvolution, nn.ConvTranspose3d):  # type:
     """The same as ``nn.ConvTranspose3d`` without the argument ``output_size``, up to rounding."""
 
     def by_pytorch(self, volume: Tensor) -> Tensor:
-        """Convolve N×C×D×H×W."""
+        """Apply the transposed convolution to an N×C×D×H×W volume with PyTorch's operators."""
         settings = (self.stride, self.padding, self.output_padding, self.groups, self.dilation)
         volume, weight = _arranged(self._order_for(volume, self.weight), volume, self.weight)
         return _convolve(F.conv_transpose3d, volume, weight, self.bias, *settings)
 
 
 def _arranged(order: torch.memory_format | None, *tensors: Tensor) -> list[Tensor]:
-    """The tensors in a layout, if there is one."""
     return [tensor if order is None else tensor.contiguous(memory_format=order) for tensor in tensors]
 
 
 def aten_convolution(volume: Tensor, weight: Tensor, bias: Tensor | None, *settings: Any) -> Tensor:
-    """The same as PyTorch's operator ``aten.convolution`` of N×C×D×H×W, up to rounding; for recorded graphs."""
+    """Compute ``aten.convolution`` of an N×C×D×H×W volume in a traced graph, avoiding PyTorch's slow CPU kernel."""
     tuples = [tuple(value) if isinstance(value, list) else value for value in settings]
     return _convolve(torch.convolution, volume, weight, bias, *tuples)
 
@@ -65,13 +64,13 @@ def aten_convolution(volume: Tensor, weight: Tensor, bias: Tensor | None, *setti
 def _convolve(
     function: Callable[..., Tensor], volume: Tensor, weight: Tensor, bias: Tensor | None, *settings: Any
 ) -> Tensor:
-    """``function(volume, weight, bias, *settings)`` for PyTorch's function of either convolution."""
+    """Call a PyTorch 3-D convolution ``function`` (ordinary or transposed) so that it avoids the slow CPU kernel."""
     batch, channels, depth, height, width = volume.shape
     may_be_slow = volume.device.type == "cpu" and volume.dtype == torch.float32 and batch == 1
     if is_exporting() or not may_be_slow or channels * depth * height > SLOW_UP_TO:
         return function(volume, weight, bias, *settings)
 
-    # Slow in both orders: convolve a batch of two copies, and return one.
+    # Swapping depth and width would not help, so convolve a batch of two copies and return the first.
     if channels * width * height <= SLOW_UP_TO:
         copies = volume.expand(2, -1, -1, -1, -1)
         return function(copies, weight, bias, *settings)[:1]

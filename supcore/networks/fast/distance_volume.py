@@ -1,4 +1,4 @@
-"""The L1 cost volume around a disparity map, without the volume of sampled features."""
+"""Compute the L1 cost volume around a disparity map without materializing the sampled features."""
 
 from functools import lru_cache
 from typing import NamedTuple
@@ -12,33 +12,33 @@ from supcore.ops.row_distances import Rows, row_distances
 
 
 class _Grid(NamedTuple):
-    """What depends on the sizes alone; h and w are those of the features, and D is the number of offsets."""
+    """Cached sampling indices that depend only on sizes. h×w is the feature size, and D the number of offsets."""
 
-    columns: Tensor  # D×1×w: where a disparity of 0 reads in a padded row
-    stretch: float  # by how many columns a disparity of 1 moves that
-    row_mix: Tensor | None  # h×h: the rows that are read, as a mix of the true ones
-    row_starts: Tensor  # N×1×h×1: the first pixel of each padded row
-    own: Tensor  # the left pixel of each cell
+    columns: Tensor  # D×1×w: sampling position in a padded row for disparity 0
+    stretch: float  # shift of the sampling position, in columns, per unit of disparity
+    row_mix: Tensor | None  # h×h: vertical interpolation weights; None with `align_corners`
+    row_starts: Tensor  # N×1×h×1: flat index of the first pixel of each padded row
+    own: Tensor  # flat index of the left pixel for each cost volume element
 
 
 def distances_around(left: Tensor, right: Tensor, disparity: Tensor, radius: int, align_corners: bool) -> Tensor:
-    """``l1_distance(left, candidates_around(right, disparity, align_corners))``, up to rounding, by the kernels.
+    """Compute ``l1_distance(left, candidates_around(right, disparity, align_corners))`` with a compiled kernel.
 
     Args:
-        left: N×C×h×w features, with sides of at least 2.
+        left: N×C×h×w features, with h and w at least 2.
         right: the same shape.
-        disparity: N×1×h×w, in cells of this resolution.
-        radius: the largest offset from it.
+        disparity: N×1×h×w, in pixels of the feature map.
+        radius: the largest offset from ``disparity``.
         align_corners: as in ``grid_sample``.
 
     Returns:
-        N×1×(2 radius + 1)×h×w.
+        N×1×(2 radius + 1)×h×w, equal to the plain formula up to rounding.
     """
     batch, channels, height, width = left.shape
     grid = _grid(batch, height, width, radius, align_corners)
     if grid.row_mix is not None:
         right = grid.row_mix @ right
-    # Samples outside read the zeros on either side.
+    # Pad the rows with zeros, which out-of-range samples then read.
     right_pixels = F.pad(right.movedim(1, 3), (0, 0, 1, 2)).reshape(-1, channels)
     left_pixels = left.movedim(1, 3).reshape(-1, channels)
     columns = torch.sub(grid.columns, disparity, alpha=grid.stretch).clamp(0, width + 1)
@@ -49,9 +49,9 @@ def distances_around(left: Tensor, right: Tensor, disparity: Tensor, radius: int
 
 
 @lru_cache(maxsize=8)
-@torch.inference_mode(False)  # or a later pass with gradients could not save them
+@torch.inference_mode(False)  # cached inference tensors could not be saved for a later backward pass
 def _grid(batch: int, height: int, width: int, radius: int, align_corners: bool) -> _Grid:
-    """Without ``align_corners``, the coordinate x of a side of n reads at x n / (n - 1) - 1/2."""
+    """Build the sampling grid. Without ``align_corners``, x on an axis of length n samples at x n / (n - 1) - 1/2."""
     with torch.device("cpu"):
         columns = (torch.arange(width) + torch.arange(-radius, radius + 1).view(-1, 1, 1)).float()
         rows = torch.arange(height).float()

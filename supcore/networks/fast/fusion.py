@@ -1,4 +1,4 @@
-"""A convolution, the sum with a shortcut and an activation, in one pass over the output."""
+"""Fuse a convolution, a residual addition and an activation into one pass over the output."""
 
 from collections.abc import Iterable
 
@@ -19,11 +19,11 @@ def fused(
     plus: Tensor | None = None,
     then: Activation | None = None,
 ) -> Tensor:
-    """``then(layers(input) + plus)``, up to rounding.
+    """Compute ``then(layers(input) + plus)``, up to rounding, fusing the steps if the layers are accelerated.
 
     Args:
         layers: a convolution, or a ``Sequential`` or a tuple of layers that end with a convolution or its norm.
-        input: what the first layer takes.
+        input: the input of the first layer.
         plus: a shortcut of the output's shape; by default none.
         then: an activation, such as ``RELU``; by default none.
     """
@@ -36,7 +36,7 @@ def fused(
 
 
 class FusedSequential(nn.Sequential):
-    """The same as ``nn.Sequential``, up to rounding. An activation is computed by the convolution before it."""
+    """Equivalent to ``nn.Sequential`` up to rounding, but fuses each activation into the preceding convolution."""
 
     def forward(self, input: Tensor) -> Tensor:
         """Apply the layers one after the other."""
@@ -47,12 +47,11 @@ class FusedSequential(nn.Sequential):
 
 
 def _is_accelerated(layer: nn.Module) -> bool:
-    """Whether a layer is a convolution or a ``Sequential`` of an accelerated network."""
     return isinstance(layer, FusedSequential) or (isinstance(layer, CompiledConvolution) and layer.is_accelerated)
 
 
 def _steps(layers: Iterable[nn.Module]) -> list[nn.Module]:
-    """The layers, with their parts in place of nested ones, and without the places of folded norms."""
+    """Flatten nested ``FusedSequential`` modules, and drop the ``Identity`` layers that replaced folded norms."""
     steps = []
     for layer in layers:
         if type(layer) not in (FusedSequential, nn.Identity) or is_altered(layer):
@@ -63,16 +62,16 @@ def _steps(layers: Iterable[nn.Module]) -> list[nn.Module]:
 
 
 def _run(steps: list[nn.Module], values: Tensor, plus: Tensor | None, then: Activation | None) -> Tensor:
-    """Apply the steps, add ``plus``, and apply ``then``."""
+    """Apply the layers in ``steps``, fused where possible, then add ``plus`` and apply the activation ``then``."""
     layer = None
     while steps:
         layer, *steps = steps
         if isinstance(layer, CompiledConvolution) and not is_altered(layer):
-            # A network within a user's module still has its norms.
+            # Built-in networks that are wrapped in a user's module still have unfolded batch norms.
             norm = steps[0] if steps and can_fold(steps[0]) else None
             following = steps if norm is None else steps[1:]
             shortcut, activation = (None, _as_activation(following[0])) if following else (plus, then)
-            # MemorySavingBackward has nothing to do here, but would be asked about every shape and address.
+            # Bypass `MemorySavingBackward`, which saves nothing here but would intercept every shape and pointer query.
             with torch._C.DisableTorchFunction():
                 output = layer._fused(values, norm, shortcut, activation)
             if output is not None and not following:
@@ -86,17 +85,17 @@ def _run(steps: list[nn.Module], values: Tensor, plus: Tensor | None, then: Acti
 
 
 def _finish(layer: nn.Module | None, output: Tensor, plus: Tensor | None, then: Activation | None) -> Tensor:
-    """``then(output + plus)`` by PyTorch's operators, for the output of a layer."""
+    """Compute ``then(output + plus)`` for a layer's output with PyTorch's operators."""
     if plus is not None:
-        # Volumes are large, so adding in place saves memory. The gradient of a view would be copied for it.
+        # Add in place to save memory on large volumes, except for views, whose gradient autograd would have to copy.
         in_place = output.dim() == 5 and output._base is None and output.dtype == plus.dtype
-        in_place = in_place and layer is not None and not has_altered_part(layer)  # a hook may have kept it
+        in_place = in_place and layer is not None and not has_altered_part(layer)  # a hook may have stored the output
         output = output.add_(plus) if in_place else output + plus
     return output if then is None else then.in_place(output)
 
 
 def _as_activation(layer: nn.Module) -> Activation | None:
-    """What the kernels compute in place of this layer; None if it is no activation that they know."""
+    """Return the kernel ``Activation`` that is equivalent to this layer, or None if there is none."""
     if is_altered(layer):
         return None
     if type(layer) is nn.LeakyReLU:

@@ -1,4 +1,4 @@
-"""From scores of all disparities to a disparity map, in bands of rows that stay in the cache of a CPU."""
+"""Compute disparity maps from per-disparity scores, in bands of rows that fit in the CPU cache."""
 
 from collections.abc import Iterator, Sequence
 
@@ -10,18 +10,19 @@ from supcore.networks.base import StereoNetwork
 from supcore.networks.layers.regression import expected_disparity
 from supcore.running.device import at_least_float32, full_precision, is_exporting
 
-_BLOCK = 1 << 18  # scores at a time
-# Smaller logits, relative to the largest one, do not change any sum. Where exp underflows, it is 15 to 30 times slower.
+_BLOCK = 1 << 18  # number of scores per band
+# Lower bound for logits, relative to the largest. Smaller values do not affect the softmax, but make `exp` underflow,
+# which is 15 to 30 times slower.
 SMALLEST_LOGIT = -60.0
 
 
 def works_in_bands(network: StereoNetwork) -> bool:
-    """Whether a network takes bands. A GPU and a recorded graph are better off with few, large operations."""
+    """Return whether to process volumes in bands of rows. GPUs and exported graphs do better with large operations."""
     return network.is_accelerated and network.device.type == "cpu" and not is_exporting()
 
 
 def expected_disparity_of_scores(scores: Tensor, scale: float, *, in_bands: bool) -> Tensor:
-    """``expected_disparity(scale * scores)`` for N×D×H×W scores, up to rounding."""
+    """Compute ``expected_disparity(scale * scores)`` for N×D×H×W scores, up to rounding."""
     if not in_bands:
         return expected_disparity(scale * scores)
     batch, disparities, _, width = scores.shape
@@ -29,10 +30,10 @@ def expected_disparity_of_scores(scores: Tensor, scale: float, *, in_bands: bool
     with full_precision(scores):
         for band in scores.split(max(1, _BLOCK // (batch * disparities * width)), dim=2):
             logits = scale * at_least_float32(band)
-            # Neither step changes the softmax, so the gradient need not know of them.
+            # Subtracting the maximum and clamping do not change the softmax, so both can bypass autograd.
             values = logits.detach()
             values.sub_(values.amax(1, keepdim=True)).clamp_(min=SMALLEST_LOGIT)
-            # One matrix product gives both sums: of the weights, and of the weights times their disparities.
+            # One matrix product computes both the sum of the weights and the weighted sum of the disparities.
             candidates = torch.arange(disparities, dtype=logits.dtype)
             factors = torch.stack((torch.ones_like(candidates), candidates))
             total, weighted = torch.einsum("kd,ndhw->nkhw", factors, logits.exp_()).split(1, dim=1)
@@ -41,11 +42,13 @@ def expected_disparity_of_scores(scores: Tensor, scale: float, *, in_bands: bool
 
 
 def window_means(bands: Sequence[Tensor], window: int) -> Iterator[Tensor]:
-    """The bands of ``F.avg_pool2d(torch.cat(bands, dim=2), window, 1, window // 2, count_include_pad=False)``.
+    """Average a volume over square windows, band by band.
+
+    Yields the bands of ``F.avg_pool2d(torch.cat(bands, dim=2), window, 1, window // 2, count_include_pad=False)``.
 
     Args:
-        bands: N×D×rows×W, best with the channels last. All but the last one have at least ``window // 2`` rows.
-        window: an odd number of pixels.
+        bands: N×D×rows×W, preferably channels-last. All bands except the last must have at least ``window // 2`` rows.
+        window: the window size in pixels, which must be odd.
     """
     radius = window // 2
     if radius == 0:
@@ -60,7 +63,7 @@ def window_means(bands: Sequence[Tensor], window: int) -> Iterator[Tensor]:
         below = bands[number + 1][:, :, :radius] if number + 1 < len(bands) else band[:, :, :0]
         near = torch.cat([part.movedim(1, 3) for part in (above, band, below)], dim=1)  # N×rows×W×D
 
-        # The mean along the columns is a product with a matrix, which is zero unless two rows are near each other.
+        # Compute the vertical mean as a product with a band matrix that selects the rows within `radius`.
         own_rows = above.shape[2] + torch.arange(band.shape[2]).view(-1, 1)
         is_near = ((own_rows - torch.arange(near.shape[1])).abs() <= radius).to(band.dtype)
         with full_precision(band):

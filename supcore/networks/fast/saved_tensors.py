@@ -10,20 +10,21 @@ from torch.overrides import TorchFunctionMode
 
 
 class MemorySavingBackward(TorchFunctionMode):
-    """Context in which convolutions with frozen weights save no input, and ReLUs one byte per value.
+    """Context in which frozen convolutions do not save their input for backward, and ReLUs save one byte per value.
 
-    PyTorch saves the input of every convolution, which only the gradient of the weight needs. Of every ReLU it saves
-    the result, four bytes per value, where one byte says whether the gradient passes.
+    PyTorch saves the input of every convolution, although only the weight gradient needs it. It also saves the output
+    of every ReLU, at four bytes per value, although a one-byte mask is sufficient.
 
-    Saves 29 % of the memory of 3-D convolutions and 13 % of that of 2-D ones, and takes up to 14 % longer.
+    This context saves 29 % of the memory for 3-D convolutions and 13 % for 2-D convolutions, and takes up to 14 %
+    longer.
 
-    Results and gradients are those of PyTorch's functions, to the bit.
+    Results and gradients are bit-identical to PyTorch's.
     """
 
     def __torch_function__(
         self, func: Callable[..., Any], types: Any, args: tuple[Any, ...] = (), kwargs: dict[str, Any] | None = None
     ) -> Any:
-        """Called by PyTorch in place of its functions."""
+        """Intercept convolutions and ReLUs, and run their memory-saving replacements if gradients are enabled."""
         options = kwargs or {}
         replacement = _REPLACEMENTS.get(func)
         if replacement is None or not torch.is_grad_enabled():
@@ -43,7 +44,7 @@ def _convolution(
     dilation: Any = 1,
     groups: int = 1,
 ) -> Tensor:
-    """Stands for ``F.conv2d`` and ``F.conv3d``."""
+    """Memory-saving replacement for ``F.conv2d`` and ``F.conv3d``."""
     if not _only_input_learns(input, weight, bias):
         return function(input, weight, bias, stride, padding, dilation, groups)
     return _convolve_frozen(input, weight, bias, stride, padding, dilation, False, 0, groups)
@@ -60,14 +61,14 @@ def _transposed_convolution(
     groups: int = 1,
     dilation: Any = 1,
 ) -> Tensor:
-    """Stands for ``F.conv_transpose2d`` and ``F.conv_transpose3d``."""
+    """Memory-saving replacement for ``F.conv_transpose2d`` and ``F.conv_transpose3d``."""
     if not _only_input_learns(input, weight, bias):
         return function(input, weight, bias, stride, padding, output_padding, groups, dilation)
     return _convolve_frozen(input, weight, bias, stride, padding, dilation, True, output_padding, groups)
 
 
 def _only_input_learns(input: Tensor, weight: Tensor, bias: Tensor | None) -> bool:
-    """Whether only the input needs a gradient, and is a batch."""
+    """Return whether the input is batched and requires a gradient, while the weight and bias do not."""
     if weight.requires_grad or (bias is not None and bias.requires_grad):
         return False
     return input.requires_grad and input.dim() == weight.dim()
@@ -84,8 +85,8 @@ def _convolve_frozen(
     output_padding: Any,
     groups: int,
 ) -> Tensor:
-    """Convolve without saving the input, by the arguments of ``torch.convolution``."""
-    # Autocast does not know torch.convolution, so the types are changed here.
+    """Convolve without saving the input for the backward pass. The arguments are as for ``torch.convolution``."""
+    # Autocast does not cover torch.convolution, so cast the arguments manually.
     device = input.device.type
     if torch.is_autocast_enabled(device) and input.dtype != torch.float64:
         dtype = torch.get_autocast_dtype(device)
@@ -110,7 +111,7 @@ def _convolve_frozen(
 
 
 class _FrozenConvolution(torch.autograd.Function):
-    """Saves the weight, and only the shape of the input."""
+    """A convolution that saves only its weight and the input's shape and strides for the backward pass."""
 
     @staticmethod
     def forward(ctx: Any, input: Tensor, weight: Tensor, bias: Tensor | None, *settings: Any) -> Tensor:
@@ -122,9 +123,9 @@ class _FrozenConvolution(torch.autograd.Function):
     @staticmethod
     def backward(ctx: Any, grad: Tensor) -> tuple[Tensor | None, ...]:
         (weight,) = ctx.saved_tensors
-        # PyTorch reads the shape of the input, and its values for the gradient of the weight alone.
+        # An uninitialized input is enough: PyTorch reads its values only to compute the weight gradient.
         input = grad.new_empty_strided(*ctx.input_layout)
-        needed = [True, False, False]  # the gradients of the input, the weight and the bias
+        needed = [True, False, False]  # which gradients to compute: input, weight, bias
         grad_input, _, _ = torch.ops.aten.convolution_backward(grad, input, weight, None, *ctx.settings, needed)
         no_gradients = [None] * (2 + len(ctx.settings))
         return grad_input, *no_gradients
@@ -132,32 +133,32 @@ class _FrozenConvolution(torch.autograd.Function):
 
 # ---- activations -----------------------------------------------------------------------------------------------------
 def _relu(function: Any, input: Tensor, inplace: bool = False) -> Tensor:
-    """Stands for ``F.relu``."""
+    """Memory-saving replacement for ``F.relu``."""
     if not input.requires_grad:
         return function(input, inplace)
     return _ReLU.apply(input, inplace)
 
 
 def _leaky_relu(function: Any, input: Tensor, negative_slope: float = 0.01, inplace: bool = False) -> Tensor:
-    """Stands for ``F.leaky_relu``."""
+    """Memory-saving replacement for ``F.leaky_relu``."""
     if not input.requires_grad:
         return function(input, negative_slope, inplace)
     return _LeakyReLU.apply(input, negative_slope, inplace)
 
 
-# Integers with as many bytes as a number of the gradient.
+# Integer dtypes by size in bytes, used to reinterpret the bits of a gradient.
 _INTEGERS = {2: torch.int16, 4: torch.int32, 8: torch.int64}
 
 
 class _ReLU(torch.autograd.Function):
-    """Saves -1, which has all bits set, where the gradient passes, else 0: a bitwise "and" is fastest, and exact."""
+    """ReLU that saves an int8 mask (-1 where the output is nonzero), so that backward is an exact, fast bitwise AND."""
 
     @staticmethod
     def forward(ctx: Any, input: Tensor, inplace: bool) -> Tensor:
         if inplace:
             ctx.mark_dirty(input)
         result = F.relu(input, inplace)
-        # The gradient passes where the result is not 0. PyTorch compares numbers several times slower.
+        # The gradient passes where the result is nonzero. Casting to bool is several times faster than a comparison.
         passes = result.to(torch.bool).view(torch.int8).neg_()
         ctx.save_for_backward(passes)
         return result
@@ -165,16 +166,16 @@ class _ReLU(torch.autograd.Function):
     @staticmethod
     def backward(ctx: Any, grad: Tensor) -> tuple[Tensor | None, ...]:
         (passes,) = ctx.saved_tensors
-        if torch.is_grad_enabled():  # for a second derivative, which bits do not have
+        if torch.is_grad_enabled():  # bitwise operations do not support second derivatives
             return torch.where(passes != 0, grad, 0), None
         integers = _INTEGERS[grad.element_size()]
-        # In place, on the wider copy of the saved bytes: no other copy is made.
+        # Apply the AND in place on the widened mask, to avoid another copy.
         grad_input = passes.to(integers).bitwise_and_(grad.view(integers)).view(grad.dtype)
         return grad_input, None
 
 
 class _LeakyReLU(torch.autograd.Function):
-    """Saves one byte for each value: 1 where the input is positive, else 0."""
+    """Leaky ReLU that saves only a one-byte mask for the backward pass: 1 where the input is positive, else 0."""
 
     @staticmethod
     def forward(ctx: Any, input: Tensor, slope: float, inplace: bool) -> Tensor:
@@ -188,7 +189,7 @@ class _LeakyReLU(torch.autograd.Function):
     @staticmethod
     def backward(ctx: Any, grad: Tensor) -> tuple[Tensor | None, ...]:
         (is_positive,) = ctx.saved_tensors
-        # PyTorch's function reads nothing but the sign of its second argument.
+        # `leaky_relu_backward` uses only the sign of its second argument, so the mask can replace the input.
         grad_input = torch.ops.aten.leaky_relu_backward(grad, is_positive.to(grad.dtype), ctx.slope, False)
         return grad_input, None, None
 

@@ -1,9 +1,10 @@
-"""Disparities from a coarse volume of logits, without enlarging the volume to the size of the images.
+"""Regress disparities from a coarse logit volume without upsampling the whole volume to the image size.
 
-The enlarged volume of a published network takes 126 MB for one pair, and PyTorch saves several of them for the backward
-pass. But linear interpolation along one axis is a product with a small matrix. Here these products are applied to a
-few rows of the image at a time, whose enlarged logits stay in the cache and are forgotten afterwards. The backward pass
-computes them again. In an accelerated network on a CPU, a compiled kernel does the same for a few columns at a time.
+For a published network, the upsampled volume takes 126 MB per pair, and PyTorch saves several such volumes for the
+backward pass. Linear interpolation along one axis is a product with a small matrix, so this module applies these
+products to a few image rows at a time. The upsampled logits stay in the CPU cache, are then discarded, and are
+recomputed in the backward pass. In an accelerated network on a CPU, a compiled kernel does the same for a few columns
+at a time.
 
 Sums have a fixed order, so results do not depend on the number of threads, and a GPU needs no atomic additions.
 """
@@ -24,7 +25,7 @@ from supcore.ops.convolution_kernels import convolution_backend
 from supcore.ops.second_derivatives import plain_gradients
 from supcore.running.device import at_least_float32, full_precision, is_exporting
 
-# Enlarged logits that are computed at a time: what fits a CPU's cache, and what keeps a GPU busy.
+# Number of upsampled logits per block: small enough for the CPU cache, or large enough to keep a GPU busy.
 _BLOCK = {"cpu": 1 << 18}
 _LARGE_BLOCK = 1 << 25
 
@@ -32,7 +33,7 @@ _LARGE_BLOCK = 1 << 25
 def soft_argmin(
     logits: Tensor, size: tuple[int, int, int], *, align_corners: bool, accelerated: bool = False
 ) -> Tensor:
-    """Mean of the disparities under the softmax of enlarged logits.
+    """Upsample a logit volume trilinearly, and compute the expected disparity under its softmax.
 
     It equals, up to rounding::
 
@@ -45,7 +46,7 @@ def soft_argmin(
         logits: N×1×d×h×w, larger is better.
         size: (D, H, W), number of disparities and size of the images.
         align_corners: as in :func:`torch.nn.functional.interpolate`.
-        accelerated: whether our kernels may compute it, where they apply.
+        accelerated: whether to use our compiled kernel where it applies.
 
     Returns:
         N×1×H×W disparities in pixels, from 0 to D - 1, at least float32.
@@ -68,7 +69,7 @@ def soft_argmin(
 
 
 def _interpolation(coarse: int, fine: int, align_corners: bool, like: Tensor) -> Tensor:
-    """The matrix, fine×coarse, that interpolates linearly along one axis."""
+    """Return the fine×coarse matrix that interpolates linearly along one axis."""
     identity = torch.eye(coarse, device=like.device, dtype=like.dtype).unsqueeze(0)
     return F.interpolate(identity, fine, mode="linear", align_corners=align_corners)[0].t().contiguous()
 
@@ -107,7 +108,7 @@ class _SoftArgmin(torch.autograd.Function):
 
 
 def _blocks(depths: Tensor, rows: Tensor, columns: Tensor) -> Iterator[tuple[slice, slice]]:
-    """Blocks of the image's rows, each with the rows of the coarse volume that it is interpolated from."""
+    """Yield blocks of image rows, each with the rows of the coarse volume that it is interpolated from."""
     fine, coarse = rows.shape
     block_size = _BLOCK.get(rows.device.type, _LARGE_BLOCK)
     count = max(1, block_size // (len(depths) * len(columns)))
@@ -120,17 +121,17 @@ def _blocks(depths: Tensor, rows: Tensor, columns: Tensor) -> Iterator[tuple[sli
 
 
 def _expected_disparities(coarse: Tensor, depths: Tensor) -> Tensor:
-    """N×P disparities of P pixels, from their logits N×d×P at the coarse disparities."""
-    # One matrix product gives both sums: of the weights, and of the weights times their disparities.
+    """Compute the N×P expected disparities of P pixels from their N×d×P logits at the coarse disparities."""
+    # One matrix product computes both the sum of the weights and the weighted sum of the disparities.
     factors = torch.stack((torch.ones_like(depths[:, 0]), _candidates(depths)))
     total, weighted = torch.matmul(factors, _softmax_weights(coarse, depths)).unbind(1)
     return weighted / total
 
 
 def _gradients(grad: Tensor, disparity: Tensor, coarse: Tensor, depths: Tensor) -> Tensor:
-    """The gradient of the coarse logits, N×d×P, from that of the P disparities.
+    """Backpropagate the gradient of P pixels' disparities to their N×d×P coarse logits.
 
-    The gradient of an enlarged logit with the softmax p and the candidate d is p (d - disparity).
+    For an upsampled logit with softmax probability p and candidate disparity d, the derivative is p (d - disparity).
     """
     weights = _softmax_weights(coarse, depths)
     factor = grad.unsqueeze(1) / weights.sum(1, keepdim=True)
@@ -140,11 +141,10 @@ def _gradients(grad: Tensor, disparity: Tensor, coarse: Tensor, depths: Tensor) 
 
 
 def _softmax_weights(coarse: Tensor, depths: Tensor) -> Tensor:
-    """Softmax of the enlarged logits before it is divided by its sum, N×D×P; the caller may overwrite it."""
+    """Return the unnormalized softmax weights of the upsampled logits, N×D×P. The caller may overwrite them."""
     logits = torch.matmul(depths, coarse)
     return logits.sub_(logits.amax(1, keepdim=True)).clamp_(min=SMALLEST_LOGIT).exp_()
 
 
 def _candidates(depths: Tensor) -> Tensor:
-    """The disparities 0 … D - 1."""
     return torch.arange(len(depths), device=depths.device, dtype=depths.dtype)

@@ -1,7 +1,8 @@
-"""A 3-D convolution of few channels and few disparities, as one 2-D convolution.
+"""Compute a 3-D convolution with few channels and few disparities as one 2-D convolution.
 
-PyTorch convolves eight or sixteen channels at a time, so a layer with one or four leaves most lanes idle. Here the D
-disparities become channels, and the kernel a band matrix between them, which is zero unless they are neighbors.
+PyTorch convolves 8 or 16 channels at a time, so a layer with 1 or 4 channels leaves most SIMD lanes idle. This module
+folds the D disparities into the channel axis. The kernel becomes a band matrix that connects only neighboring
+disparities.
 """
 
 import torch
@@ -11,7 +12,7 @@ from torch import Tensor
 from supcore.networks.fast.convolution_3d import Convolution3d
 from supcore.running.device import is_exporting
 
-MOST_CHANNELS = 64  # of the 2-D convolution; beyond that, its zeros cost more than it saves
+MOST_CHANNELS = 64  # limit for the 2-D convolution; with more channels, the zeros in its kernel cancel the gain
 
 
 class ThinConvolution3d(Convolution3d):
@@ -24,7 +25,7 @@ class ThinConvolution3d(Convolution3d):
         super().__init__(inputs, outputs, 3, padding=1, bias=False)
 
     def by_pytorch(self, volume: Tensor) -> Tensor:
-        """Convolve N×C×D×H×W."""
+        """Convolve an N×C×D×H×W volume with PyTorch, as a 2-D convolution if that is faster."""
         disparities = volume.shape[2]
         if is_exporting() or volume.device.type != "cpu" or not self._is_thin(disparities):
             return super().by_pytorch(volume)
@@ -36,8 +37,8 @@ class ThinConvolution3d(Convolution3d):
 
 
 def _banded(weight: Tensor, bias: Tensor | None, disparities: int) -> tuple[Tensor, Tensor | None]:
-    """The kernel and the bias of the 2-D convolution. A bias is that of a folded batch norm."""
-    # Tap t of the kernel leads from the disparity d + t - 1 to d.
+    """Build the weight and bias of the equivalent 2-D convolution. A bias exists only after batch norm folding."""
+    # Kernel tap t connects input disparity d + t - 1 to output disparity d.
     taps = torch.arange(3).view(3, 1, 1)
     targets = torch.arange(disparities).view(-1, 1)
     band = (targets + taps - 1 == torch.arange(disparities)).to(weight)  # 3×D×D
