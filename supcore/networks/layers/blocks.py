@@ -1,4 +1,4 @@
-"""Convolutions with their norms, of which the networks are made."""
+"""Basic building blocks of the networks: convolutions with their normalization layers."""
 
 import math
 from collections import OrderedDict
@@ -31,14 +31,14 @@ def conv_norm_3d(inputs: int, outputs: int, stride: int | tuple[int, int, int] =
 
 
 def transposed_norm_3d(inputs: int, outputs: int, stride: tuple[int, int, int] = (2, 2, 2)) -> nn.Sequential:
-    """Transposed 3×3×3 convolution that enlarges the sides by the stride, 1 or 2, then batch norm."""
+    """Transposed 3×3×3 convolution that upsamples each axis by its stride (1 or 2), then batch norm."""
     output_padding = (stride[0] - 1, stride[1] - 1, stride[2] - 1)
     layer = TransposedConvolution3d(inputs, outputs, 3, stride, 1, output_padding, bias=False)
     return nn.Sequential(layer, nn.BatchNorm3d(outputs))
 
 
 def first_convolutions(inputs: int, channels: int) -> tuple[nn.Sequential, nn.Sequential]:
-    """The two pairs of convolutions on a cost volume; the second pair's output is added to the first's."""
+    """Build the first two pairs of 3-D convolutions for a cost volume. The caller uses the second as a residual."""
     first_pair = nn.Sequential(
         conv_norm_3d(inputs, channels),
         nn.ReLU(inplace=True),
@@ -54,7 +54,7 @@ def first_convolutions(inputs: int, channels: int) -> tuple[nn.Sequential, nn.Se
 
 
 def classifier_3d(channels: int) -> nn.Sequential:
-    """From a regularized cost volume to one logit per cell."""
+    """Build the head that maps a regularized cost volume to one logit per pixel and disparity."""
     return nn.Sequential(
         conv_norm_3d(channels, channels),
         nn.ReLU(inplace=True),
@@ -65,9 +65,10 @@ def classifier_3d(channels: int) -> nn.Sequential:
 def named_layers(
     inputs: int, norm: Any, activation: nn.Module, kernel: int = 3, stride: int = 1, *, doubles: bool = False
 ) -> nn.Sequential:
-    """2-D convolution without bias, norm and activation, by the names that they have in the files of several networks.
+    """Build a bias-free 2-D convolution, a norm and an activation, with the checkpoint names conv, bn and relu.
 
-    The norm states the number of outputs. With ``doubles``, a transposed convolution doubles the resolution.
+    ``norm`` determines the number of output channels. With ``doubles``, a transposed convolution doubles the
+    resolution.
     """
     outputs = norm.num_features
     convolution: nn.Module
@@ -84,7 +85,7 @@ def deform_norm_2d(inputs: int, outputs: int, stride: int = 1, dilation: int = 1
 
 
 class FrozenBatchNorm2d(nn.BatchNorm2d):
-    """Batch norm that keeps the statistics of a checkpoint even in training; its weight and bias learn."""
+    """Batch norm that keeps its running statistics fixed even during training. Its weight and bias are trainable."""
 
     def __init__(self, channels: int) -> None:
         super().__init__(channels)
@@ -109,8 +110,8 @@ class DeformableConvolution(nn.Module):
         super().__init__()
         self.stride = stride
         self.dilation = dilation
-        # This is no nn.Conv2d, so that `initialize_convolution` does not change its weight. It gets a bias when batch
-        # norm is folded into it.
+        # A plain module instead of nn.Conv2d, so that `initialize_convolution` does not change its weight. Folding a
+        # batch norm adds a bias.
         self.deform_conv: Any = nn.Module()
         self.deform_conv.register_parameter("bias", None)
         self.deform_conv.weight = nn.Parameter(torch.empty(outputs, inputs, 3, 3))
@@ -118,7 +119,7 @@ class DeformableConvolution(nn.Module):
         self.offset_conv = nn.Conv2d(inputs, self.groups * 27, 3, stride, dilation, dilation, groups=self.groups)
 
     def forward(self, features: Tensor) -> Tensor:
-        """N×C×H×W to N×outputs×H/stride×W/stride."""
+        """Map N×C×H×W features to N×outputs×H/stride×W/stride."""
         layer, weight, bias = self.offset_conv, self.deform_conv.weight, self.deform_conv.bias
         has_kernels = isinstance(layer, CompiledConvolution) and layer.uses_kernels(features, weight, bias)
         if has_kernels and replaces_operator(features, self.groups):
@@ -130,7 +131,7 @@ class DeformableConvolution(nn.Module):
         return deform_conv2d(
             features,
             offsets,
-            2 * weight,  # exact, and needs less memory than doubling the mask
+            2 * weight,  # equals doubling the mask exactly, but needs less memory
             bias,
             stride=self.stride,
             padding=self.dilation,
@@ -139,7 +140,7 @@ class DeformableConvolution(nn.Module):
         )
 
     def _offsets_and_logits(self, features: Tensor) -> tuple[Tensor, Tensor]:
-        """The offsets, N×36×H×W, and the logits of the masks, N×18×H×W."""
+        """Compute the offsets, N×36×H×W, and the mask logits, N×18×H×W."""
         layer = self.offset_conv
         both = None
         if is_altered(layer):
@@ -152,15 +153,16 @@ class DeformableConvolution(nn.Module):
             )
             return offsets, logits
 
-        # Both groups have 27 channels. The 36 offsets end within the second one, and the 18 mask logits follow.
+        # Each group outputs 27 channels. The 36 offsets are the first group and 9 channels of the second; the remaining
+        # 18 channels are the mask logits.
         first, second = self._convolve_groups(features)
         last_offsets, logits = second.split([9, 18], dim=1)
         return torch.cat((first, last_offsets), dim=1), logits
 
     def _convolve_groups(self, features: Tensor) -> list[Tensor]:
-        """The offset convolution, N×27×H×W for each group.
+        """Apply the offset convolution, and return one N×27×H×W output per group.
 
-        One call for each group saves 53 % of the time of a grouped convolution on a CPU, and 60 % of the memory.
+        Compared with a grouped convolution on a CPU, one call per group saves 53 % of the time and 60 % of the memory.
         """
         layer = self.offset_conv
         biases = [None] * self.groups if layer.bias is None else layer.bias.chunk(self.groups)
@@ -175,8 +177,8 @@ class DeformableConvolution(nn.Module):
 def initialize_convolution(module: nn.Module) -> None:
     """PSMNet's and DeepPruner's initialization, for ``apply``: normal with variance 2 / (kernel volume × outputs).
 
-    Biases and transposed convolutions keep PyTorch's initialization. As in the release, offset convolutions are
-    initialized like the others, so training starts from random offsets.
+    Biases and transposed convolutions keep PyTorch's initialization. As in the SUP authors' code, offset convolutions
+    are initialized like other convolutions, so training starts from random offsets.
     """
     if isinstance(module, nn.Conv2d | nn.Conv3d):
         variance = 2 / (math.prod(module.kernel_size) * module.out_channels)

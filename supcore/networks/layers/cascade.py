@@ -1,4 +1,4 @@
-"""What AnyNet and RTStereoNet have in common: a coarse disparity map, and two corrections at finer resolutions.
+"""Code shared by AnyNet and RTStereoNet: a coarse disparity estimate, and two corrections at finer resolutions.
 
 Each of the three stages compares the features of both views by their L1 distance, filters this cost volume by 3-D
 convolutions, and takes the mean disparity under the softmax of the result.
@@ -23,11 +23,11 @@ from supcore.ops.maps import enlarged
 from supcore.running.device import at_least_float32, full_precision
 
 COARSEST_STRIDE = 16  # the first stage works at 1/16 of the resolution, the others at 1/8 and 1/4
-RADIUS = 2  # a correction is at most this many cells of its stage
+RADIUS = 2  # largest disparity correction per stage, in pixels of that stage's resolution
 
 
 class CascadeNetwork(StereoNetwork):
-    """Base class of AnyNet and RTStereoNet, whose options have ``max_disparity`` and ``align_corners``."""
+    """Base class of AnyNet and RTStereoNet. The options must define ``max_disparity`` and ``align_corners``."""
 
     family = "volume"
     padding_unit = COARSEST_STRIDE
@@ -35,7 +35,7 @@ class CascadeNetwork(StereoNetwork):
     feature_extraction: nn.Module
 
     def _features(self, left: Tensor, right: Tensor) -> tuple[Sequence[Tensor], Sequence[Tensor]]:
-        """The features of both views. The kernels get one batch, since a call costs as much as such a small layer."""
+        """Extract the features of both views. With the compiled kernels, both are batched to reduce call overhead."""
         if not self._uses_kernels(left) or self.training or has_altered_part(self.feature_extraction):
             return self.feature_extraction(left), self.feature_extraction(right)
         scales = self.feature_extraction(torch.cat((left, right)))
@@ -46,39 +46,39 @@ class CascadeNetwork(StereoNetwork):
         return self.is_accelerated and kernels_apply(values)
 
     def _enlarged(self, maps: Tensor, size: Sequence[int]) -> Tensor:
-        """:func:`resized` to a larger size."""
+        """Upsample maps bilinearly like :func:`resized`, with the compiled kernel if it applies."""
         return enlarged(maps, size, convolution_backend()) if self._uses_kernels(maps) else resized(maps, size)
 
     def _volume_around(self, left: Tensor, right: Tensor, disparity: Tensor) -> Tensor:
-        """The cost volume of a correction, N×1×5×h×w, from N×C×h×w features and an N×1×h×w map in their cells."""
+        """Build the N×1×5×h×w cost volume around an N×1×h×w disparity map (in feature pixels) from N×C×h×w features."""
         if self._uses_kernels(left):
             return distances_around(left, right, disparity, RADIUS, self.options.align_corners)
         return l1_distance(left, candidates_around(right, disparity, self.options.align_corners)).to(left.dtype)
 
     def coarse_volume(self, left: Tensor, right: Tensor) -> Tensor:
-        """The cost volume of the first stage, N×1×D×h×w, from N×C×h×w features. Left of the image, they are zero."""
+        """Build the first stage's N×1×D×h×w L1 cost volume from N×C×h×w features, zero-padding the right features."""
         disparities = self.options.max_disparity // COARSEST_STRIDE
         candidates = torch.stack(shifted(right, disparities), dim=2)
         return l1_distance(left, candidates)
 
     @abstractmethod
     def logits(self, stage: int, volume: Tensor) -> Tensor:
-        """From the N×1×D×h×w cost volume of a stage to N×D×h×w logits; larger is better."""
+        """Map a stage's N×1×D×h×w cost volume to N×D×h×w logits, where larger values mean a better match."""
 
     def cascade(self, lefts: Sequence[Tensor], rights: Sequence[Tensor], size: Sequence[int]) -> list[Tensor]:
-        """The disparity maps of the three stages, the coarsest first, each N×1×H×W in pixels of the images.
+        """Run the three stages, and return their N×1×H×W disparity maps in image pixels, coarsest first.
 
         Args:
             lefts: features of the left images at 1/16, 1/8 and 1/4 of their size.
-            rights: those of the right images.
+            rights: the corresponding features of the right images.
             size: (H, W) of the images.
         """
-        # The first stage searches the whole range.
+        # The first stage searches the full disparity range.
         volume = self.coarse_volume(lefts[0], rights[0])
         cells = expected_disparity(self.logits(0, volume))
         maps = [self._enlarged(COARSEST_STRIDE * cells, size)]
 
-        # Each further stage searches around the map before it, and adds a correction.
+        # Each later stage searches around the previous disparity map, and adds a correction.
         for stage in (1, 2):
             stride = COARSEST_STRIDE // 2**stage
             previous = resized(maps[-1], lefts[stage].shape[-2:]) / stride
@@ -89,21 +89,20 @@ class CascadeNetwork(StereoNetwork):
 
 
 def l1_distance(left: Tensor, candidates: Tensor) -> Tensor:
-    """The distance of N×C×h×w left features from each of their N×C×D×h×w candidates for a match: N×1×D×h×w."""
+    """Return the N×1×D×h×w L1 distances between N×C×h×w left features and their N×C×D×h×w candidate matches."""
     return (left.unsqueeze(2) - candidates).abs().sum(dim=1, keepdim=True)
 
 
 def candidates_around(right: Tensor, disparity: Tensor, align_corners: bool) -> Tensor:
-    """The right features at the columns x - disparity + j, for j = -2 … 2: N×C×5×h×w, zero outside.
+    """Sample the right features at columns x - disparity + j, for j = -2 … 2. Returns N×C×5×h×w, zero outside.
 
-    So slice j is for the disparity minus j, although it counts as plus j in the correction. The released weights were
-    trained with this sign.
+    Slice j therefore corresponds to disparity - j, although the correction treats it as disparity + j. The pretrained
+    weights were trained with this sign convention.
 
     Args:
         right: N×C×h×w features.
-        disparity: N×1×h×w, in cells of this resolution.
-        align_corners: of ``grid_sample``. The coordinates are those for True; with False they are off by up to half a
-            cell.
+        disparity: N×1×h×w, in pixels of the feature map.
+        align_corners: passed to ``grid_sample``. Sampling is exact for True, and off by up to half a pixel for False.
     """
     with full_precision(right):
         height, width = right.shape[-2:]
@@ -111,13 +110,13 @@ def candidates_around(right: Tensor, disparity: Tensor, align_corners: bool) -> 
         columns = torch.arange(width, device=right.device) - disparity + offsets
         rows = torch.arange(height, device=right.device).to(columns).view(-1, 1).expand_as(columns)
         grid = torch.stack((2 * columns / (width - 1) - 1, 2 * rows / (height - 1) - 1), dim=-1)  # N×5×h×w×2
-        # One call samples all five slices, as if they were below each other.
+        # Stack the five sampling grids vertically, so that one `grid_sample` call handles all of them.
         sampled = F.grid_sample(at_least_float32(right), grid.flatten(1, 2), align_corners=align_corners)
         return sampled.unflatten(2, (-1, height))
 
 
 def resized(maps: Tensor, size: Sequence[int]) -> Tensor:
-    """N×C×h×w maps at another size, by bilinear interpolation; their values are not scaled."""
+    """Resize N×C×h×w maps bilinearly, without scaling their values."""
     return F.interpolate(maps, tuple(size), mode="bilinear", align_corners=False)
 
 

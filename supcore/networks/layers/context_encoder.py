@@ -1,4 +1,4 @@
-"""The residual encoders of RAFT-Stereo, which IGEV-Stereo has for its context."""
+"""The residual encoders of RAFT-Stereo. IGEV-Stereo uses the same context encoder."""
 
 from collections.abc import Sequence
 from typing import ClassVar
@@ -12,14 +12,14 @@ from supcore.networks.layers.blocks import FrozenBatchNorm2d
 
 
 def make_norm(kind: str, channels: int) -> nn.Module:
-    """Frozen batch norm, or instance norm without weights and statistics."""
+    """Build a frozen batch norm if ``kind`` is "batch", otherwise an instance norm without parameters."""
     return FrozenBatchNorm2d(channels) if kind == "batch" else nn.InstanceNorm2d(channels)
 
 
 class EncoderBlock(nn.Module):
     """Residual block: two 3×3 convolutions and a shortcut, ReLU after both convolutions and after the sum."""
 
-    # The norm behind each convolution, for `fold_batch_norm`. In a `Sequential`, the order says it.
+    # Maps each convolution to its norm, for `fold_batch_norm`. Pairs inside a `Sequential` need no entry.
     norms: ClassVar = {"conv1": "norm1", "conv2": "norm2"}
 
     def __init__(self, inputs: int, outputs: int, norm: str, stride: int = 1) -> None:
@@ -30,13 +30,13 @@ class EncoderBlock(nn.Module):
         self.norm2 = make_norm(norm, outputs)
         self.downsample: nn.Module
         if stride != 1 or inputs != outputs:
-            self.norm3 = make_norm(norm, outputs)  # the released files have it twice, as norm3 and downsample.1
+            self.norm3 = make_norm(norm, outputs)  # pretrained files store it as both norm3 and downsample.1
             self.downsample = nn.Sequential(nn.Conv2d(inputs, outputs, 1, stride), self.norm3)
         else:
             self.downsample = nn.Identity()
 
     def forward(self, features: Tensor) -> Tensor:
-        """N×inputs×H×W to N×outputs×H/stride×W/stride."""
+        """Map N×inputs×H×W features to N×outputs×H/stride×W/stride."""
         shortcut = self.downsample(features)
         features = fused((self.conv1, self.norm1), features, then=RELU)
         features = fused((self.conv2, self.norm2), features, then=RELU)
@@ -46,7 +46,7 @@ class EncoderBlock(nn.Module):
 class Encoder(nn.Module):
     """A strided convolution and three layers of two residual blocks, which halve the resolution 2 or 3 times."""
 
-    # The norm behind each convolution, for `fold_batch_norm`. In a `Sequential`, the order says it.
+    # Maps each convolution to its norm, for `fold_batch_norm`. Pairs inside a `Sequential` need no entry.
     norms: ClassVar = {"conv1": "norm1"}
 
     def __init__(self, base: int, halvings: int, norm: str) -> None:
@@ -59,15 +59,15 @@ class Encoder(nn.Module):
         self.layer3 = encoder_layer(3 * base // 2, 2 * base, norm, 2)
 
     def trunk(self, images: Tensor) -> Tensor:
-        """N×3×H×W to N×2·base×H/2^halvings×W/2^halvings."""
+        """Map N×3×H×W images to N×2·base×H/2^halvings×W/2^halvings features."""
         features = fused((self.conv1, self.norm1), images, then=RELU)
         return self.layer3(self.layer2(self.layer1(features)))
 
 
 class ContextEncoder(Encoder):
-    """Initial hidden states and context at three resolutions, each half of the one before, from the left image.
+    """Encodes the left image into initial hidden states and context features, at three successively halved sizes.
 
-    Both have twice the ``base`` channels; ``scales`` are the names of the resolutions in the released files.
+    Both have 2 × ``base`` channels. ``scales`` are the suffixes of the three heads' names in the pretrained weights.
     """
 
     def __init__(self, base: int, halvings: int, norm: str, scales: Sequence[str]) -> None:
@@ -88,7 +88,7 @@ class ContextEncoder(Encoder):
         initialize_encoder(self)
 
     def contexts(self, features: Tensor, count: int) -> tuple[list[Tensor], list[Tensor]]:
-        """Hidden states and context at the ``count`` finest resolutions, finest first, from the output of the trunk."""
+        """Compute hidden states and context from the trunk's output, at the ``count`` finest scales, finest first."""
         states = []
         contexts = []
         halve = (nn.Identity(), self.layer4, self.layer5)  # the trunk already has the finest resolution
@@ -101,12 +101,12 @@ class ContextEncoder(Encoder):
 
 
 def encoder_layer(inputs: int, outputs: int, norm: str, stride: int) -> nn.Sequential:
-    """Two residual blocks, the first of which changes width and resolution."""
+    """Build two residual blocks. The first block changes the channel count and the resolution."""
     return nn.Sequential(EncoderBlock(inputs, outputs, norm, stride), EncoderBlock(outputs, outputs, norm))
 
 
 def initialize_encoder(encoder: nn.Module) -> None:
-    """Kaiming initialization by the number of outputs, as in RAFT; biases keep PyTorch's initialization."""
+    """Apply Kaiming initialization in fan-out mode, as in RAFT. Biases keep PyTorch's initialization."""
     for module in encoder.modules():
         if isinstance(module, nn.Conv2d):
             nn.init.kaiming_normal_(module.weight, mode="fan_out", nonlinearity="relu")

@@ -1,4 +1,4 @@
-"""Matching costs that iterations look up around the current disparity, and the up-sampling of their result."""
+"""Cost lookup around the current disparity, and convex upsampling, for iterative networks."""
 
 import torch
 import torch.nn.functional as F
@@ -8,31 +8,32 @@ from supcore.running.device import at_least_float32, full_precision
 
 
 class CostPyramid:
-    """Matching costs along one axis at several resolutions, read around fractional positions.
+    """A multi-resolution pyramid of matching costs along one axis, which can be sampled at fractional positions.
 
-    The costs get gradients, the positions get none. Sums of gradients have a fixed order.
+    Gradients flow to the costs, and to the positions unless the caller detaches them. Gradients are summed in a fixed
+    order.
 
     Args:
-        volume: N×H×W×C×S costs, with at least 2 ** (levels - 1) cells along S.
-        levels: each halves S by averages of two; an odd last cell is dropped.
-        radius: the radius of the window that is read.
+        volume: N×H×W×C×S costs, with at least 2 ** (levels - 1) entries along S.
+        levels: number of levels. Each level halves S by averaging pairs; an odd last entry is dropped.
+        radius: the radius of the lookup window.
     """
 
     def __init__(self, volume: Tensor, levels: int, radius: int) -> None:
         self.radius = radius
-        self.reach = 2 * radius + 2  # cells that a window between two cells reads
+        self.reach = 2 * radius + 2  # entries needed to interpolate a window at a fractional position
         self.volumes = []
         for level in range(levels):
             if level > 0:
                 volume = F.avg_pool1d(volume.flatten(0, 2), 2).unflatten(0, volume.shape[:3])
-            # Zeros on both sides, since a whole window may lie outside of the costs.
+            # Pad both sides with zeros, because a whole window may lie outside the volume.
             self.volumes.append(F.pad(volume, (self.reach, self.reach)))
 
     def window(self, position: Tensor, level: int) -> Tensor:
-        """Linearly interpolated costs within ``radius`` cells of ``position / 2 ** level``, zero outside.
+        """Linearly interpolate the costs within ``radius`` of ``position / 2 ** level``. Costs outside are zero.
 
         Args:
-            position: N×1×H×W, in cells of the first level.
+            position: N×1×H×W, as an index along S at the finest level.
             level: the level of the pyramid.
 
         Returns:
@@ -42,7 +43,7 @@ class CostPyramid:
         position = position.squeeze(1).unsqueeze(-1) / 2**level
         lower = position.detach().floor()
 
-        # Read the cells around the position: one more than the window has, to interpolate between neighbors.
+        # Gather one more entry than the window contains, to interpolate between neighbors.
         first = (lower.long() - self.radius + self.reach).clamp(0, volume.shape[-1] - self.reach)
         cells = first + torch.arange(self.reach, device=first.device)
         values = volume.gather(-1, cells.unsqueeze(-2).expand(*volume.shape[:-1], -1))
@@ -53,7 +54,7 @@ class CostPyramid:
 
 
 def all_pairs_correlation(left: Tensor, right: Tensor) -> Tensor:
-    """Dot products of all pairs of pixels in a row: N×C×H×W features to N×H×W×1×W, right pixels last."""
+    """Compute the dot products of all left-right pixel pairs in each row: N×H×W×1×W, with the right column last."""
     with full_precision(left):
         left = at_least_float32(left)
         right = at_least_float32(right)
@@ -61,7 +62,7 @@ def all_pairs_correlation(left: Tensor, right: Tensor) -> Tensor:
 
 
 def convex_upsampling(disparity: Tensor, logits: Tensor) -> Tensor:
-    """Enlarge a map; every fine pixel is a convex combination of 3×3 coarse ones.
+    """Upsample a disparity map by a factor f. Each output pixel is a convex combination of 3×3 coarse pixels.
 
     Args:
         disparity: N×1×h×w, in pixels of the result.

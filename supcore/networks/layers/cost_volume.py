@@ -1,4 +1,4 @@
-"""Cost volumes: the features of both views side by side, or compared, at every disparity."""
+"""Cost volumes, which concatenate or compare the features of both views at every disparity."""
 
 import torch
 import torch.nn.functional as F
@@ -6,7 +6,7 @@ from torch import Tensor
 
 
 def concatenation_volume(left: Tensor, right: Tensor, disparities: int) -> Tensor:
-    """Left features and right features shifted by each disparity: N×2C×D×H×W, zero where undefined."""
+    """Concatenate left features with right features shifted by each disparity: N×2C×D×H×W, zero where x < d."""
     column = torch.arange(left.shape[-1], device=left.device)
     disparity = torch.arange(disparities, device=left.device).view(-1, 1, 1)
     is_defined = (column >= disparity).to(left.dtype)  # D×1×W
@@ -31,7 +31,7 @@ def group_correlation_volume(left: Tensor, right: Tensor, disparities: int, grou
 
 
 def shifted(right: Tensor, disparities: int) -> list[Tensor]:
-    """The N×C×H×W right features, moved to the right by each disparity 0 … D - 1. The columns on the left are zero."""
+    """Return the N×C×H×W right features shifted right by each disparity 0 … D - 1, with zero padding on the left."""
     width = right.shape[-1]
     padded = F.pad(right, (disparities - 1, 0))
     views = []

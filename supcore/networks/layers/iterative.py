@@ -1,7 +1,7 @@
-"""What RAFT-Stereo and IGEV-Stereo have in common: GRUs that correct a disparity map many times.
+"""Code shared by RAFT-Stereo and IGEV-Stereo: GRUs that iteratively refine a disparity map.
 
-They begin with hidden states from a context encoder. Each iteration looks matching costs up around the current
-disparity, and adds a change to it.
+A context encoder provides the initial hidden states. Each iteration looks up matching costs around the current
+disparity, and adds an update to the disparity.
 """
 
 from collections.abc import Callable, Sequence
@@ -29,7 +29,8 @@ class IterativeNetwork(StereoNetwork):
 
     Attributes:
         cnet: encoder of the left image.
-        context_zqr_convs: convolutions from the context to its part of the GRUs' gates, finest resolution first.
+        context_zqr_convs: convolutions that compute the context's contribution to the GRU gates, finest resolution
+            first.
     """
 
     family = "iterative"
@@ -43,13 +44,13 @@ class IterativeNetwork(StereoNetwork):
 
     @property
     def iterations(self) -> int:
-        """Number of iterations of a forward pass, which has its own value in training."""
+        """Number of iterations per forward pass. Training mode uses the option ``training_iterations``."""
         if self.training:
             return int(self.options.training_iterations)
         return int(self.options.iterations)
 
     def begin(self, trunk: Tensor) -> tuple[list[Tensor], list[Gates]]:
-        """First hidden states and the context's part of the three gates, finest resolution first."""
+        """Return the initial hidden states and the context's contribution to the three GRU gates, finest first."""
         states, contexts = self.cnet.contexts(trunk, len(self.context_zqr_convs))
         gates = []
         for convolution, context in zip(self.context_zqr_convs, contexts, strict=True):
@@ -61,21 +62,21 @@ class IterativeNetwork(StereoNetwork):
     def refine(
         self, disparity: Tensor, states: list[Tensor], step: Step, upsample: Upsample, *, finest_only: bool
     ) -> list[Tensor]:
-        """Run all iterations. Return the full-resolution map of the last one, then those of the others in their order.
+        """Run all iterations, and return the last full-resolution map, followed by the earlier maps in order.
 
-        Gradients pass between iterations through the hidden states, not through the disparity.
+        With the option ``detach_flow``, gradients pass between iterations only through the hidden states.
 
         Args:
-            disparity: N×1×h×w, first estimate, in pixels of that resolution.
-            states: first hidden states, finest first.
-            step: takes the hidden states and a disparity map, and returns new states and the change of the map.
+            disparity: N×1×h×w, initial estimate, in pixels of that resolution.
+            states: initial hidden states, finest first.
+            step: takes the hidden states and a disparity map, and returns new states and the disparity update.
             upsample: takes a disparity map and the finest hidden state, and returns N×1×H×W disparities.
             finest_only: return the last map only.
         """
         maps = []
         count = self.iterations
         for iteration in range(count):
-            if getattr(self.options, "detach_flow", True):  # a user's subclass may have other options
+            if getattr(self.options, "detach_flow", True):  # a user's subclass may not define this option
                 disparity = disparity.detach()
             states, change = self._run_or_recompute(step, states, disparity)
             disparity = disparity + change
@@ -86,7 +87,7 @@ class IterativeNetwork(StereoNetwork):
         return [last, *earlier]
 
     def _run_or_recompute(self, function: Callable[..., Any], *arguments: Any) -> Any:
-        """Call the function; with ``recompute``, the backward pass calls it again instead of saving its tensors."""
+        """Call the function, with gradient checkpointing if the option ``recompute`` is set."""
         if not self.options.recompute or not torch.is_grad_enabled():
             return function(*arguments)
         return checkpoint(
@@ -94,7 +95,7 @@ class IterativeNetwork(StereoNetwork):
             *arguments,
             use_reentrant=False,
             preserve_rng_state=False,
-            # Both calls must save the same tensors.
+            # The forward pass and the recomputation must save the same tensors.
             context_fn=lambda: (MemorySavingBackward(), MemorySavingBackward()),
         )
 
@@ -105,15 +106,16 @@ class UpdateBlock(nn.Module):
     Each GRU reads the hidden states of the next finer and the next coarser resolution. The finest one also reads the
     motion features.
 
-    ``scales`` are the names of three resolutions in the released files, even if only two ``levels`` are used.
+    ``scales`` are the suffixes of the three GRUs' names in the pretrained weights. All three GRUs are created, even if
+    only two ``levels`` are used.
     """
 
     def __init__(self, encoder: "MotionEncoder", hidden: int, levels: int, scales: Sequence[str]) -> None:
         super().__init__()
         self.encoder = encoder
         self.grus = [f"gru{scale}" for scale in scales]
-        # The finest GRU reads the motion and the next coarser state. The middle one reads both neighbors, or just the
-        # finer one if there are two levels. The coarsest one reads the next finer state.
+        # The finest GRU reads the motion features and the next coarser state. The middle GRU reads both neighboring
+        # states, or only the finer state if there are two levels. The coarsest GRU reads the next finer state.
         inputs = (2 * hidden, hidden * (levels - 1), hidden)
         for name, count in zip(self.grus, inputs, strict=True):
             self.add_module(name, ConvGRU(hidden, count))
@@ -121,7 +123,7 @@ class UpdateBlock(nn.Module):
     def forward(
         self, states: Sequence[Tensor], gates: Sequence[Gates], motion: Tensor, *, finest: int = 0
     ) -> list[Tensor]:
-        """Update the hidden states, finest first, from the coarsest level to the level ``finest``."""
+        """Update the hidden states from the coarsest level down to level ``finest``. The lists are finest first."""
         states = list(states)
         for level in range(len(states) - 1, finest - 1, -1):
             inputs = []
@@ -138,7 +140,7 @@ class UpdateBlock(nn.Module):
 
 
 class ConvGRU(nn.Module):
-    """Gated recurrent unit of 3×3 convolutions; the context's part of the gates is computed once for all iterations."""
+    """Gated recurrent unit with 3×3 convolutions. The context's terms in the gates are precomputed by the caller."""
 
     def __init__(self, hidden: int, inputs: int) -> None:
         super().__init__()
@@ -147,7 +149,7 @@ class ConvGRU(nn.Module):
         self.convq = nn.Conv2d(hidden + inputs, hidden, 3, padding=1)
 
     def forward(self, state: Tensor, gates: Gates, *inputs: Tensor) -> Tensor:
-        """The new N×hidden×h×w state."""
+        """Return the updated N×hidden×h×w hidden state."""
         state_and_x = torch.cat((state, *inputs), dim=1)
         z = torch.sigmoid(fused(self.convz, state_and_x, plus=gates[0]))
         r = torch.sigmoid(fused(self.convr, state_and_x, plus=gates[1]))
@@ -156,10 +158,10 @@ class ConvGRU(nn.Module):
 
 
 class MotionEncoder(nn.Module):
-    """Motion features from the current disparity and the costs around it.
+    """Encodes the current disparity and the costs around it into motion features.
 
-    The disparity has one channel, or two as a flow whose vertical part is 0. In the released files, the layers that
-    read it are named after ``letter``, such as ``convf1``.
+    The disparity has one channel, or two as a flow whose vertical part is 0. The names of the layers that process it
+    contain ``letter``, as in ``convf1``, to match the pretrained weights.
     """
 
     def __init__(self, costs: int, base: int, flow: int, letter: str) -> None:
@@ -172,7 +174,7 @@ class MotionEncoder(nn.Module):
         self.conv = nn.Conv2d(2 * base, 2 * base - flow, 3, padding=1)
 
     def forward(self, costs: Tensor, flow: Tensor) -> Tensor:
-        """N×costs×h×w and N×flow×h×w to N×2·base×h×w, whose last channels are the flow."""
+        """Encode N×costs×h×w costs and an N×flow×h×w flow into N×2·base×h×w features that end with the flow."""
         cost_features = fused(self.convc2, fused(self.convc1, costs, then=RELU), then=RELU)
         flow_features = flow
         for name in self.flow_layers:
@@ -182,7 +184,7 @@ class MotionEncoder(nn.Module):
 
 
 class ChangeHead(nn.Module):
-    """The change of the disparity, from the finest hidden state."""
+    """Predicts the disparity update from the finest hidden state."""
 
     def __init__(self, hidden: int, outputs: int) -> None:
         super().__init__()
@@ -190,5 +192,5 @@ class ChangeHead(nn.Module):
         self.conv2 = nn.Conv2d(2 * hidden, outputs, 3, padding=1)
 
     def forward(self, state: Tensor) -> Tensor:
-        """N×hidden×h×w to N×outputs×h×w, unbounded."""
+        """Map an N×hidden×h×w hidden state to an unbounded N×outputs×h×w update."""
         return at_least_float32(self.conv2(fused(self.conv1, state, then=RELU)))

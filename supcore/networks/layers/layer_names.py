@@ -1,4 +1,4 @@
-"""Choose layers of a network by the patterns that a recipe has for their names."""
+"""Select a network's layers with the name patterns in a training recipe."""
 
 from collections.abc import Collection, Sequence
 from fnmatch import fnmatchcase
@@ -7,16 +7,16 @@ from supcore.errors import SupError
 
 
 def matching_names(names: Collection[str], patterns: Sequence[str], *, key: str, kind: str) -> list[str]:
-    """The names that match one of the patterns, in which ``*`` is any text, in their own order.
+    """Return the names that match any of the patterns, in their original order. ``*`` matches any text.
 
     Args:
-        names: of the layers to choose from.
-        patterns: of the recipe.
-        key: under which the recipe has them, for the error.
-        kind: of these layers, for the error.
+        names: the layer names to choose from.
+        patterns: the patterns from the recipe.
+        key: the recipe key that contains the patterns, for the error message.
+        kind: a description of the layer type, for the error message.
 
     Raises:
-        SupError: a pattern matches none.
+        SupError: a pattern matches no name.
     """
     chosen: set[str] = set()
     for pattern in patterns:

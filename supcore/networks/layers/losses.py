@@ -1,4 +1,4 @@
-"""The losses that the networks are trained with, and that many attacks increase."""
+"""Training losses of the networks, which many attacks also maximize."""
 
 from collections.abc import Sequence
 
@@ -15,14 +15,14 @@ def masked_smooth_l1(disparity: Tensor, target: Tensor, mask: Tensor) -> Tensor:
         target: N×1×H×W, pixels; ignored where the mask is false, even NaN.
         mask: N×1×H×W, bool.
     """
-    # Where the mask is false, the disparity is its own target, so its error and gradient are zero.
+    # Where the mask is false, use the prediction as the target, so that the loss and its gradient are zero.
     target = torch.where(mask, target, disparity.detach())
     error = F.smooth_l1_loss(disparity, target, reduction="none")
     return error.sum() / mask.sum().clamp(min=1)
 
 
 def masked_quantile(disparity: Tensor, target: Tensor, mask: Tensor, quantile: float) -> Tensor:
-    """Mean quantile loss. It is lowest if the share ``quantile`` of the targets is below the disparity."""
+    """Return the mean quantile loss, which is lowest when a fraction ``quantile`` of targets is below the disparity."""
     error = torch.where(mask, target - disparity, 0)
     loss = error * (quantile - (error < 0).to(error.dtype))
     return loss.sum() / mask.sum().clamp(min=1)
@@ -31,8 +31,8 @@ def masked_quantile(disparity: Tensor, target: Tensor, mask: Tensor, quantile: f
 def sequence_loss(disparities: Sequence[Tensor], target: Tensor, mask: Tensor) -> Tensor:
     """RAFT-Stereo's loss of all iterations (equation 7): a weighted sum of mean absolute errors.
 
-    The last of n maps has the weight 1. Each other map has 0.9^(15 / (n - 1)) times the weight of the next one, so that
-    the first one always has 0.9^15.
+    The last of n maps has weight 1. Each earlier map has 0.9^(15 / (n - 1)) times the weight of the next, so the first
+    map always has weight 0.9^15.
 
     Args:
         disparities: N×1×H×W, pixels, in the order of the iterations.

@@ -1,4 +1,4 @@
-"""What NVTiny and ResNet-18 2D have in common. NVIDIA released both with its project Redtail, for drones."""
+"""Code shared by NVTiny and ResNet-18 2D, which NVIDIA published with its drone project Redtail."""
 
 from collections.abc import Mapping
 
@@ -8,17 +8,17 @@ from supcore.networks.base import StereoNetwork, StereoOutput
 from supcore.networks.fast.fusion import ELU, fused
 from supcore.networks.layers.losses import masked_smooth_l1
 
-# The ends of the names in a released file, and PyTorch's.
+# Maps the name suffixes in the pretrained weight files to PyTorch's suffixes.
 _SUFFIXES = {"_k": ".weight", "_b": ".bias"}
-# A released file begins with a layer (shift + scale · image)^power that changes nothing.
+# The pretrained files start with a layer (shift + scale · image)^power. With these values, it is the identity.
 _IDENTITY = {"scale_shift": 0.0, "scale_scale": 1.0, "scale_power": 1.0}
 
 
 class RedtailNetwork(StereoNetwork):
     """Base class of NVTiny and ResNet-18 2D: images in [0, 1], convolutions with a bias and ELU, and no norms.
 
-    The sides of an image are 8n + 1. A stride of 2 then takes 2m - 1 pixels to m, three times over, and transposed
-    convolutions take them back.
+    Image height and width are padded to 8n + 1. Each of the three stride-2 layers then maps 2m - 1 pixels to m, and
+    transposed convolutions restore the size exactly.
     """
 
     year = 2018
@@ -30,11 +30,11 @@ class RedtailNetwork(StereoNetwork):
     padding_side = "bottom right"
 
     def loss(self, output: StereoOutput, target: Tensor) -> Tensor:
-        """Smooth-L1 on target > 0. The authors released no code for their training."""
+        """Return the smooth L1 loss over pixels with target > 0. The authors did not publish their training code."""
         return masked_smooth_l1(output.disparity, target, target > 0)
 
     def convert_released_weights(self, stored: Mapping[str, Tensor]) -> dict[str, Tensor]:
-        """Give the records of a ``trt_weights.bin``, which are lists of numbers, the names and shapes of the layers."""
+        """Convert the flat arrays in a ``trt_weights.bin`` file to this network's parameter names and shapes."""
         expected = self.state_dict()
         weights = {}
         for record, values in stored.items():
@@ -47,7 +47,7 @@ class RedtailNetwork(StereoNetwork):
 
 
 def _is_redundant(record: str, stored: Mapping[str, Tensor]) -> bool:
-    """Whether a record belongs to the layer that changes nothing, or repeats one of the left view for the right."""
+    """Return whether a weight file entry belongs to the identity input layer, or duplicates a left-view entry."""
     view, _, layer = record.partition("_")
     if layer in _IDENTITY:
         return stored[record].tolist() == [_IDENTITY[layer]]
@@ -56,7 +56,7 @@ def _is_redundant(record: str, stored: Mapping[str, Tensor]) -> bool:
 
 
 def _shaped(values: Tensor, shape: tuple[int, ...]) -> Tensor:
-    """A kernel or a bias from its numbers. In the file, 3-D kernels have the disparity as their second axis."""
+    """Reshape a flat array into a kernel or bias. The file stores 3-D kernels with disparity as the second axis."""
     if len(shape) < 5:
         return values.reshape(shape)
     first, second, disparities, height, width = shape
@@ -69,7 +69,7 @@ def convolution(inputs: int, outputs: int, kernel: int = 3, stride: int = 1) -> 
 
 
 def with_elu(features: Tensor, *layers: nn.Module) -> Tensor:
-    """Apply the layers one after the other, with an ELU behind each."""
+    """Apply the layers in order, each followed by an ELU."""
     for layer in layers:
         features = fused(layer, features, then=ELU)
     return features

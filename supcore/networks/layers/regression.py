@@ -1,7 +1,7 @@
-"""From logits to disparities.
+"""Disparity regression from logits.
 
-Disparities are at least float32, whatever the convolutions before them run in: in bfloat16, they would have steps of a
-quarter to a whole pixel.
+Disparities are always computed in at least float32, whatever the precision of the preceding convolutions. In bfloat16,
+they would be quantized to steps of a quarter to a whole pixel.
 """
 
 import torch
@@ -12,7 +12,7 @@ from supcore.running.device import at_least_float32, full_precision
 
 
 def expected_disparity(logits: Tensor) -> Tensor:
-    """Mean of the disparities 0 … D - 1 under the softmax of N×D×H×W logits (larger is better): N×1×H×W."""
+    """Return the N×1×H×W expected disparity in 0 … D - 1 under the softmax of N×D×H×W logits."""
     with full_precision(logits):
         logits = at_least_float32(logits)
         candidates = torch.arange(logits.shape[1], device=logits.device, dtype=logits.dtype)
@@ -20,7 +20,7 @@ def expected_disparity(logits: Tensor) -> Tensor:
 
 
 def expected_sample(logits: Tensor, samples: Tensor) -> Tensor:
-    """Mean of N×S×H×W samples under the softmax of their logits, the same shape: N×1×H×W."""
+    """Return the N×1×H×W mean of N×S×H×W disparity samples, weighted by the softmax of their N×S×H×W logits."""
     with full_precision(logits):
         probabilities = F.softmax(at_least_float32(logits), dim=1)
         return (probabilities * samples).sum(dim=1, keepdim=True)

@@ -22,7 +22,8 @@ class ResidualFeatures(nn.Module):
         block_counts: residual blocks of ``layer1`` … ``layer4``.
         deformable_layers: the numbers of the layers with deformable blocks.
         strides: the strides of the four layers, after the stride 2 of the first convolution.
-        flat: name parameters as in DeepPruner's files, where a ReLU is in the ``Sequential`` of its convolution.
+        flat: name parameters as in DeepPruner's checkpoints, where each ReLU is inside its convolution's
+            ``Sequential``.
     """
 
     def __init__(
@@ -46,7 +47,7 @@ class ResidualFeatures(nn.Module):
             inputs = self.widths[number - 1]
             outputs = self.widths[number]
             stride = strides[number - 1]
-            # The last layer widens the receptive field by dilation, unless the third one does by its stride.
+            # The last layer uses dilation to widen the receptive field, unless the third layer is strided.
             dilation = 2 if number == 4 and strides[2] == 1 else 1
             deformable = number in deformable_layers
             layer = nn.Sequential(ResidualBlock(inputs, outputs, stride, dilation, deformable=deformable, flat=flat))
@@ -55,7 +56,7 @@ class ResidualFeatures(nn.Module):
             self.add_module(f"layer{number}", layer)
 
     def layers(self, image: Tensor) -> list[Tensor]:
-        """The outputs of the first convolutions, N×base×H/2×W/2, and of the four layers."""
+        """Return the outputs of the initial convolutions (N×base×H/2×W/2) and of the four residual layers."""
         outputs = [self.firstconv(image)]
         for number in (1, 2, 3, 4):
             layer = self.get_submodule(f"layer{number}")
@@ -72,7 +73,7 @@ class ResidualBlock(nn.Module):
         super().__init__()
         self.conv1 = conv_norm_2d(inputs, outputs, stride=stride, dilation=dilation)
         relu = nn.ReLU(inplace=True)
-        # In DeepPruner's files, too, the parameters of deformable blocks are named as in PSMNet.
+        # Deformable blocks use PSMNet's parameter names, even in DeepPruner's checkpoints.
         if flat and not deformable:
             self.conv1.append(relu)
         else:
@@ -86,7 +87,7 @@ class ResidualBlock(nn.Module):
             self.downsample = conv_norm_2d(inputs, outputs, kernel=1, stride=stride)
 
     def forward(self, features: Tensor) -> Tensor:
-        """N×inputs×H×W to N×outputs×H/stride×W/stride."""
+        """Map N×inputs×H×W features to N×outputs×H/stride×W/stride."""
         shortcut = self.downsample(features)
         return fused(self.conv2, self.conv1(features), plus=shortcut)
 
@@ -94,7 +95,7 @@ class ResidualBlock(nn.Module):
 class PyramidFeatures(ResidualFeatures):
     """Residual features with spatial pyramid pooling, at a quarter of the resolution by default.
 
-    Each branch of the pyramid averages the features over windows of one size, convolves them, and enlarges them again.
+    Each branch of the pyramid averages the features over windows of one size, convolves them, and upsamples them again.
 
     The pooling sizes are in pixels of the features. With four sizes, there are ``branch1`` to ``branch4``. With fewer,
     the first branches are missing.
@@ -118,8 +119,7 @@ class PyramidFeatures(ResidualFeatures):
             convolution = _with_relu(conv_norm_2d(4 * base, base, kernel=1), flat)
             self.add_module(name, nn.Sequential(nn.AvgPool2d(size, size), *convolution))
 
-        # The last layer with a stride is the first one at the final resolution. Its output also goes into the last
-        # convolutions.
+        # The last strided layer is the first at the final resolution. Its output is a skip connection to `lastconv`.
         self.skip = max(number for number, stride in enumerate(strides, start=1) if stride > 1)
         inputs = self.widths[self.skip] + 4 * base + len(self.branches) * base
         self.lastconv = nn.Sequential(
@@ -128,12 +128,12 @@ class PyramidFeatures(ResidualFeatures):
         )
 
     def forward(self, image: Tensor) -> Tensor:
-        """N×3×H×W to N×base×H/4×W/4."""
+        """Map N×3×H×W images to features, N×base×H/4×W/4 with the default strides."""
         _, _, features = self.stages(image)
         return features
 
     def stages(self, image: Tensor) -> tuple[Tensor, Tensor, Tensor]:
-        """The outputs of ``layer1`` (N×base×H/2×W/2) and ``layer2`` (N×2·base×H/4×W/4), and the features."""
+        """Return the outputs of ``layer1`` (N×base×H/2×W/2), ``layer2`` (N×2·base×H/4×W/4) and the whole extractor."""
         if min(image.shape[-2:]) < self.smallest:
             raise InputError(
                 f"pooling_sizes {self.pooling_sizes} need images of at least {self.smallest} px a side, "
@@ -151,7 +151,7 @@ class PyramidFeatures(ResidualFeatures):
 
 
 def _with_relu(convolution: nn.Sequential, flat: bool) -> list[nn.Module]:
-    """A convolution and a ReLU, as one module if ``flat``, else as two."""
+    """Append a ReLU to a convolution: inside its ``Sequential`` if ``flat``, otherwise as a separate module."""
     relu = nn.ReLU(inplace=True)
     if flat:
         return [convolution.append(relu)]
