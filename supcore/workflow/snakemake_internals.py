@@ -517,7 +517,11 @@ class _Steering:
             for job in jobs:
                 dag._reason.pop(job, None)
             dag.workflow.iocache.deactivate()  # results may have been restored since Snakemake cached file states
+            # Snakemake does not examine the jobs downstream of a job that runs, because it expects to run them all.
+            # That expectation fails behind a kept result, so the edges that leave kept results are hidden meanwhile.
+            hidden = {job: dag.depending.pop(job, {}) for job in dag._finished - finished}
             dag.workflow.async_run(dag.update_needrun())
+            dag.depending.update({job: edges for job, edges in hidden.items() if edges})
             dag._finished.intersection_update(finished)
             others |= set(dag.needrun_jobs()) - stamped.keys()
         dag._len = len(finished | dag._needrun)

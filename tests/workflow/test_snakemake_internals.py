@@ -238,3 +238,33 @@ def test_a_refusal_is_printed_without_a_place_in_the_rules(tmp_path):
     (tmp_path / "Snakefile").write_text(f"from {internals.__name__} import refusal\nraise refusal('seeds: no list')\n")
     finished = forked_snakemake(tmp_path, ["--cores", "1"])
     assert (finished.returncode, finished.stdout.splitlines()[-2:]) == (1, ["WorkflowError:", "seeds: no list"])
+
+
+STEERED = """
+from supcore.workflow.snakemake_internals import Invocation
+
+CALL = Invocation(workflow)
+
+def stamp(wildcards):
+    CALL.steer(lambda jobs, others: {job: job.wildcards["number"] in str(config["stale"]) for job in jobs})
+    return []
+
+rule all:  # without a job that Snakemake decides itself, it runs the forced jobs without examining them
+    input: "6.txt"
+
+rule link:
+    input: previous=lambda wc: [f"{int(wc.number) - 1}.txt"] * (wc.number != "1"), stamp=stamp
+    output: "{number}.txt"
+    shell: "echo {wildcards.number} >> ran; touch {output}"
+"""
+
+
+def test_a_stale_job_runs_although_a_kept_result_separates_it_from_another_stale_job(tmp_path):
+    (tmp_path / "Snakefile").write_text(STEERED)
+    for number in range(1, 7):
+        (tmp_path / f"{number}.txt").touch()
+    done = forked_snakemake(tmp_path, ["--cores", "1", "--config", "stale=1346"])
+    assert done.returncode == 0, done.stdout
+    ran = (tmp_path / "ran").read_text().split()
+    assert sorted(ran) == ["1", "3", "4", "6"]
+    assert ran.index("3") < ran.index("4")
