@@ -57,7 +57,8 @@ with job(snakemake) as running:
     if params.get("difference"):
         header |= tuning_header(network, [])
         header["shipped"] = origin.shipped
-        if origin.original_share:  # omitted if zero, so that file hashes and dependent results remain valid
+        # A zero `original_share` is omitted, so that existing file hashes and dependent results remain valid.
+        if origin.original_share:
             header["original_share"] = origin.original_share
     record_origin(network, WeightsOrigin())  # additional header entries would also change the file hash
     save_weights(network, snakemake.output.weights, header)

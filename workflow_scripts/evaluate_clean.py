@@ -33,9 +33,11 @@ with job(snakemake) as running:
     with noting_doubts(warn=warn):
         target = load_target(snakemake, device)
         check_range(target.network, target.pairs)
-        Path(snakemake.output.predictions).with_suffix(".json").unlink(missing_ok=True)  # now outdated metadata
+        # Delete the metadata file of the previous predictions, which are about to be replaced.
+        Path(snakemake.output.predictions).with_suffix(".json").unlink(missing_ok=True)
         predict_clean(target)
-        doubt_guess(target.network, target.pairs)  # the guessed input range must not vary by job
+        # Only report if another input range changes the errors. All jobs must use the same guessed range.
+        doubt_guess(target.network, target.pairs)
 
     # Record the network's input size and color mode, for the protocol description below the tables.
     fixed_size = stated(target.network, "fixed_image_size")

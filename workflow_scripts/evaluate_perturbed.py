@@ -37,7 +37,7 @@ def target():
 
 
 def measure(names):
-    """Errors of every image under some perturbations of one source, in one pass over the images."""
+    """Compute the per-image errors under the given perturbations of one source, in one pass over the images."""
     conditions = []
     for name in names:
         source, size, epsilon, seed = name

@@ -30,7 +30,8 @@ def main():
         if "stripes" in recipe:
             extension = StripeFinetuning(**recipe["stripes"], **common)
         elif "universal" in recipe:
-            del common["selection"]  # this method has no fixed perturbation to compare weights under
+            # Universal fine-tuning cannot select the best weights, as it has no fixed perturbation to validate on.
+            del common["selection"]
             extension = UniversalFinetuning(**recipe["universal"], **common, log=running.log.info)
         else:
             sups = [StereoPerturbation.load(path) for path in snakemake.input.sups]

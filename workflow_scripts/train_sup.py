@@ -70,7 +70,8 @@ with job(snakemake) as running:
 
     # Build the attack options. Only targeted SUPs have a target; other SUPs move away from the clean prediction.
     attack = dict(params.attack)
-    attack.pop("checkpoint_every", None)  # present only if it affects the result
+    # The params contain `checkpoint_every` only if that option affects the result.
+    attack.pop("checkpoint_every", None)
     target = attack.pop("target", None)
     options = SupOptions(
         **attack,

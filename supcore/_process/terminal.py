@@ -26,7 +26,8 @@ def _interrupt(*_: object) -> None:
     # Both the shell and the kernel send SIGHUP. A second interruption would abort the cleanup.
     signal.signal(signal.SIGHUP, signal.SIG_IGN)
     _discard_output_to_closed_terminal()
-    if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:  # e.g., in a script's background command
+    # SIGINT may be ignored, as in a script's background command, so raise the interrupt directly.
+    if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
         raise KeyboardInterrupt
     if os.getpgrp() == os.getpid():
         # If no shell forwards SIGHUP, the jobs have not received it, and Snakemake would wait for them to finish.

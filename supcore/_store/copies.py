@@ -106,7 +106,8 @@ class Copy:
                 duplicate(Path(place), Path(path), may_link=not self.is_foreign)
             if log:
                 duplicate(self.folder / _LOG, Path(log))
-            result.unfinished_mark.unlink(missing_ok=True)  # left by an interrupted job
+            # An interrupted job may have left the marker for unfinished outputs.
+            result.unfinished_mark.unlink(missing_ok=True)
 
 
 def in_place(result: Result) -> Copy:

@@ -173,7 +173,8 @@ class Judge:
             # Downstream results depend on the existing outputs, so a copy must have the same output hashes.
             if step.recorded and not step.changes and result.other_outputs(step.recorded, records[0]):
                 continue
-            if copy.is_foreign and copy not in step.stored and own.against_outputs(records[0]):  # partial reuse
+            # A copy assembled from parts of stored runs must also agree with the user's recorded output hashes.
+            if copy.is_foreign and copy not in step.stored and own.against_outputs(records[0]):
                 continue
 
             if copy.is_foreign:
@@ -204,7 +205,8 @@ class Judge:
         for path in copy.places:
             self.contents.forget(path)
             with suppress(FileNotFoundError):
-                os.utime(path)  # for jobs that compare timestamps
+                # Update the timestamp, so that jobs without fingerprints detect the restored file.
+                os.utime(path)
 
     # ---- records ----
 
@@ -221,7 +223,8 @@ class Judge:
         """
         assert step.recorded is not None
         result = step.result
-        if result.changes(step.recorded, step.present, self.contents):  # differences in settings that this run ignores
+        # Leave the provenance record unchanged if it differs in settings that this run ignores.
+        if result.changes(step.recorded, step.present, self.contents):
             return
         record = step.recorded.with_hashes(step.present)
         record.selection = step.present.selection

@@ -65,7 +65,8 @@ class Run:
                 self.judge.judge(step)
             except CopyError:
                 raise
-            except Exception as error:  # for example, from a user's code or a damaged provenance record
+            except Exception as error:
+                # The staleness check can fail in a user's code or on a damaged provenance record.
                 step.changes = [Change(f"cannot be checked until its job runs ({error})")]
         self.unfinished = steps_to_run(self.steps, others)
 
@@ -74,7 +75,8 @@ class Run:
         result = step.result
         shelf = Replaced(result)
         shelf.tidy()
-        if result.kind.noun(result) and not result.kind.is_made_by_job(result.record_file):  # supplied by the user
+        # Archive an expensive result that the user supplied, because no job produced it.
+        if result.kind.noun(result) and not result.kind.is_made_by_job(result.record_file):
             shelf.put(None)
         shelf.retire()
         if not result.has_provenance:

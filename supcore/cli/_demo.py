@@ -37,7 +37,8 @@ def demo_overlays() -> list[str]:
     names = {folder.name for folder in Path("results/sups").glob("[!.]*")}
     for row in _earlier_rows():
         names |= {row.get("source", "none"), row.get("target", "none")}
-        if row.get("source") == "none":  # clean images, with an epsilon of 0
+        # Rows without a SUP source describe clean images, and have an epsilon of 0.
+        if row.get("source") == "none":
             continue
         with suppress(ValueError, KeyError, TypeError):
             if float(row["epsilon"]) not in part["epsilons"] or float(row["seed"]) not in part["seeds"]:

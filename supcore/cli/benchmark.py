@@ -239,7 +239,7 @@ def _checkpoints(output: Path | None, count: int, protocol: int) -> list[Path]:
             "pool",
             "training_data",
             "recipe",
-        )  # not hashed, so that checkpoints of protocol version 2 keep their names
+        )  # hashing these options would change the checkpoint names of protocol version 2
         parameters = click.get_current_context().params
         arguments = {name: str(value) for name, value in parameters.items() if name not in ignored}
         command = hashlib.sha256(ascii([Path.cwd(), sorted(arguments.items())]).encode()).hexdigest()

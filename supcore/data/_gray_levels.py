@@ -9,7 +9,9 @@ from supcore.checking.doubts import Doubt
 from supcore.data.encodings import range_text
 
 TOPIC = "gray levels"  # identifies this plausibility check; must also occur in the check's messages
-FEW_LEVELS = 64  # warning threshold; a 14-bit image with one hot pixel is left with this many levels
+# Images with too few gray levels cause a warning. This threshold is the number of levels that remain in a 14-bit image
+# with one hot pixel.
+FEW_LEVELS = 64
 FEW_STATED_LEVELS = 32  # threshold for a user-specified range or bit depth, where dark scenes may have few levels
 MOST_PIXELS = 0.95  # the fraction of pixels whose gray levels are counted
 MOST_CLIPPED = 0.2  # the fraction of pixels that may lie outside a user-specified range

@@ -137,7 +137,8 @@ def diversify(
         canvas[..., y : y + h, x : x + w] = F.interpolate(image, (h, w), mode="bilinear", align_corners=False)
         padded.append(canvas)
     shrunk_disparity = F.interpolate(disparity, (h, w), mode=nearest) * (w / width)
-    margins = (x, width - w - x, y, height - h - y)  # left, right, top, bottom
+    # `F.pad` expects the margins in the order left, right, top, bottom.
+    margins = (x, width - w - x, y, height - h - y)
     return padded, F.pad(shrunk_disparity, margins)
 
 

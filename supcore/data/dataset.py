@@ -141,7 +141,8 @@ class _KeptPair:
 
     def __init__(self, pair: StereoPair) -> None:
         _, self._height, self._width = pair.left.shape
-        tensors = (pair.disparity, pair.left, pair.right, pair.classes)  # float32 first, so that it is aligned
+        # The float32 tensor is stored first, so that its memory address is aligned.
+        tensors = (pair.disparity, pair.left, pair.right, pair.classes)
         self._bytes = mmap.mmap(-1, sum(tensor.nbytes for tensor in tensors), access=mmap.ACCESS_COPY)
         for tensor in tensors:
             self._bytes.write(tensor.numpy().data)
@@ -333,7 +334,8 @@ def load(read: Callable[[Key], Item], keys: Sequence[Key], *, workers: int = 0) 
     ahead: deque[Future[Item]] = deque()
     try:
         for key in keys:
-            ahead.append(pool.submit(copy_context().run, read, key))  # inherit plausibility-check overrides
+            # Copy the context, so that worker threads handle failed plausibility checks as the caller does.
+            ahead.append(pool.submit(copy_context().run, read, key))
             if len(ahead) > 2 * workers:
                 yield ahead.popleft().result()
         while ahead:

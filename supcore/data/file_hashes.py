@@ -72,11 +72,13 @@ def contents_digest(files: Iterable[str], known: Known | None = None) -> str:
 
 
 def _hash(file: str, known: Known) -> str:
-    if not file:  # a pair without ground truth, for example
+    # The path is empty if a pair lacks an optional file, such as its ground truth.
+    if not file:
         return ""
     try:
         status = Path(file).stat()
-    except (OSError, ValueError):  # ValueError for invalid names
+    except (OSError, ValueError):
+        # `stat` raises ValueError for invalid file names.
         return MISSING
     if not stat.S_ISREG(status.st_mode):  # reading from a pipe could block forever
         return MISSING

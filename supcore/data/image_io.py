@@ -24,13 +24,16 @@ from supcore.files import atomic_path, require_regular
 MAX_DISPARITY_PNG = 65535 / 256
 TRAIN_IDS = 19  # number of Cityscapes classes that are evaluated
 IGNORED = 255
-LARGEST = 89_478_485  # pixels, Pillow's own limit: a small file can decompress to more than the available memory
+# The maximum number of pixels, as in Pillow. Without a limit, a small file could decompress to more than the available
+# memory.
+LARGEST = 89_478_485
 PNG_DENSITY = 8 * 1032  # the maximum number of pixels per byte of a PNG (1-bit pixels at the best compression)
 # Other formats are rejected, since Pillow runs external programs for some. The format is detected from the content.
 IMAGE_FORMATS = ("PNG", "WEBP", "JPEG", "TIFF", "PPM", "BMP")
 LARGEST_VALUE = 65535  # the largest 16-bit value
 GRAY16 = ("I;16", "I;16B", "I")  # Pillow's modes for a 16-bit grayscale PNG
-ORIENTATION = 0x112  # EXIF tag
+# The number of the EXIF tag that stores the image orientation.
+ORIENTATION = 0x112
 _FILTERS = Lock()  # Python's warning filters are shared by all threads, so only one thread may change them at a time
 
 

@@ -207,7 +207,8 @@ def read_exclusions(path: str | Path) -> set[PurePosixPath]:
     """
     exclusions = set()
     for line in read_lines(path).values():
-        with_slashes = line.replace("\\", "/")  # for lists written on Windows
+        # Lists written on Windows use backslashes as path separators.
+        with_slashes = line.replace("\\", "/")
         exclusions.add(PurePosixPath(normalize("NFC", with_slashes)))
     return exclusions
 

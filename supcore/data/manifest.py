@@ -15,7 +15,8 @@ from supcore.files.package_files import portable_path, resolve_path
 
 REQUIRED = ("left", "right", "disparity")
 OPTIONAL = ("segmentation", "mask", "visible", "encoding", "fit", "bits", "value_range")
-FILES = ("left", "right", "disparity", "segmentation", "mask", "visible")  # columns with paths
+# The manifest columns that contain file paths.
+FILES = ("left", "right", "disparity", "segmentation", "mask", "visible")
 CROP = "crop"  # the value of the column `fit` that selects cropping
 
 

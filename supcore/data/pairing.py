@@ -30,13 +30,15 @@ SUFFIXES = {
     "mask": (".png",),
     "visible": (".png",),
 }
-LONGEST_PATH = 4095  # bytes, on Linux
+# The maximum path length on Linux, in bytes.
+LONGEST_PATH = 4095
 # Characters that are not allowed in a path: control characters, line breaks, and bytes that are not valid UTF-8.
 _UNUSABLE = re.compile("[\x00-\x1f\x7f\x85\u2028\u2029\ud800-\udfff]")
 _PLACEHOLDER = re.compile(r"\{([A-Za-z_]\w*)(/?)\}")
 # One token of a pattern: a placeholder, a wildcard, or any other character.
 _TOKEN = re.compile(rf"{_PLACEHOLDER.pattern}|(\*\*/|\*|\?)|.", re.DOTALL)
-_WILDCARDS = {"**/": "(?:[^/]+/)*", "*": "[^/]*", "?": "[^/]"}  # as regular expressions
+# The regular expression for each glob wildcard.
+_WILDCARDS = {"**/": "(?:[^/]+/)*", "*": "[^/]*", "?": "[^/]"}
 
 
 def match_pairs(root: Path, *patterns: Mapping[str, str]) -> list[Paths]:

@@ -31,8 +31,11 @@ logger = logging.getLogger(__name__)
 
 CHECKED_PAIRS = 3
 _PAIRS_FOR_RANGE = 100  # thermal cameras drift, so a value range must be estimated from many pairs
-LARGEST_VERTICAL_OFFSET = 1.25  # in pixels, measured at an image width of at most 640 px
-MANY_POINTS = 300  # keypoints per view above which a lack of matches indicates different scenes (real pairs: > 5 %)
+# The tolerated vertical offset between the views, in pixels at an image width of at most 640 px.
+LARGEST_VERTICAL_OFFSET = 1.25
+# If the views have at least this many keypoints but too few matches, they probably show different scenes. In real
+# stereo pairs, more than 5 % of the keypoints match.
+MANY_POINTS = 300
 SMALLEST_DISPARITY = 0.1  # px; a map whose disparities are all smaller is implausible
 NARROWEST = 32  # px; a narrower image is a small crop, whose disparities may exceed its width
 # A ground-truth scale error below the factor WRONG_UNIT may come from resized images; otherwise the unit is wrong.

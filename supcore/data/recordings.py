@@ -21,13 +21,17 @@ from supcore.data.pairing import IMAGES, VIDEOS, by_number, matching_files
 from supcore.errors import SupError
 
 PICTURES = (*IMAGES, ".mpo")
-VIEWS = ("left-right", "right-left", "top-bottom", "bottom-top")  # the position of the left view comes first
-JUDGED_FRAMES = 8  # the arrangement of the views is detected from this many to twice this many evenly spaced frames
+# The possible arrangements of the views in a frame. The first word is the position of the left view.
+VIEWS = ("left-right", "right-left", "top-bottom", "bottom-top")
+# The minimum number of evenly spaced frames that are sampled to detect the arrangement of the views. At most twice as
+# many are sampled.
+JUDGED_FRAMES = 8
 MANY_POINTS = 60  # keypoints per half frame above which a lack of matches shows that the frame has only one view
 _FEW_MATCHES = 3  # unrelated halves of a frame have at most two chance matches
 _GRAY_16 = int.from_bytes(b"Y1\0\x10", "little")  # FFmpeg's tag for 16-bit gray; OpenCV reduces all else to 8 bits
 
-Frame = list[Image]  # one image, or the two images of an MPO file
+# A frame contains one image, or the two images of an MPO file.
+Frame = list[Image]
 NamedPair = tuple[str, Image, Image]
 
 

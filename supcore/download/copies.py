@@ -76,5 +76,6 @@ def _entries(folder: Path) -> list[os.DirEntry[str]]:
 def _is_folder(entry: os.DirEntry[str]) -> bool:
     try:
         return entry.is_dir()
-    except OSError:  # a symlink loop
+    except OSError:
+        # Checking a symlink loop raises OSError.
         return False

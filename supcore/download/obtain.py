@@ -219,7 +219,8 @@ def _from_web(url: str, target: Path, retry: Retry) -> None:
         except requests.HTTPError as error:
             if is_last or error.response is None or error.response.status_code < 429:
                 raise
-        except FileURLRetrievalError as error:  # gdown's error for every error page of Google Drive, without its status
+        except FileURLRetrievalError as error:
+            # gdown raises this error for every Google Drive error page, without reporting the HTTP status.
             if is_last:
                 raise SupError(_drive_reason(error)) from error
         time.sleep(retry.backoff * 2**attempt)

@@ -335,7 +335,8 @@ def load_registry(path: str | Path) -> Registry:
             raise ValueError("unknown key; known: files, weights, perturbations")
     except ValidationError as error:
         raise SupError(f"{path}: {place}.{_first_error(error)}") from None
-    except (OSError, ValueError, TypeError, AttributeError) as error:  # the last two: an entry is not a mapping
+    except (OSError, ValueError, TypeError, AttributeError) as error:
+        # TypeError and AttributeError occur if a registry entry is not a mapping.
         reason = getattr(error, "strerror", None) or error
         raise SupError(f"{path}: {place}: {reason}; correct the path (weights_registry) or the file") from error
     return registry

@@ -341,7 +341,8 @@ def names_for_weights() -> dict[str, Any]:
     """Return the allowlist for loading weights: tensors, without subclasses or attributes, and plain values."""
     names = _numpy_scalars() | _of_pytorch()
     plain_tensor = partial(_plain_tensor, dict(names))
-    names["torch._tensor._rebuild_from_type"] = plain_tensor  # before PyTorch 1.11
+    # Files written before PyTorch 1.11 use this function name.
+    names["torch._tensor._rebuild_from_type"] = plain_tensor
     names["torch._tensor._rebuild_from_type_v2"] = plain_tensor
     names["torch._utils._rebuild_parameter_with_state"] = lambda tensor, *_: _checked(tensor)
     return names
@@ -358,7 +359,8 @@ def set_state(classes: set[type], target: Any, state: Any) -> None:
     kind = type(target)
     if kind is Tensor:
         target.data = _view(*state[:4])
-    elif kind is nn.Parameter:  # before PyTorch 0.4
+    elif kind is nn.Parameter:
+        # Only files written before PyTorch 0.4 store a parameter's data as its state.
         target.requires_grad_(False)
         target.data = _checked(state[0])
         target.requires_grad_(state[3] is True)

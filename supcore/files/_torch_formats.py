@@ -19,7 +19,8 @@ from supcore.files._saved_objects import Storage, allowed_names, names_for_weigh
 
 _MAGIC_NUMBER = 0x1950A86A20F9469CFC6C
 _VERSION = 1001
-_PIECE = 1 << 20  # bytes
+# The chunk size, in bytes, in which storages are read.
+_PIECE = 1 << 20
 
 
 def read_archive(path: Path, placeholders: bool) -> Any:
@@ -131,7 +132,8 @@ def _referred_object(storages: _Storages, reference: Any) -> Any:
 def _opened(archive: zipfile.ZipFile, name: str) -> IO[bytes]:
     """Open a member of a zip archive. Its checksum is verified once the member has been read to the end."""
     member = archive.getinfo(name)
-    if member.compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED):  # others have no output limit
+    # Other compression methods are rejected, because their decompressed size cannot be limited.
+    if member.compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED):
         raise ValueError("it is compressed")
     if member.CRC == 0:  # PyTorch can be configured to omit checksums
         member.CRC = None  # type: ignore[assignment]

@@ -45,7 +45,7 @@ def write_stream(content: Path, path: Path) -> None:
         handle = os.dup(int(path.name))
     else:
         handle = os.open(path, os.O_WRONLY | os.O_TRUNC)
-    with content.open("rb") as source, open(handle, "wb") as stream:  # noqa: PTH123, a handle has no path
+    with content.open("rb") as source, open(handle, "wb") as stream:  # noqa: PTH123, Path cannot open a descriptor
         copyfileobj(source, stream)
 
 

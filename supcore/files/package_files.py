@@ -49,7 +49,7 @@ def expanded(path: str) -> str:
     has_abbreviation = path.startswith("~") or "$" in path
     if not has_abbreviation or _exists(Path(path)):
         return path
-    return os.path.expanduser(os.path.expandvars(path))  # noqa: PTH111, Path's raises an error for unknown users
+    return os.path.expanduser(os.path.expandvars(path))  # noqa: PTH111, Path.expanduser fails for unknown users
 
 
 def portable_path(path: AnyPath) -> AnyPath:

@@ -104,7 +104,8 @@ class Table(dict[int, dict[str, str]]):
         if cell.lower() in _MISSING:
             return None
 
-        without_spaces = re.sub("(?<=[0-9])[ '’\xa0\u202f](?=[0-9]{3})", "", cell)  # thousands separators
+        # Remove spaces and apostrophes that serve as thousands separators.
+        without_spaces = re.sub("(?<=[0-9])[ '’\xa0\u202f](?=[0-9]{3})", "", cell)
         is_count = column in _COUNTS
         with suppress(ValueError):
             number = float(self._with_decimal_point(without_spaces))

@@ -36,7 +36,8 @@ def write_tensors(path: str | Path, tensors: Mapping[str, Tensor], metadata: Map
     stored = {name: value.detach().cpu().contiguous().clone() for name, value in tensors.items()}
     header = {_KEY: json.dumps(dict(metadata), sort_keys=True)}
     try:
-        content = save(stored, metadata=header)  # save_file would leave a temporary file when killed
+        # Serialize in memory, because `save_file` would leave a temporary file if the process is killed.
+        content = save(stored, metadata=header)
     except KeyError as error:  # raised by safetensors for an unsupported dtype
         raise SupError(f"{path}: not written, because safetensors cannot store {error}; use another type") from error
     with atomic_path(path) as temporary:
@@ -58,7 +59,8 @@ def read_tensors(
         raise SupError(
             f"{path}: damaged safetensors file ({first_line(error)}); create or download it again"
         ) from error
-    if not _as_weights:  # see read_torch
+    # With `_as_weights`, the network loader validates the tensors itself.
+    if not _as_weights:
         check_tensors(path, tensors)
     return tensors, header
 

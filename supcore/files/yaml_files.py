@@ -40,7 +40,8 @@ class _Loader(yaml.SafeLoader):
         except (yaml.YAMLError, RecursionError):
             raise
         except Exception as error:  # a value that is invalid for its tag can raise almost any exception
-            kind = node.tag.rpartition(":")[2]  # such as `timestamp`
+            # The last part of a YAML tag is the type name, such as `timestamp`.
+            kind = node.tag.rpartition(":")[2]
             problem = f"{sanitized(node.value)!r} is not a valid {kind}"
             raise yaml.MarkedYAMLError(problem=problem, problem_mark=node.start_mark) from error
 
@@ -118,7 +119,8 @@ def check_size(content: Any) -> None:
         ValueError: the content is nested too deeply, expands to too many values, or contains huge integers.
     """
     count = 0
-    waiting = [(content, 0)]  # values and their depths
+    # The stack contains the values that remain to be checked, each with its nesting depth.
+    waiting = [(content, 0)]
     while waiting:
         value, depth = waiting.pop()
         count += 1

@@ -48,7 +48,8 @@ def lazy_names(package: str) -> Callable[[str], Any]:
     def get(name: str) -> Any:
         if name not in modules:
             raise AttributeError(f"module {package!r} has no attribute {name!r}")
-        return getattr(__import__(modules[name], fromlist=[name]), name)  # like `from … import`; supports submodules
+        # `__import__` with `fromlist` behaves like `from … import`, so it also finds submodules.
+        return getattr(__import__(modules[name], fromlist=[name]), name)
 
     return get
 

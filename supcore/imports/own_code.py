@@ -28,7 +28,8 @@ def own_code_hash(network: nn.Module) -> str | None:
         if file is None or file in files:
             continue
         files.add(file)
-        with suppress(ImportError, SyntaxError):  # a relative import that never runs, or a half-edited file
+        # Tolerate files with syntax errors, and invalid relative imports that are never executed.
+        with suppress(ImportError, SyntaxError):
             pending += _imported(file, sys.modules[name].__package__ or "")
     for part in network.modules():
         name = getattr(part, "architecture", "")

@@ -80,7 +80,8 @@ def own_sources(name: str) -> set[Path]:
         if file is None or file in files:
             continue
         files.add(file)
-        with suppress(ImportError, SyntaxError):  # a relative import that never runs, or a half-edited file
+        # Tolerate files with syntax errors, and invalid relative imports that are never executed.
+        with suppress(ImportError, SyntaxError):
             folders = _named_folders(file) + folders
             pending += _imported(file, imported if file.name == "__init__.py" else imported.rpartition(".")[0])
     return files

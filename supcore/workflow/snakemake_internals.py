@@ -116,7 +116,8 @@ def read_options(arguments: Sequence[str]) -> Options:
         _, parsed = parse_args(arguments)
         if typed.profile:
             options = takewhile(lambda word: word != "--", arguments)
-            _, of_site = parse_args([*options, "--workflow-profile", "none"])  # the last occurrence applies
+            # Appending the option disables the workflow's profile, because Snakemake uses its last occurrence.
+            _, of_site = parse_args([*options, "--workflow-profile", "none"])
     if typed is None or parsed is None:
         return Options()
     site_partitions = _partition_file(of_site) or os.environ.get("SNAKEMAKE_SLURM_PARTITIONS")
@@ -218,7 +219,8 @@ class Invocation:
     def __init__(self, workflow: Any) -> None:
         prepare_process()  # needed under plain `snakemake` and on cluster nodes, which bypass the supcore CLI
         self._workflow = workflow
-        self._modifier = workflow.modifier  # refers to a module only while its Snakefile is being parsed
+        # Save the modifier now: it refers to this Snakemake module only while the module's Snakefile is parsed.
+        self._modifier = workflow.modifier
         self._rules_of_others = set(self.rule_names())  # the rules of a workflow that imports this one as a module
 
     # The command line and the configuration.
@@ -518,7 +520,7 @@ class _Steering:
                 dag._reason.pop(job, None)
             dag.workflow.iocache.deactivate()  # results may have been restored since Snakemake cached file states
             # Snakemake does not examine the jobs downstream of a job that runs, because it expects to run them all.
-            # That expectation fails behind a kept result, so the edges that leave kept results are hidden meanwhile.
+            # That is wrong for jobs downstream of an up-to-date result, so temporarily hide that result's edges.
             hidden = {job: dag.depending.pop(job, {}) for job in dag._finished - finished}
             dag.workflow.async_run(dag.update_needrun())
             dag.depending.update({job: edges for job, edges in hidden.items() if edges})

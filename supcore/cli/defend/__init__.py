@@ -250,7 +250,8 @@ def defend(
     progress = StepProgress(steps, f"defend {name}", log_line, interval=options.checkpoint_every)
 
     def report(step: int, row: dict[str, float]) -> None:
-        # A line with a note is printed immediately, so the first note shows the remaining time early.
+        # Progress lines that include the loss are printed immediately. Including it at the first checkpoint shows the
+        # remaining time early.
         has_note = not is_universal or step in (options.checkpoint_every, steps)
         progress(step, f"loss {row['loss']:.4f}" if has_note else "")
 
@@ -321,7 +322,8 @@ def _found_pairs(given: dict[str, Any]) -> "StereoDataset":
     from supcore.evaluation.published.paper_data import training_split
 
     named = take_pair_options(given)
-    if named.dataset and not named.split:  # other commands default to the reported split
+    # Fine-tuning defaults to the training split, whereas evaluation defaults to the reported split.
+    if named.dataset and not named.split:
         named = replace(named, split=training_split(named.dataset))
     pairs = named.pairs(given)
     # Treat a wrong disparity unit as an error: training would learn it within a few steps and report a false gain.

@@ -20,14 +20,19 @@ from supcore.training.validation import validate
 
 EPSILON = 0.02
 STEPS = 32
-TILE_WIDTH = 64  # px
+# The tile width, in pixels, of the SUP that tests the fine-tuned network.
+TILE_WIDTH = 64
 MOST_CHANGED = 10.0  # without ground truth: the largest acceptable D1 (%) against the original clean predictions
 SHARES = (0.0, 0.25, 0.5)  # fractions of the original weights at which errors are reported
 LEAST_GAIN = 0.1  # minimum relative reduction of the error under a new SUP
 
 
 class _Errors(NamedTuple):
-    """Errors in percent. ``lagging`` is for pixels that ignore a shift of the right view; None if unmeasurable."""
+    """A network's errors in percent, on clean pairs and under a SUP.
+
+    ``lagging`` is the percentage of pixels whose disparity does not follow a shift of the right view, or None if it
+    cannot be measured.
+    """
 
     clean: float
     attacked: float

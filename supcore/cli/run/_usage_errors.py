@@ -31,7 +31,8 @@ def parsed_options(options: list[str]) -> Namespace:
         with redirect_stderr(printed):
             parsed = parser.parse_args(options)
     except SystemExit as end:
-        if not end.code:  # after --help or --version
+        # The parser exits with status 0 after --help or --version, which is not an error.
+        if not end.code:
             raise
         raise _usage_error(printed.getvalue()) from None
 

@@ -362,8 +362,8 @@ Variation = Literal[Turned, "clone", "fog", "morning", "overcast", "rain", "suns
 SCENES: tuple[Scene, ...] = get_args(Scene)
 VARIATIONS: tuple[Variation, ...] = get_args(Variation)
 FRAMES = dict(zip(SCENES, (447, 233, 270, 339, 837), strict=True))
-FOCAL_LENGTH = 725.0087  # of Virtual KITTI 2, in pixels
-BASELINE = 53.2725  # of Virtual KITTI 2, in cm like its depth maps
+FOCAL_LENGTH = 725.0087  # the focal length of Virtual KITTI 2, in pixels
+BASELINE = 53.2725  # the stereo baseline of Virtual KITTI 2, in cm like its depth maps
 
 
 def virtual_kitti2(

@@ -32,12 +32,13 @@ from supcore.running.seeding import numpy_generator
 
 __all__ = ["SCENES", "StereoScene", "render_scene", "write_scenes"]
 
-FAMILIES = ("noise", "patches", "checks", "bricks", "photo")  # texture families
+# The texture families from which surface textures are drawn.
+FAMILIES = ("noise", "patches", "checks", "bricks", "photo")
 STEEPEST = 0.3  # largest slope of a plane: px of disparity per px
 # Ranges of disparities, as fractions of the maximum.
-BACKGROUND = (0.08, 0.35)  # at the center of the background
-SHAPES = (0.15, 0.92)  # at the center of a shape
-ALLOWED = (0.02, 0.98)  # at any pixel
+BACKGROUND = (0.08, 0.35)  # the disparity range at the center of the background
+SHAPES = (0.15, 0.92)  # the disparity range at the center of a shape
+ALLOWED = (0.02, 0.98)  # the disparity range allowed at any pixel
 
 
 def things_surfaces(rng: np.random.Generator, image_size: tuple[int, int], max_disparity: float) -> list[Surface]:

@@ -29,10 +29,10 @@ CAMERA_HEIGHT = 1.6
 ROAD, SIDEWALK, BUILDING, WALL, FENCE, POLE, LIGHT, SIGN, VEGETATION, TERRAIN = range(10)
 SKY, PERSON, RIDER, CAR, TRUCK, BUS = range(10, 16)
 
-SKY_DISPARITY = 0.013  # as a fraction of the maximum disparity
+SKY_DISPARITY = 0.013  # the disparity of the sky, as a fraction of the maximum disparity
 NEAREST = 0.92  # the largest disparity of upright surfaces, as a fraction of the maximum
 STEEPEST_SIDE = 0.4  # largest disparity change per column; side faces that are seen more obliquely are omitted
-LANE = 3.4  # width in meters
+LANE = 3.4  # the width of a traffic lane, in meters
 
 TILT = 0.2  # radians, largest rotation of textures
 COLOR_JITTER = 0.05
@@ -340,7 +340,8 @@ def _car(scene: _Scene, half_road: float) -> None:
     cabin_disparity = scene.behind(disparity, 0.3)
     cabin_end = scene.behind(cabin_disparity, 2.5)
     scene.box(CAR, _around(lateral, 0.8 * half_width), (waist, top), cabin_disparity, cabin_end)
-    corners = ((-0.75, waist), (0.75, waist), (0.62, top - 0.12), (-0.62, top - 0.12))  # x: fraction of `half_width`
+    # The lateral coordinates of the window's corners are fractions of `half_width`.
+    corners = ((-0.75, waist), (0.75, waist), (0.62, top - 0.12), (-0.62, top - 0.12))
     window = [(lateral + share * half_width, height) for share, height in corners]
     scene.add(CAR, frontal(cabin_disparity), scene.outline(cabin_disparity, window), "window")
 

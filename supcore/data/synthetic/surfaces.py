@@ -219,7 +219,8 @@ def random_paint(
     textures = texture_bank()[families[rng.integers(len(families))]]
     texture = textures[rng.integers(len(textures))]
     angle = rng.uniform(-rotation, rotation)
-    squeeze = max(1.0, 1 / (1 - plane.column_slope))  # a row slope shears but does not compress
+    # Only the column slope compresses the texture in the right view. A row slope merely shears it.
+    squeeze = max(1.0, 1 / (1 - plane.column_slope))
     step = rng.uniform(*SAMPLING_STEP) / squeeze
     cosine, sine = step * np.cos(angle), step * np.sin(angle)
     start = rng.uniform(0, texture.shape[0], 2)
@@ -285,7 +286,8 @@ def _finish(image: np.ndarray, rng: np.random.Generator) -> np.ndarray:
 
     # Add noise where the local detail is below FINE_DETAIL.
     noise = cv2.GaussianBlur(rng.standard_normal(image.shape, np.float32), (0, 0), 0.9)
-    noise += noise.mean(axis=2, keepdims=True)  # mostly gray
+    # Adding the channel mean makes the noise mostly gray.
+    noise += noise.mean(axis=2, keepdims=True)
     image = image + np.maximum(FINE_DETAIL - present, 0) * noise / noise.std()
     return np.clip(image * 255 + 0.5, 0, 255).astype(np.uint8)
 

@@ -37,7 +37,8 @@ class ListedPairs(StereoKind):
         selection = selection_of(settings.pop("entry"), settings.pop("layout_options"), result.wildcards["split"])
         try:
             rows = _listed_rows(result, contents)
-        except SupError:  # the job reports the error
+        except SupError:
+            # The job that writes the manifest reports this error later.
             settings["pairs"] = UNLISTED
         else:
             settings["pairs"] = None if rows is None else _pairs_hash(_samples_in(rows), result.name, contents)
@@ -81,7 +82,8 @@ class WrittenPairs(StereoKind):
         samples = _samples(result.name, contents)
         if Path(samples[0].left).is_relative_to(folder):
             return
-        ending = "/".join(folder.parts[-3:])  # data/<dataset>/<split>
+        # The last three path components are data/<dataset>/<split>.
+        ending = "/".join(folder.parts[-3:])
         rows = []
         for sample in samples:
             row = {column: value for column, value in asdict(sample).items() if value}

@@ -110,7 +110,8 @@ def _largest(offers: list[Any], least: int) -> Callable[..., Any]:
 
     def largest(wildcards: Any, **job: Any) -> int:
         values = [offer.evaluate(wildcards, **job).value for offer in offers]
-        known = [value for value in values if isinstance(value, int)]  # other values depend on missing inputs
+        # Values that depend on missing input files cannot be evaluated yet, and are skipped.
+        known = [value for value in values if isinstance(value, int)]
         return int(max([least * job["attempt"], *known]))
 
     return largest

@@ -100,7 +100,7 @@ def _overrides(plan: Plan) -> Iterator[tuple[Keys, list[Keys], str]]:
                 yield ("sups", key), [("sups", specific)], extent
 
     for key in OWN_KEYS:
-        # Fixed patterns are not optimized, and a stripe search uses no settings for gradients.
+        # Fixed patterns are not optimized, and a stripe search ignores the settings of gradient-based attacks.
         unaffected = {"pattern", "stripes"} if key in GRADIENT_KEYS else {"pattern"}
         sources = {name: entry for name, entry in sups["sources"].items() if unaffected.isdisjoint(entry)}
         if sources and all(entry.get(key, sups.get(key)) != sups.get(key) for entry in sources.values()):
@@ -118,7 +118,8 @@ def _overrides(plan: Plan) -> Iterator[tuple[Keys, list[Keys], str]]:
                 overriding: Keys = ("networks", network, "weights", weights, "options", option)
                 is_released = "registry" in entry["weights"][weights]
                 if option not in entry["weights"][weights].get("options", {}):
-                    if not is_released:  # the option comes from the weights that a training run starts from
+                    # Unless the weights are pretrained, the option is inherited from their initial weights.
+                    if not is_released:
                         continue
                     overriding = ("weights", plan.architecture(network), plan.released_name(network, weights))
                 yield ("networks", network, "options", option), [overriding], f" with the weights {weights}"

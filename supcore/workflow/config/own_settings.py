@@ -21,10 +21,12 @@ from supcore.workflow.planning.sources import STEP_SIZE_KEYS
 
 COMMAND_LINE = "--config"
 
-# The step size of `clip`, as a fraction of epsilon, for shipped configurations. Its default needs thousands of steps.
+# The step size, as a fraction of epsilon, that the optimizer `clip` uses with the shipped configurations. Its default
+# step size would need thousands of steps.
 FEW_STEPS_SHARE = 0.2
 _OTHER_BUNDLED = ("config/benchmark.yaml", "config/paper.yaml", "config/robust_design.yaml", "examples/compare.yaml")
-_MAY_BE_NULL = ("steps", "crop_size")  # the keys, like further_steps, for which null is a value and not a removal
+# For keys with these endings, such as `further_steps`, null is a valid value and does not remove the key.
+_MAY_BE_NULL = ("steps", "crop_size")
 _OVERLAYS = "config/overlays/"
 _OPEN_DATA = "config/overlays/released/open_data.yaml"
 

@@ -75,7 +75,8 @@ def remove_dependents(config: dict[str, Any], removed: Removed) -> None:
     if removed == Removed():
         return
 
-    removed_by_name = sorted(removed.sources)  # saved before the sources of removed networks are added
+    # Remember the explicitly removed sources before the sources of removed networks are added.
+    removed_by_name = sorted(removed.sources)
     _remove_weights(config, removed)
     # Repeat until stable: a fine-tuned network depends on a source's SUPs, and another source may attack that network.
     count = None

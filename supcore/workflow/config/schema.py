@@ -229,7 +229,8 @@ def complete_schema(config: dict[str, Any], schema: str | Path) -> dict[str, Any
             is_own = isinstance(entry, dict) and (name not in STUDIES or ("study" in entry and name != "transfer"))
             if is_own:
                 sections[name] = find_study(name, entry).schema()
-                sections[name]["properties"]["study"] = {"type": "string"}  # the study's import path
+                # The key `study` contains the import path of a user-defined study.
+                sections[name]["properties"]["study"] = {"type": "string"}
 
     complete: dict[str, Any] = read_yaml(schema)
     complete["properties"]["studies"]["properties"] = sections

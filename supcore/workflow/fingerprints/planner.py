@@ -90,7 +90,8 @@ class Planner:
         decisions = {}
         for job in jobs:
             step = run.steps[job.outputs[0]]
-            is_only_absent = step.absent and not step.changes and not step.is_asked_for  # Snakemake detects this itself
+            # Snakemake detects missing outputs itself, so a job need not be forced for that reason alone.
+            is_only_absent = step.absent and not step.changes and not step.is_asked_for
             if step not in run.unfinished or not is_only_absent:
                 decisions[job] = step in run.unfinished
         return decisions

@@ -111,7 +111,7 @@ class CleanEvaluation:
         return self.plan.released_weights(self.network, self.weights).unlike_paper is None
 
     def _is_corrected(self) -> bool:
-        """Return whether the run departs from the paper's code in a way that is meant to lower the error."""
+        """Return whether the run corrects the network options or the clipped ground truth of the paper's code."""
         options = self.plan.network_options(self.network, self.weights)
         corrections = self.plan.released_weights(self.network, self.weights).corrected
         if any(options.get(name) == value for name, value in corrections.items()):

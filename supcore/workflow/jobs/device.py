@@ -25,7 +25,8 @@ def prepare_device(snakemake: Any, running: Job) -> torch.device:
     # The thread count affects the last digits of results, so it is read from the configuration. `snakemake.threads`
     # would depend on the machine's number of cores.
     fix_arithmetic(snakemake.config["threads"], deterministic=settings["deterministic"])
-    seed_everything(settings.get("seed", 0))  # for user-defined networks; built-in ones have their own generators
+    # Seed the global random generators for user-defined networks. Built-in networks use their own generators.
+    seed_everything(settings.get("seed", 0))
     keep_freed_memory(of_any_size=snakemake.rule.endswith(_PREDICTING))
     # Each training process needs a GPU. `resources.gpu` is not used, because Snakemake may have lowered it.
     process_count = params.get("training", {}).get("processes", 1)

@@ -87,7 +87,8 @@ def job(snakemake: Any) -> Iterator[Job]:
     if that process has finished the job.
     """
     gc.freeze()  # stops the garbage collector from scanning the imported libraries, which is slow at exit
-    gc.set_threshold(min(gc.get_threshold()[0], 10_000))  # see supcore/__init__.py
+    # Restore frequent garbage collection, which supcore/__init__.py reduces during imports.
+    gc.set_threshold(min(gc.get_threshold()[0], 10_000))
     log_file = Path(snakemake.log[0])
     resources = getattr(snakemake, "resources", {})
     error_before = lasting_error(log_file, resources.get("attempt", 1))
@@ -149,7 +150,8 @@ def job(snakemake: Any) -> Iterator[Job]:
                 check()
                 Path(checkpoint).unlink(missing_ok=True)
     except KeyboardInterrupt:
-        sys.exit(130)  # without a traceback
+        # Exit with the usual status for Ctrl-C, without printing a traceback.
+        sys.exit(130)
     except Exception as error:
         explanation = explain_error(error, snakemake.rule)
         if isinstance(error, NoGradientError) and snakemake.rule.endswith("train_sup"):

@@ -11,7 +11,8 @@ from supcore.errors import SupError
 # The environment variable with the path of a file that lists the warnings shown so far. `supcore run` sets it, and jobs
 # then print only new warnings to the terminal.
 FOLLOWED = "SUPCORE_FOLLOWED"
-# The equivalent variable for plain `snakemake`, where jobs also print all other messages. See launch/_console.py.
+# The environment variable with the path of the file of shown warnings under plain `snakemake`, where jobs also print
+# all other messages. See launch/_console.py.
 _SHOWN_WARNINGS = "SUPCORE_SHOWN_WARNINGS"
 
 # The loggers for supcore's messages and for Python warnings, such as PyTorch's about nondeterministic operations.
@@ -86,7 +87,7 @@ class _Terminal(logging.StreamHandler):
 class _LogFile(logging.FileHandler):
     """A log file handler. If writing fails, it prints one warning, and the job continues without a log file."""
 
-    def handleError(self, record: logging.LogRecord) -> None:  # noqa: N802, logging's name
+    def handleError(self, record: logging.LogRecord) -> None:  # noqa: N802, overrides a method of logging.Handler
         for name in _LOGGERS:
             logging.getLogger(name).removeHandler(self)
         sys.stderr.write(f"warning: {self.baseFilename}: the log ends here ({sys.exception()})\n")

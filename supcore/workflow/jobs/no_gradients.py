@@ -15,7 +15,8 @@ from supcore.errors import NoGradientError, SupError
 from supcore.files import read_json, write_json, write_text
 from supcore.workflow.planning.sources import EACH_NETWORK, source_networks
 
-_NOTES = ".no_gradients"  # a folder in <results>
+# The subfolder of <results> in which jobs report networks without gradients.
+_NOTES = ".no_gradients"
 
 
 def _explain_and_note(snakemake: Any, error: NoGradientError) -> str:

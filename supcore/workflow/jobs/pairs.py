@@ -9,8 +9,11 @@ from supcore.data.file_hashes import known_contents
 from supcore.data.image_cache import open_pairs, write_cache
 from supcore.data.manifest import read_manifest
 
-_BYTES_PER_PIXEL = 11  # two RGB views, a float32 disparity and a class
-_MEMORY_FOR_PAIRS = 2**30  # bytes; an eighth of what an evaluation job requests, or 595 pairs of 256 × 640
+# Each pixel stores two RGB values, a float32 disparity and a class label.
+_BYTES_PER_PIXEL = 11
+# The memory limit for loaded pairs, in bytes. It is an eighth of an evaluation job's memory request, and fits 595 pairs
+# of 256 × 640 px.
+_MEMORY_FOR_PAIRS = 2**30
 
 
 def load_pairs(snakemake: Any) -> StereoDataset:

@@ -56,7 +56,8 @@ def read_image_errors(snakemake: Any) -> pd.DataFrame:
 
 def remove_intervals(table: pd.DataFrame, sequences: Sequence[str]) -> None:
     """Set the confidence intervals over images to NaN for datasets that are a single video sequence, in place."""
-    if "dataset" in table and "n_networks" not in table:  # design tables have intervals over training runs
+    # Tables that compare network designs keep their intervals, which are computed over training runs.
+    if "dataset" in table and "n_networks" not in table:
         limits = [column for column in table if "_ci_" in str(column)]
         table.loc[table["dataset"].isin(sequences), limits] = math.nan
 

@@ -22,7 +22,8 @@ class CleanFirst:
     def __init__(self, call: Invocation, plan: Plan) -> None:
         self._call = call
         self._plan = plan
-        self._evaluations: set[tuple[str, str, str]] = set()  # dataset, network and weights
+        # Each clean evaluation is identified by its dataset, network and weights.
+        self._evaluations: set[tuple[str, str, str]] = set()
 
     def note_evaluation(self, wildcards: Any) -> list[str]:
         """Register that the job graph contains this ``evaluate_clean`` job. This input function adds no file."""

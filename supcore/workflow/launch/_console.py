@@ -24,7 +24,7 @@ _QUIET = re.compile(r"-q|--quiet(=.*)?")
 
 _PROGRESS = re.compile(r"second initialization: .*|(?:step|pair) (?P<done>\d+) of \d+")
 _ROUND = re.compile(r" in round \d+ of \d+ \(\w+\)")
-# See `validation_note` in workflow_scripts/train_sup.py.
+# Matches the validation metrics that `validation_note` in workflow_scripts/train_sup.py writes to the log.
 _VALIDATION = re.compile(
     r"D1 vs ground truth (?P<truth>\S+) %, vs clean (?P<clean>\S+) %(?:, within 3 px of the target (?P<target>\S+) %)?"
 )

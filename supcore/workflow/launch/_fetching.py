@@ -144,7 +144,10 @@ class Fetching:
         return kind_of(job) != "summary" and any(Path(path).parent == manifests for path in job.inputs)
 
     def _stored_sources(self, needs: Sequence[Need]) -> dict[str, dict[str, list[str]]]:
-        """Return the sources with stored metrics, by dataset and network; {} unless only stored networks lack files."""
+        """Return the SUP sources whose metrics a stored run provides, by dataset and network.
+
+        The result is empty unless every missing file belongs to a network that the stored run has evaluated.
+        """
         plan = self._plan
         sources: dict[str, dict[str, list[str]]] = {}
         for need in needs:

@@ -97,7 +97,8 @@ def fetch_all(needs: Sequence[Need], downloads: Path) -> None:
     Raises:
         MissingFilesError: some files cannot be obtained.
     """
-    failures: dict[str, DownloadError] = {}  # by file name, so that an archive with several checkpoints is tried once
+    # Failed downloads are keyed by file name, so that an archive with several checkpoints is tried only once.
+    failures: dict[str, DownloadError] = {}
     lines = []
     missing = []
     for need in sorted(needs, key=lambda need: need.checkpoint.label):
@@ -153,7 +154,8 @@ def _problem(checkpoint: Checkpoint, downloads: Path, failures: dict[str, Downlo
 def _reader(checkpoint: Checkpoint) -> Callable[[Path], object] | None:
     """Return a function that verifies weights without a known hash by loading them; None if unneeded or unavailable."""
     has_hash = checkpoint.sha256 or all(origin.file.sha256 for origin in checkpoint.origins)
-    if has_hash or not isinstance(checkpoint, WeightsEntry) or find_spec("torch") is None:  # --sdm conda may lack torch
+    # With `--sdm conda`, PyTorch may be installed only in the jobs' environment.
+    if has_hash or not isinstance(checkpoint, WeightsEntry) or find_spec("torch") is None:
         return None
     from supcore.networks.loading.students import checked_tensors
 

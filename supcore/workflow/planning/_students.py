@@ -46,7 +46,8 @@ def finished_students(plan: Plan) -> dict[str, dict[str, Any]]:
             if earlier is None or plan.architecture(earlier) != plan.architecture(network):
                 continue
             unfinished.add(earlier)
-            # Comparing with a stage from the second half of training would suggest convergence too easily.
+            # Convergence is judged against a stage from the first half of training. A later stage would be too similar
+            # to the final weights.
             if 0 < sum(steps[:count]) <= sum(steps) / 2:
                 halfway = earlier
 

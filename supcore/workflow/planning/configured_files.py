@@ -93,7 +93,8 @@ def _saved_options(architecture: str, path: str, record: str) -> dict[str, Any]:
             return plannable_options(Architecture(architecture), read_header(file))
         settings = read_json(record)["settings"]
         return plannable_options(Architecture(architecture), settings.get("saved_with", settings["params"]["network"]))
-    except (OSError, ValueError, KeyError, TypeError, AttributeError):  # the job that converts the weights reports it
+    except (OSError, ValueError, KeyError, TypeError, AttributeError):
+        # An unreadable metadata file is ignored here. The job that converts the weights reports the problem.
         return {}
 
 

@@ -120,7 +120,8 @@ class CostEstimate:
 
     def _trainings(self) -> Iterator[Cost]:
         """Yield the costs of training all evaluated or attacked weights, and the weights that they derive from."""
-        trained: list[tuple[str, str]] = []  # (network, weights)
+        # Each entry is a network name and the name of its weights.
+        trained: list[tuple[str, str]] = []
         for used in self.plan.used_weights:
             trained += _ancestry(self.plan.config, used)
         for network, weights in dict.fromkeys(trained):
@@ -195,7 +196,8 @@ class CostEstimate:
             entry = self.plan.config["evaluation"]["datasets"][dataset]
             for network in self.plan.targets(dataset):
                 jobs = 1
-                conditions = 1  # clean images
+                # Every network is evaluated at least once, on the clean images.
+                conditions = 1
                 if not entry.get("studies_only"):
                     jobs += 1  # one job evaluates all perturbations
                     conditions += len(self.plan.perturbations(dataset, network))

@@ -155,7 +155,8 @@ class Duration:
         architecture = self.plan.architecture(network)
         timed: Mapping[str, Any] | None = None
         for entry in self.plan.config["networks"][network]["weights"].values():
-            if "registry" in entry or "untrained" in entry:  # other weights may belong to a miniature
+            # The measured times apply only to full-size networks, and other weights may be for a scaled-down one.
+            if "registry" in entry or "untrained" in entry:
                 timed = self.times.get(f"{architecture}/{entry.get('registry')}") or self.times.get(architecture)
         timed = timed or self._other_times.setdefault(network, None) or {}
         return float(timed.get(work) or 0) * math.prod(size) / math.prod(STEP_SIZE)

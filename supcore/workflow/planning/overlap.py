@@ -5,7 +5,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from supcore.workflow.planning.plan import Plan
 from supcore.workflow.planning.recipes import _ancestry, lineage, origins
 
-# The role of training pairs under `evaluation.held_out`. Their SUPs are not evaluated on the same split.
+# The label of training pairs in the overlap table if `evaluation.held_out` is set. SUPs are then not evaluated on the
+# split that they were optimized on.
 FOR_OTHER_SPLITS = "optimizing SUPs for other splits"
 
 

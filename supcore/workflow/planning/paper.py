@@ -82,7 +82,8 @@ def _unlike_paper(plan: Plan, dataset: str, network: str) -> str | None:
     if "registry" in plan.config["networks"][network]["weights"][weights]:
         return plan.released_weights(network, weights).unlike_paper
     if dataset not in FRAMES or network != plan.architecture(network):
-        return None  # the paper has no numbers under these names
+        # The paper reports no results for this dataset name or network name.
+        return None
     miniature = find_miniature(network, plan.network_options(network, weights))
     if miniature:
         return miniature.describe(published_label(network))
@@ -221,7 +222,7 @@ def _tuned_on_sups(plan: Plan) -> dict[str, dict[str, Any]]:
 
 
 def _arms(plan: Plan) -> dict[str, list[str]]:
-    """Return the networks of the first paired designs with no offsets and with learned offsets; {} without both."""
+    """Return the networks of two paired designs, with plain and with deformable convolutions; {} if one is missing."""
     study = plan.config.get("studies", {}).get("robust_design", {})
     weights = dict(plan.used_weights)
     by_offsets: dict[str | None, list[str]] = {}

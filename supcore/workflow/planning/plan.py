@@ -170,7 +170,8 @@ class Plan:
             precision = "float32"
         options = self.network_options(network, weights)
         if self._released_onnx(network):
-            options["path"] = f"{self._shared}/downloads/{network}/{weights}.checkpoint"  # see rule download_weights
+            # The rule `download_weights` saves the ONNX file at this path.
+            options["path"] = f"{self._shared}/downloads/{network}/{weights}.checkpoint"
         options = dict(sorted(options.items()))
         description = {"precision": precision, "architecture": self.architecture(network), "options": options}
 
