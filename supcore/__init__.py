@@ -26,7 +26,8 @@ os.environ.setdefault("OMP_WAIT_POLICY", "PASSIVE")
 if hasattr(getattr(sys.modules.get("__main__"), "snakemake", None), "rule"):
     gc.set_threshold(200_000)
 
-__version__ = "0.11.0.dev0"  # as in pyproject.toml; package metadata is unavailable with `--sdm conda`
+# Keep this version equal to the one in pyproject.toml. Package metadata is unavailable with `--sdm conda`.
+__version__ = "0.11.0.dev0"
 
 __getattr__ = lazy_names(__name__)
 

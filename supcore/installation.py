@@ -44,7 +44,8 @@ BUNDLED_WIDTH = 256  # image width in px of the pairs in resources/streets
 MOST_WRONG = 50  # largest D1 in percent that trained weights may have on a rendered street scene
 STORED = Path(__file__).with_name("checksums.json")
 SIZES = ((256, 640), (256, 256))  # the paper's image size, and the smallest size that all networks accept
-TOLERANCE = 5e-3  # relative; rounding differs between CPUs, and some networks amplify the differences
+# The relative tolerance for the reference statistics. Rounding differs between CPUs, and some networks amplify it.
+TOLERANCE = 5e-3
 # Networks with random weights amplify rounding errors in every iteration. Two iterations are enough to run all of the
 # code.
 ITERATIONS = 2
@@ -150,7 +151,7 @@ def _check_operator(device: str) -> tuple[str, bool]:
     """Check that the deformable convolution shifts an image by one pixel, allowing for the backend's rounding."""
     image = torch.arange(12.0, device=device).view(1, 1, 3, 4)
     offset = torch.zeros(1, 2, 3, 4, device=device)
-    offset[:, 1] = 1  # to the right
+    offset[:, 1] = 1  # sample one pixel to the right
     moved = deform_conv2d(image, offset, torch.ones(1, 1, 1, 1, device=device))
     expected = torch.cat((image[..., 1:], torch.zeros_like(image[..., :1])), dim=-1)
     if torch.allclose(moved, expected, rtol=0, atol=1e-4):
@@ -280,7 +281,8 @@ def _check_network(name: str, size: tuple[int, int], device: str) -> tuple[str, 
         return "no stored values; create them with python -m supcore.installation", True
     computed = statistics(name, size, device)
     for key, value in expected.items():
-        is_close = abs(computed[key] - value) <= TOLERANCE * abs(value)  # false for NaN
+        # A NaN value fails this comparison, and is reported as a mismatch.
+        is_close = abs(computed[key] - value) <= TOLERANCE * abs(value)
         if not is_close:
             return f"{key} is {computed[key]:.6g} instead of {value:.6g}", True
     return "forward and backward match the stored values", False
@@ -308,7 +310,7 @@ def statistics(name: str, size: tuple[int, int], device: str = "cpu") -> dict[st
     network.to(device)
 
     noise = random.random((1, 3, *size), np.float32)
-    shifted_noise = np.roll(noise, -7, axis=3)  # by 7 px
+    shifted_noise = np.roll(noise, -7, axis=3)
     left = torch.from_numpy(noise).to(device).requires_grad_()
     right = torch.from_numpy(shifted_noise).to(device).requires_grad_()
     output = network(left, right, **network.random_options(torch_generator(0, "checksum", name)))

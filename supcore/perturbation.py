@@ -267,7 +267,7 @@ class StereoPerturbation:
         sup = cls((left.shape[1], left.shape[2]), image_size, epsilon)
         sup.left, sup.right = left.to(torch.float32), right.to(torch.float32)
         largest = torch.maximum(sup.left.abs().max(), sup.right.abs().max())
-        if not largest <= epsilon * (1 + 1e-6):  # also catches NaN
+        if not largest <= epsilon * (1 + 1e-6):  # the negated comparison also rejects NaN
             raise SupError(f"elements reach {float(largest):.6g}, beyond its epsilon {epsilon:g}; correct one of them")
         return sup
 

@@ -171,7 +171,7 @@ def multistart_rounds(steps: int) -> dict[str, tuple[int, int]]:
     if steps <= _FEWEST_STEPS:
         return {"screening": (1, steps)}
     scale = math.sqrt(steps / MULTISTART_STEPS)
-    reserved = max(steps // 9, min(steps // 3, 16))  # for the last round
+    reserved = max(steps // 9, min(steps // 3, 16))  # the number of steps reserved for the last round
     remaining = steps
     rounds = {}
     for name, (fewest_starts, default_starts, default_length) in _ROUNDS.items():

@@ -12,7 +12,8 @@ from supcore.networks.output_checks import network_name
 from supcore.networks.repetition import repeatable_prediction
 from supcore.ops.convolution_kernels import VARIABLE
 
-MOST_CHANGED_BY_KERNELS = 1.0  # D1 in percent
+# The largest tolerated D1, in percent, between the predictions with and without the fast convolution kernels.
+MOST_CHANGED_BY_KERNELS = 1.0
 
 
 def seeded_prediction(network: StereoNetwork, seed: int, left: Tensor, right: Tensor, **options: bool) -> Tensor:

@@ -18,7 +18,8 @@ from supcore.networks import StereoNetwork
 from supcore.perturbation import StereoPerturbation
 
 EPSILON = 0.02
-EPSILONS = (0.005, 0.01, EPSILON)  # for the error curve: the paper's epsilons that exceed one gray level
+# The epsilons at which the worst error is measured: the paper's values that exceed one gray level.
+EPSILONS = (0.005, 0.01, EPSILON)
 WHOLE = 100_000  # px; a tile side large enough that it is always cropped to the image size
 TILE = (48, 48)
 

@@ -16,10 +16,12 @@ from supcore.networks import StereoNetwork
 from supcore.networks._spec.architecture import Architecture
 
 ON_CPU = 4  # the CPU batch size for the smallest networks; larger networks do not benefit from batching
-MOST_PIXELS_ON_CPU = 100_000  # per view; batches of larger images do not fit into the CPU cache
+# The maximum pixels per view for batching on a CPU. Batches of larger images do not fit into the CPU cache.
+MOST_PIXELS_ON_CPU = 100_000
 ON_GPU = 64  # the initial GPU batch size, which is reduced if memory runs out
-MOST_PIXELS_ON_GPU = 64 * 256 * 320  # per view, summed over a batch
-MOST_CHANGE_BY_BATCH = 0.01  # mean disparity change in px; rounding cannot explain a larger change
+MOST_PIXELS_ON_GPU = 64 * 256 * 320  # the maximum pixels per view in a GPU batch, summed over its pairs
+# The largest mean disparity change, in px, that batching may cause. Rounding cannot explain a larger change.
+MOST_CHANGE_BY_BATCH = 0.01
 # Many GPU kernels use 32-bit indices, and fail or return zeros for larger tensors (PyTorch issue 141831).
 _MOST_ELEMENTS = 2**31 - 1
 # The error messages of cuDNN, CUDA and PyTorch for oversized tensors. The GPU remains usable after these errors.

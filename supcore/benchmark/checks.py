@@ -32,29 +32,42 @@ from supcore.running.device import forked_random_state, seed_everything
 
 GRAY_LEVEL = 1 / 255
 
-# Values beyond these thresholds trigger a warning. Each comment lists the values of the undefended networks in
+# Values beyond these thresholds trigger a warning. The comments give the values of the undefended networks in
 # reference_results/benchmark, on street scenes and on KITTI, and the values of the defenses that must be detected.
-MOST_CHANGE_AGAIN = 0.2  # px; networks: 0.11 or less, defenses: 0.3 or more
-LEAST_CHANGE_BY_A_VIEW = 10.0  # %; networks: 58 or more, defenses: 0
-LEAST_LEAD_OF_GRADIENTS = -2.0  # points of D1; networks: 21 or more, misleading gradients: -15 or less
+
+# Repeated predictions differ by at most 0.11 px for undefended networks, and by at least 0.3 px for defenses.
+MOST_CHANGE_AGAIN = 0.2
+# Flipping one view changes at least 58 % of the disparities of undefended networks, and none if a view is ignored.
+LEAST_CHANGE_BY_A_VIEW = 10.0
+# Auto-PGD beats stripes by at least 21 points of D1 on undefended networks. If the gradients are misleading, it loses
+# by at least 15 points.
+LEAST_LEAD_OF_GRADIENTS = -2.0
 # Auto-PGD has stalled if its D1 exceeds that of stripes by less than this margin, and D1 is still below `NO_ROOM`.
-CLEAR_LEAD_PER_IMAGE = 3.0  # points of D1; undefended networks below `NO_ROOM`: 8 or more
+CLEAR_LEAD_PER_IMAGE = 3.0  # on undefended networks with a D1 below `NO_ROOM`, the margin is at least 8 points
 NO_ROOM = 90.0  # D1 in percent above which a stronger attack can hardly increase the error
 # On real images, pretrained networks reach a `share_of_few_pixels` of 0.43 and a `steadiness` of 0.02, yet can be
 # attacked. The next two thresholds therefore apply only if the gradient-based attacks have failed.
-MOST_IN_FEW_PIXELS = 1 / 3  # networks on street scenes: 0.15 or less, defenses: 0.4 or more
-LEAST_STEADINESS = 0.5  # networks on street scenes: 0.95 or more, defenses: 0.3 or less
-LEAST_EVENNESS = 0.7  # networks: 0.83 or more, defenses whose backward pass skips a filter: 0.53 or less
-_MOST_SATURATED = 0.85  # MC-CNN: 0.65 or less, other networks: near 0, a softmax that is 100 times as sharp: 0.9
-_UNMOVED = 1e-5  # px
+# On street scenes, `share_of_few_pixels` is at most 0.15 for undefended networks, and at least 0.4 for defenses.
+MOST_IN_FEW_PIXELS = 1 / 3
+# On street scenes, `steadiness` is at least 0.95 for undefended networks, and at most 0.3 for defenses.
+LEAST_STEADINESS = 0.5
+# `evenness` is at least 0.83 for undefended networks, and at most 0.53 if the backward pass skips a filter.
+LEAST_EVENNESS = 0.7
+# The fraction of disparities that image noise leaves unchanged is at most 0.65 for MC-CNN, near 0 for other undefended
+# networks, and 0.9 with a softmax that is 100 times as sharp.
+_MOST_SATURATED = 0.85
+_UNMOVED = 1e-5  # a disparity that changes by less than this many pixels is treated as unchanged
 
 
 # Settings for the check that shifts the right view and expects the disparities to change by the same amount.
-MOVE = 10  # px
+MOVE = 10  # the shift of the right view, in px
 LEAST_FOLLOWING = 0.7  # the required fraction of the shift; a smaller response is an error above 3 px, as in D1
-USABLE_RANGE = 0.85  # fraction of `max_disparity`; a soft argmin underestimates near the end of its range
-MOST_LAGGING = 12.0  # % of the pixels; separates networks trained with and without shifted right views
-SCALE_TOLERANCE = 0.15  # relative disparity error, in addition to 3 px, up to which a pixel counts as matched
+# Only this fraction of `max_disparity` is used, because a soft argmin underestimates near the end of its range.
+USABLE_RANGE = 0.85
+# The tolerated percentage of pixels that do not follow the shift. This threshold separates networks that were trained
+# with shifted right views from networks that were not.
+MOST_LAGGING = 12.0
+SCALE_TOLERANCE = 0.15  # a pixel is correct if its error is below 3 px plus this fraction of its true disparity
 
 BANDS = (0, 1 / 16, 1 / 8, 1 / 4, 1)  # the edges of the vertical frequency bands, in cycles per pixel
 MOST_ACROSS = 1 / 8  # the highest horizontal frequency of all bands, because SUPs are nearly horizontal stripes
@@ -71,7 +84,8 @@ def predict(network: StereoNetwork, left: Tensor, right: Tensor, draw: int = 0) 
         right: the same shape.
         draw: the seed of all random numbers in the network.
     """
-    with forked_random_state(left.device, draw):  # keeps the caller's mode, which may be the subject of a check
+    # Do not switch the network to evaluation mode, because a check may test the mode that the caller has set.
+    with forked_random_state(left.device, draw):
         return seeded_prediction(network, draw, left, right)
 
 
@@ -149,7 +163,8 @@ def following(network: StereoNetwork, pairs: Sequence[StereoPair], batch: int = 
     counted &= clean + MOVE < torch.arange(left.shape[3], device=left.device)
     if not counted.any():
         return {}
-    counted &= clean >= _quantile(clean[counted], 0.5)  # the far half includes the sky, which cannot be matched
+    # Keep only the nearer half of the pixels, because the farther half includes the sky, which cannot be matched.
+    counted &= clean >= _quantile(clean[counted], 0.5)
 
     moved = F.pad(right[..., MOVE:], (0, MOVE, 0, 0), "replicate")
     after = _predict_each(network, left, moved, batch).nan_to_num(0)[counted]
@@ -301,7 +316,8 @@ def evenness(network: StereoNetwork, left: Tensor, right: Tensor, gradients: Ten
     for near, far in zip(measured[::2], measured[1::2], strict=True):
         if abs(near - far) < 0.05:
             ratios.append(max(near, 0.0))
-    if max(ratios, default=0) < 0.25:  # a step function with a straight-through gradient is flat in all bands
+    # Skip the check if the output is flat in all bands, as for a step function with a straight-through gradient.
+    if max(ratios, default=0) < 0.25:
         return 1.0
     return min(ratios) / max(ratios)
 
@@ -398,7 +414,7 @@ def _certain_faults(numbers: Mapping[str, float]) -> list[str]:
         )
         return sentences
 
-    share_of_slope = numbers.get("evenness", 1.0)  # missing from the results of earlier releases
+    share_of_slope = numbers.get("evenness", 1.0)  # results of earlier releases lack `evenness`
     if share_of_slope < LEAST_EVENNESS:
         sentences.append(
             "decoy gradient: at some frequencies, the disparities respond to image changes only "

@@ -36,13 +36,14 @@ from supcore.running.seeding import numpy_generator
 STRIPE_FINALISTS = 3
 SECOND_FINALISTS = 2
 POOL_FINALISTS = 2
-POOL_SEMIFINALISTS = 6  # pool SUPs screened on three composite pairs, after a first round on one pair
-SMALLER_SEMIFINALISTS = 5  # SUPs screened at each smaller epsilon, after a first round at their mean epsilon
+POOL_SEMIFINALISTS = 6  # the number of pool SUPs that pass the first screening round
+# The number of SUPs that are screened at each smaller epsilon, after a first round at the mean of these epsilons.
+SMALLER_SEMIFINALISTS = 5
 # The whole pool is evaluated without screening on a GPU, from this effort upward, or for networks with fewer parameters
 # than `SMALL_NETWORK`. Measured run time would be a better criterion, but would make results nondeterministic.
 EFFORT_OF_WHOLE_POOL = 2
 SMALL_NETWORK = 100_000
-MOST_DRAWN_PIXELS = 5_000_000  # per view, summed over the perturbations that are in memory at once
+MOST_DRAWN_PIXELS = 5_000_000  # the maximum pixels per view, summed over the perturbations that are in memory at once
 WITHOUT_GRADIENTS = 1.5  # multiplies the effort for networks without gradients, which are attacked only by search
 JUDGED = 4  # the number of composite training pairs on which the best results of the two stages are compared
 
@@ -106,7 +107,7 @@ class Contest:
         self.image_size = image_size_of(fold.tested)
         self.controls: dict[str, Errors] = {}
         self.errors: dict[Entry, Errors] = {}
-        self._further: list[Entry] = []  # the perturbations from `further_starts`
+        self._further: list[Entry] = []  # the perturbations from the additional initializations
         self._network = network
         self._effort = effort
         self._run = run

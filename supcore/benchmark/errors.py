@@ -26,7 +26,7 @@ STRIPES = "stripes"
 APGD = "apgd"
 
 SINGLE_PAIRS = 8  # number of pairs that per-image attacks are measured on
-PIXELS_AT_ONCE = 8 * 96 * 192  # per view, summed over a batch; equals eight demo scenes
+PIXELS_AT_ONCE = 8 * 96 * 192  # the maximum pixels per view in a CPU batch: as many as eight demo scenes
 
 
 def _controls(network: StereoNetwork, pairs: Sequence[StereoPair], seed: int) -> list[Condition]:

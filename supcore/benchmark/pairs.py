@@ -20,7 +20,9 @@ IMAGE_SIZE = (96, 192)  # px, height and width
 MAX_DISPARITY = 24  # px
 SPLITS = {"sups": 40, "test": 16}  # the numbers of training and test pairs
 
-LARGE = 50_000  # px per view; a larger image is as informative, and as expensive, as several small images
+# Images with more pixels than this get a smaller budget: each is as informative, and as expensive, as several small
+# images.
+LARGE = 50_000
 LARGE_SHARE = 0.25
 
 

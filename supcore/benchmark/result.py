@@ -19,7 +19,7 @@ _Percent = Annotated[float, Field(ge=0, le=100, strict=True, allow_inf_nan=False
 _Interval = Annotated[list[_Percent], Field(min_length=2, max_length=2)]
 _Text = Annotated[str, BeforeValidator(str)]
 _Epsilon = Annotated[str, BeforeValidator(lambda epsilon: epsilon_text(float(epsilon)))]
-_KEEP_UNKNOWN_KEYS = ConfigDict(extra="allow")  # keys added by users or by later releases
+_KEEP_UNKNOWN_KEYS = ConfigDict(extra="allow")  # preserve the keys that users or later releases add to a row
 
 
 @with_config(_KEEP_UNKNOWN_KEYS)

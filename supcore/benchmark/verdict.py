@@ -148,7 +148,8 @@ def benchmark(
         # Set up the protocol's attacks, and resume from the checkpoint if there is one.
         run = Run(seed, Progress(log))
         run.batches = batches
-        if seed != 0:  # the checks are the same for all seeds
+        # Reseed only now, so that the preceding checks do not depend on the user's seed.
+        if seed != 0:
             seed_everything(run.seed_of(0))
         attacks: UniversalAttacks | Version2
         if protocol == 2:
@@ -158,7 +159,8 @@ def benchmark(
             attacks = UniversalAttacks(network, chosen, has_gradient, run, effort, given, origin)
         if checkpoint is not None:
             job = _job(network, identity, chosen, seed, protocol) | attacks.job()
-            # A network may depend on untracked files. Most changes to them alter this value and force a rerun.
+            # A network may read files that the checkpoint does not track. Most changes to such files alter the result
+            # of this check, which invalidates the checkpoint.
             job["predictions"] = None if is_random else round(numbers["change_by_a_view"], 1)
             run.resume(checkpoint, job, network.device)
 

@@ -42,7 +42,7 @@ def evaluate_classes(
     for prediction in predict_attacked(target, conditions):
         for class_id, class_name in enumerate(CLASSES):
             in_class = prediction.batch.classes == class_id
-            is_large = (in_class.flatten(1).sum(1) >= min_pixels).tolist()  # one flag per image
+            is_large = (in_class.flatten(1).sum(1) >= min_pixels).tolist()
             if not any(is_large):
                 continue
             for reference in prediction.references:

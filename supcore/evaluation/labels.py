@@ -277,7 +277,8 @@ def ordered(names: Iterable[str]) -> list[str]:
     """
     remaining = set(names)
     patterns = [name for name, networks in _RUN.items() if not networks]
-    if "horizontal_stripes" not in _RUN:  # the table is printed without a registered run
+    # List horizontal stripes as a fixed pattern even if no run has registered their name.
+    if "horizontal_stripes" not in _RUN:
         patterns.append("horizontal_stripes")
     leading = list(dict.fromkeys([CLEAN, NOISE, *patterns, SEARCHED, *_RUN]))
     return [name for name in leading if name in remaining] + sorted(remaining.difference(leading), key=name_key)

@@ -34,7 +34,7 @@ def merged_leaderboard(paths: Sequence[str | Path]) -> list[Row]:
         SupError: a file is not a leaderboard, a network appears in two files, or the networks were evaluated under
             different conditions, so that their worst errors cannot be compared.
     """
-    file_of: dict[tuple[str, str], str] = {}  # keyed by dataset and network
+    file_of: dict[tuple[str, str], str] = {}  # the file that contains each (dataset, network)
     rows: list[Row] = []
     rows_by_file = merge_runs({path: _read_rows(path) for path in dict.fromkeys(map(str, paths))})
     _tell_weights_apart(rows_by_file)
@@ -45,7 +45,8 @@ def merged_leaderboard(paths: Sequence[str | Path]) -> list[Row]:
                 first, *_, last = (
                     row for row in rows + rows_of_file if (row["dataset"], row["target"]) == (dataset, target)
                 )
-                if "tested_by" in first:  # renaming cannot fix a benchmark version mismatch
+                # Report a benchmark version mismatch first, because renaming the network would not fix it.
+                if "tested_by" in first:
                     _check_alike(first, last, path)
                 raise SupError(f"{path}: {target} on {dataset} is also in {other}; rename the network in one of them")
             file_of[dataset, target] = path
@@ -172,7 +173,8 @@ def _check_alike(first: Row, second: Row, path: str) -> None:
     second_conditions = second["conditions"] | {"images": str(second["n_images"])}
     names = first_conditions.keys() | second_conditions.keys()
     if first["white_box"] is None or second["white_box"] is None:
-        names -= {"own SUPs"}  # one network has no white-box SUP, which `standing` already reports
+        # Do not compare white-box SUPs if a network has none; `standing` already marks that network.
+        names -= {"own SUPs"}
 
     # Compare the benchmark version first, because a version mismatch can explain all other differences.
     for name in sorted(names, key=lambda name: (name != "benchmark", name)):

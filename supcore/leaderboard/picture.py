@@ -26,7 +26,7 @@ _RANGE: dict[str, Any] = {"color": "black", "linewidth": 0.8, "marker": ".", "ma
 _WHOLE: dict[str, Any] = {"color": "black", "marker": "D", "markerfacecolor": "#e7b800", "markeredgewidth": 0.5}
 _NOTES = "≥ may be far too low: no gradients, or a warning", "* trained on this data"
 _NARROW = 5.0  # figure width in inches up to which the legend has a single column
-_LONGEST_NAME = 24  # characters per line
+_LONGEST_NAME = 24  # the maximum number of characters per line of a network's name
 
 
 @styled

@@ -38,8 +38,9 @@ _TEXT_COLUMNS += ["white-box", "stripes", "transfer", "family", "year", "license
 _CSV_COLUMNS = ["dataset", "reference", "target", "epsilon", "clean", "noise", "white_box", "transfer", "worst"]
 _CSV_COLUMNS += ["worst_source", "worst_size", "n_images", "n_sups", "rank", "family", "year", "license"]
 _CSV_COLUMNS += ["worst_ci_low", "worst_ci_high", "last_rank", "waves", "worst_seed", "warnings"]
-_FURTHER_CSV_COLUMNS = ["per_image", "tested_by"]  # benchmark columns; they precede all other optional columns
-_LAST_CSV_COLUMNS = ["seed", "n_seeds", "worst_lowest"]  # appended last, if any row contains them
+# The columns of benchmark results that precede all other optional columns.
+_FURTHER_CSV_COLUMNS = ["per_image", "tested_by"]
+_LAST_CSV_COLUMNS = ["seed", "n_seeds", "worst_lowest"]  # these columns come last, if any row contains them
 _LAST_CSV_COLUMNS += ["precision", "code_hash", "effort", "found", "found_blind", "worst_as_newcomer"]
 _LAST_CSV_COLUMNS += ["clean_bad1", "worst_bad1", "constant"]
 _NEWEST_CSV_COLUMNS = ["pool", "per_image_bound", "per_image_pairs", "worst_on_per_image_pairs", "made_by"]
@@ -87,7 +88,8 @@ def printed(rows: Sequence[Row]) -> dict[str, pd.DataFrame]:
         if is_benchmark(board):
             table["network"] = [distinct_name(row, rows) for row in board]
         if any("trained_on" in row for row in board):
-            table = table.drop(columns=["SUPs", "images", "year", "license", "bound"])  # makes room for other columns
+            # Drop these columns to make room for the additional columns of the public leaderboard.
+            table = table.drop(columns=["SUPs", "images", "year", "license", "bound"])
         table = _with_seeds_and_data(table, board, rows)
         table = _with_trainings(_with_curve(table, board, rows, "ε = {}"), board, rows)
         tables[_title(board[0])] = _with_whole_scenes(table, board, rows)
@@ -197,7 +199,8 @@ def to_text(rows: Sequence[Row], first_columns: Sequence[str] = ()) -> str:
         if standing(first):
             title += f": {standing(first)}"
         cells = pd.DataFrame([_cells(row, name=str) for row in board]).replace("–", "-", regex=True)
-        cells["from"] = cells["from"].str.replace(",", "")  # so that scripts can split it at spaces
+        # Remove the commas, so that scripts can split the cell at spaces.
+        cells["from"] = cells["from"].str.replace(",", "")
         table = cells.rename(columns={"worst SUP": "worst"})[list(dict.fromkeys([*first_columns, *_TEXT_COLUMNS]))]
         table = _with_curve(_with_seeds_and_data(table, board, rows), board, rows, "eps={}")
         table = table.replace({column: {"–": "-"} for column in table if str(column).startswith("eps=")})

@@ -133,7 +133,8 @@ def merge_seeds(rows_by_file: Mapping[str, Sequence[Row]]) -> dict[str, list[Row
     The merged row is based on the run with the largest worst error, and includes the largest errors and all warnings of
     any run. With several seeds, it also contains ``n_seeds`` and ``worst_lowest``, the smallest worst error.
     """
-    groups: list[tuple[str, list[Row]]] = []  # (file of the first row, rows)
+    # Each group contains the file of its first row, and the rows of one network.
+    groups: list[tuple[str, list[Row]]] = []
     for path, rows in rows_by_file.items():
         for row in rows:
             for _, group in groups:
@@ -291,7 +292,7 @@ def pool_caveat(row: Row) -> str:
 def has_seen_the_data(row: Row) -> bool:
     """Return whether a network on the public leaderboard is known to have been trained on a benchmark dataset."""
     trained_on = row.get("trained_on", "unknown")
-    if "proofs" in row:  # benchmark protocol version 3 or later
+    if "proofs" in row:  # only results of benchmark protocol version 3 or later contain `proofs`
         return "ETH3D" in trained_on
     return trained_on not in ("unknown", "neither")
 

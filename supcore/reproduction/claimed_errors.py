@@ -279,7 +279,8 @@ def errors_by_design(
     source = made_for.map({**controls, **networks}).mask(made_for == rows["target"], OWN)
     likeness = [_likeness(names, miniatures or {}) for names in zip(rows["target"], made_for, strict=True)]
     rows = rows.assign(target=rows["target"].map(networks), source=source, networks=likeness)[is_known]
-    rows = rows[rows["source"] != rows["target"]]  # SUPs from other weights of one architecture are not transfer
+    # Exclude SUPs optimized on other weights of the target's architecture, because they do not measure transfer.
+    rows = rows[rows["source"] != rows["target"]]
 
     rows = rows.astype({"mean": "float64", "low": "float64", "high": "float64"})
     designs = rows.groupby([*ERROR_KEY, "networks", "is_distilled", "reference"], sort=False)

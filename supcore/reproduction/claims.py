@@ -28,9 +28,9 @@ __all__ += ["claims_table", "compared_errors", "errors_by_design", "paper_errors
 
 CLAIM_COLUMNS = ["claim", "formula", "unit", "published", "ours", "ours_ci_low", "ours_ci_high"]
 CLAIM_COLUMNS += ["comparisons", "n_images", "verdict", "reason"]
-FURTHER_COLUMNS = ["number", "epsilons", "evidence"]  # missing in files written by earlier versions
+FURTHER_COLUMNS = ["number", "epsilons", "evidence"]  # files written by earlier versions lack these columns
 _POINTS = ["points", "points_ci_low", "points_ci_high"]
-DETAIL_COLUMNS = ["published_lies", "published_evidence", *_POINTS]  # also missing in older files
+DETAIL_COLUMNS = ["published_lies", "published_evidence", *_POINTS]  # older files may lack these columns
 
 # Display wording of the verdicts on pages. Files keep the keys, because scripts depend on them.
 _IN_WORDS = {"seen": "reproduced", "not seen": "not reproduced", "not measured": "not tested"}
@@ -290,7 +290,7 @@ def _best_evidence(claim: Claim, pairs: pd.DataFrame, papers: pd.DataFrame | Non
 def _all_pairs(claim: Claim, errors: pd.DataFrame) -> pd.DataFrame:
     """Pair each ``more`` error with its ``less`` error (suffix ``_less``). Both or neither must be distilled."""
     same = [*claim.same, "is_distilled"]
-    if "is_distilled" not in errors:  # tables built by the caller may lack this column
+    if "is_distilled" not in errors:  # tables built by the caller may lack the column `is_distilled`
         errors = errors.assign(is_distilled=False)
     return _queried(errors, claim.more).merge(_queried(errors, claim.less), on=same, suffixes=("", "_less"))
 
@@ -314,7 +314,8 @@ def _are_published(pairs: pd.DataFrame) -> "pd.Series[bool]":
 def _obstacles(claim: Claim, pairs: pd.DataFrame) -> "pd.Series[str]":
     """Return the reason why each pair is not valid evidence, or "". Miniatures and image counts are not checked."""
     has_few_trainings = pd.Series(False, pairs.index)
-    if claim.measure != "difference":  # claims about architectures and about fine-tuning
+    # Only the claims about architectures and about fine-tuning use a measure other than "difference".
+    if claim.measure != "difference":
         has_few_trainings |= pairs["few_trainings_less"]
     if claim.of_design:
         has_few_trainings |= pairs["few_trainings"]

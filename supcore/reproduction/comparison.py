@@ -148,7 +148,8 @@ def _margin(row: Row) -> float:
             return math.nan
         parts += _variances_over_images(row)
     if row["n_seeds"] > 1 and pd.notna(row["seed_std"]):
-        variance = row["seed_std"] ** 2 * (1 + 1 / row["n_seeds"])  # the paper's single SUP plus our mean over seeds
+        # Add the variance of the paper's single SUP and the variance of our mean over `n_seeds` SUPs.
+        variance = row["seed_std"] ** 2 * (1 + 1 / row["n_seeds"])
         parts.append((variance, row["n_seeds"] - 1))
     return margin_of_sum(parts, level=0.9)
 

@@ -117,7 +117,7 @@ def paper_summary(comparison: pd.DataFrame, table: pd.DataFrame) -> Figure:
     }
     for axes, panel in zip(grid, panels, strict=False):
         _draw_panel(axes, panel, looks)
-        axes.set_ylim(tallest - 0.5, -0.5)  # the same distance between rows in all panels
+        axes.set_ylim(tallest - 0.5, -0.5)  # use common limits, so that rows are equally spaced in all panels
     largest_error = float(np.nanmax(rows[["worst", "ours_worst", "ours_high"]]))
     grid[0].set_xlim(left=0, right=1.14 * largest_error)  # leave room for the numeric label
     for axes in grid[len(panels) :]:

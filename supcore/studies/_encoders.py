@@ -16,7 +16,7 @@ from supcore.networks.base import stated
 from supcore.networks.output_checks import is_of_library
 
 
-class NotExaminable(Exception):  # noqa: N818, it is an answer, and no fault
+class NotExaminable(Exception):  # noqa: N818, this exception reports an expected outcome, not an error
     """Raised if a network has no encoder stage that processes both views. The message states the reason."""
 
 

@@ -13,7 +13,7 @@ from supcore.studies.base import DerivedStudy
 from supcore.studies.plans.across_datasets import AcrossDatasetsPlan
 from supcore.studies.transfer import transfer_matrices
 
-if TYPE_CHECKING:  # tables need no Matplotlib
+if TYPE_CHECKING:  # import Matplotlib only for type checking, because writing tables does not need it
     from matplotlib.figure import Figure
 
 

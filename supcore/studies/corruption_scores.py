@@ -125,7 +125,7 @@ def _mean_over_severities(corrupted: pd.DataFrame, column: str) -> pd.DataFrame:
         SupError: a network lacks a severity that another network has, which would bias its mean.
     """
     cells = corrupted.pivot(index="network", columns=["corruption", "severity"], values=column)
-    columns: Any = cells.columns  # (corruption, severity) tuples
+    columns: Any = cells.columns  # each column label is a (corruption, severity) tuple
     for corruption, severity in columns:
         errors = cells[corruption, severity]
         missing = errors.index[errors.isna()]
@@ -153,7 +153,7 @@ def score_matrices(scores: pd.DataFrame, baseline: str | None = None) -> Iterato
     for (dataset,), rows in reporting.groups(scores, ["dataset"]):
         means = rows[rows["corruption"] == "mean"].set_index("network")
         numbers = means[list(printed)].rename(columns=printed).rename_axis(None)
-        corruption_count = rows["corruption"].nunique() - 1  # excluding the "mean" row
+        corruption_count = rows["corruption"].nunique() - 1  # the "mean" row is not a corruption
         caption = (
             f"Robustness to {corruption_count} corruptions on {label(dataset)}. mCE is the mean corruption error as a "
             f"percentage of that of the baseline, {label(baseline or means.index[0])}. Relative mCE compares the error "

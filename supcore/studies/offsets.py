@@ -55,7 +55,8 @@ def _recorded_offsets(network: StereoNetwork) -> Iterator[dict[int, list[float]]
     def note(layer: DeformableConvolution | Deformed, inputs: tuple[Tensor]) -> None:
         if network._foreign._is_trial():
             return
-        offsets = layer._offsets_and_logits(inputs[0])[0].unflatten(1, (-1, 2))  # (dy, dx) offsets
+        # Group the offset channels into one (dy, dx) vector per sampling point.
+        offsets = layer._offsets_and_logits(inputs[0])[0].unflatten(1, (-1, 2))
         lengths[1 + layers.index(layer)].append(float(offsets.float().norm(dim=2).mean()))
 
     with ExitStack() as hooks:

@@ -35,7 +35,8 @@ class Ranking(RankingPlan, DerivedStudy):
                 cells["epsilon"] = float(row["epsilon"])
                 cells["mark"] = standing(row)
                 if cells["mark"]:
-                    cells |= {"rank": None, "last_rank": None}  # marked networks are ranked only among themselves
+                    # Omit the rank if the worst error may be underestimated: such networks are ranked separately.
+                    cells |= {"rank": None, "last_rank": None}
                 rows.append(cells)
         return pd.DataFrame(rows, columns=_COLUMNS).astype(dict.fromkeys(["rank", "last_rank", "worst_seed"], "Int64"))
 

@@ -56,7 +56,7 @@ def step_length(options: PerImageOptions, epsilon: float) -> float:
     steps_up_to_published = min(options.steps, PUBLISHED_STEPS)
     if (share, path) == (PGD_STEP, PGD_PATH):
         return PGD_PATH / steps_up_to_published * epsilon
-    # A custom `path_of_epsilon` overrides PGD's default step size, which `replace` leaves in the options.
+    # A custom `path_of_epsilon` overrides PGD's default step size, which remains set after `dataclasses.replace`.
     if share is not None and (share != PGD_STEP or path is None):
         return share * epsilon
     if path is not None:
@@ -252,7 +252,8 @@ class PerImageAttack:
         velocity = torch.zeros_like(clean)
         for step in range(1, self.options.steps + 1):
             _, gradients = objective.gradients(views)
-            directions = divide_by_l1_norm(gradients.flatten(0, 1)).view_as(gradients)  # one norm per view
+            # Normalize the gradient of each view separately.
+            directions = divide_by_l1_norm(gradients.flatten(0, 1)).view_as(gradients)
             velocity = self.options.momentum * velocity + directions
             views = self._bound.project(views + self.alpha * self._bound.direction(velocity), clean)
             progress(step, views)

@@ -24,7 +24,7 @@ from supcore.attack.stripe.stripes import Stripes, draw_stripes
 _Pattern = Mapping[str, Any]
 
 _SLANTED = 12  # the number of slanted patterns, taken from the beginning of `fixed_stripes`
-_PERIODS = (4, 6, 8, 10, 12, 16, 24, 32)  # px
+_PERIODS = (4, 6, 8, 10, 12, 16, 24, 32)  # the periods of the horizontal stripes to try, in px
 _LEADING_PERIODS = 2
 _MOST_PHASES = 16  # the limit on offsets per period; longer periods use every second offset
 

@@ -11,8 +11,8 @@ from supcore.running.seeding import numpy_generator
 # The first patterns are the same for every network, so that errors can be compared across networks.
 FIXED_PATTERNS = 25
 # Stripes that are narrower than this vanish in the features of most networks.
-_SMALLEST_PERIOD = (6, 8)  # px, from top to bottom and from left to right
-_MOST_WAVES = 3  # per pattern
+_SMALLEST_PERIOD = (6, 8)  # the minimum vertical and horizontal periods, in px
+_MOST_WAVES = 3  # the maximum number of waves in one pattern
 _PATIENCE = 10  # the mutation size is halved after this many patterns without an improvement
 
 

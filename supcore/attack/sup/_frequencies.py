@@ -15,7 +15,7 @@ from supcore.attack.sup.universal import UniversalAttack
 from supcore.networks import StereoNetwork
 from supcore.perturbation import StereoPerturbation
 
-_UNIT = 64  # px
+_UNIT = 64  # frequencies are measured in periods per this many pixels
 
 
 class BandLimitedAttack(UniversalAttack):

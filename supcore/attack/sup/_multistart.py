@@ -41,7 +41,7 @@ _VARIATIONS: dict[str, Callable[[Tensor], Tensor]] = {
     "with lower frequencies": partial(shift_vertical_frequencies, periods=-1),
     "mirrored": partial(torch.flip, dims=(2,)),
 }
-_WEIGHT_OF_VARIATION = 2.0  # a varied start's momentum buffer is initialized with the weight of this many steps
+_WEIGHT_OF_VARIATION = 2.0  # a variation's momentum buffer is initialized as if this many steps had been taken
 
 # Below this epsilon, the image content dominates the gradient, and the optimization converges slowly. Band-limited
 # initializations are therefore screened at up to twice their epsilon, but validated at the true epsilon.
@@ -82,7 +82,7 @@ class Multistart:
         self._rounds = multistart_rounds(run.step_count)
         self._starts = [Start(**values) for values in run.state._starts.get("multistart", {}).get("starts", [])]
         self._scores: dict[int, float] = {}  # the latest validation score of each initialization, by its number
-        self._step = 0  # the steps that were taken or skipped in this call
+        self._step = 0  # the number of steps so far, including steps that were skipped on resuming
         self._round = 0
         self._round_length = 0  # the steps per initialization in the current round
         self._first_batch = 0  # the zero-based index of the current round's first batch
@@ -155,7 +155,8 @@ class Multistart:
         state = self._run.state
         earlier_rows = [row for row in state.history if row["step"] <= self._step]
         number = int(max(earlier_rows, key=lambda row: row[state.score_column])["start"])
-        if self._run.step == self._step:  # otherwise, the run has resumed partway through this round
+        # Reset to the best tiles only at the beginning of the round, and not when resuming partway through it.
+        if self._run.step == self._step:
             self._starts[number - 1].tiles = state.best["tiles"]
         self._advance(number, maximizes_d1=True)
 

@@ -40,7 +40,8 @@ class OptimizationState:
         self.score_column = "d1_ground_truth" if options.target is None else "target_success"
         self.job = _settings(self.perturbation, options) | dict(job)
         self.snapshot_steps = snapshot_steps
-        self._snapshots_best = options.step_rule == "multistart"  # its latest tiles may be a weak candidate's
+        # With `multistart`, snapshots store the best tiles so far, because the latest tiles may be much weaker.
+        self._snapshots_best = options.step_rule == "multistart"
         self.history: list[Row] = []
         self.snapshots: dict[int, Tensor] = {}
         self.best: dict[str, Any] = {"score": -1.0}

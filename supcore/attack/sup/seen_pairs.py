@@ -44,7 +44,8 @@ def seen_pairs(
     drawn: list[int] = []
     for batch in ordered_batches(len(samples), options):
         drawn += batch
-    first_drawn = list(dict.fromkeys(drawn))[:MOST]  # each pair once, in the order of the optimization
+    # List each pair once, in the order in which the optimization first uses it.
+    first_drawn = list(dict.fromkeys(drawn))[:MOST]
     hashes = [pair_hash(samples[index]) for index in first_drawn]
     if options.selects_on_validation:
         hashes = [*map(pair_hash, validation[:MOST]), *hashes]

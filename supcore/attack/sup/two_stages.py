@@ -16,7 +16,7 @@ from supcore.perturbation import StereoPerturbation
 FIRST_SHARE = 0.25  # the fraction of the steps spent in the first stage
 SECOND_MOMENTUM = 0.7
 LONGEST_STEP = 2.0  # root mean square of the first step of the second stage, in units of epsilon
-_THRESHOLD = 3.0  # px, as in D1
+_THRESHOLD = 3.0  # the error threshold of D1, in px
 
 
 class TwoStageAttack(UniversalAttack):

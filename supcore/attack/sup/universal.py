@@ -19,7 +19,7 @@ from supcore.networks.base import StereoOutput
 from supcore.networks.output_checks import check_finite, network_name
 from supcore.perturbation import StereoPerturbation
 
-_UNIT = 3.0  # px, as the absolute threshold of D1
+_UNIT = 3.0  # `nearness` measures disparity changes in units of D1's error threshold, 3 px
 _WEIGHT_OF_GIVEN_TILES = 4.0  # the velocity is initialized as if this many steps had produced the given tiles
 
 
@@ -158,7 +158,8 @@ class UniversalAttack:
         rule = self._rule_of_next_step()
 
         # Treat each crop as a whole image: the tiles start at its top left corner, as they do for every image.
-        crop_size = vars(self).get("crop_size")  # ignore a class attribute or property defined by a subclass
+        # Read `crop_size` from the instance only, ignoring a class attribute or property that a subclass defines.
+        crop_size = vars(self).get("crop_size")
         if isinstance(crop_size, Sequence):
             crop = RandomCrops(left.shape, tuple(crop_size), sup.size, self.generator)
             left = crop(left)

@@ -25,8 +25,9 @@ from supcore.networks import StereoNetwork
 from supcore.networks._spec.architecture import Architecture
 from supcore.perturbation import clamp_unit
 
-TILE = (32, 48)  # px. The tiles are gray, because colored tiles are less effective
-FALSE_MATCH = 8  # px added to the true disparity: clearly wrong, and one cell of the coarsest feature map
+TILE = (32, 48)  # the tile size in px; the tiles are gray, because colored tiles are less effective
+# The false match is this many pixels beyond the true disparity, which is one cell of the coarsest feature map.
+FALSE_MATCH = 8
 OUTLIER = 2.5  # scenes above this multiple of the median disparity are shifted, so that one tile suits all scenes
 JITTER = 2  # the largest random shift of the right view, in px
 BLUR = 1.5  # the sigma of the gradient blur, in px; finer detail would overfit to single scenes
@@ -58,7 +59,7 @@ def mislead_costs(scenes: Scenes, factor: float, generator: np.random.Generator)
         Stage(_pixels_too_near, crop_size=(128, 256), steps=64, first_step=0.3, momentum=0.85),
     )
     aligned = _at_usual_disparity(scenes, generator)
-    tiles = torch.zeros(2, 1, *map(min, TILE, scenes.size))  # in units of epsilon
+    tiles = torch.zeros(2, 1, *map(min, TILE, scenes.size))  # the tile values are in units of epsilon
     results = []
     for stage in stages:
         velocity = torch.zeros_like(tiles)
@@ -101,7 +102,8 @@ def _random_crop(scene: Scene, size: tuple[int, int], generator: np.random.Gener
     for axis, side in enumerate(size, start=2):
         length = min(side, scene.left.shape[axis])
         last = scene.left.shape[axis] - length
-        first = int(np.clip(generator.integers(-length // 4, last + length // 4 + 1), 0, last))  # oversample borders
+        # Sample beyond the valid offsets and clip, so that the crops cover the image borders more often.
+        first = int(np.clip(generator.integers(-length // 4, last + length // 4 + 1), 0, last))
         maps = [each.narrow(axis, first, length) for each in maps]
     if generator.random() < 0.5:
         maps = [each.flip(2) for each in maps]

@@ -20,17 +20,19 @@ from supcore.errors import NotFiniteError
 from supcore.networks import StereoNetwork, StereoOutput
 
 # The budgets at an effort of 1. Each step uses one collage, a pair composed of horizontal bands of several pairs.
-STARTS = 4  # initializations, alternating between stripes and zero
+STARTS = 4  # the number of initializations, which alternate between stripes and zero
 SPECTRAL_STEPS = 6  # `spectral` steps for a zero initialization
 HEAT_STEPS = 6  # refinement steps for every initialization
 FINAL_STEPS = 14  # additional steps for the strongest candidate
 
-SIDES = (64, 32, 40, 48, 56, 24, 80, 36)  # sizes in px of zero-initialized tiles, varied to evade frequency filters
+# The side lengths in px of zero-initialized tiles. They vary so that a frequency filter cannot block all SUPs.
+SIDES = (64, 32, 40, 48, 56, 24, 80, 36)
 WIDTHS = range(32, 129)  # the possible widths in px of tiles that are initialized with stripes
 # From this effort upward, tall tiles are optimized on whole pairs. Collages of several pairs save passes, but their
 # seams mislead networks that rely on context, as defended networks do.
 EFFORT_OF_WHOLE_PAIRS = 2
-WIDEST_TALL_START = 40  # px; narrower tiles repeat often enough to optimize each row separately from the first step
+# Tiles up to this width in px repeat often enough to be optimized at the full image height from the first step.
+WIDEST_TALL_START = 40
 _LARGEST_MOVE = 12  # the largest shift of a right view, in px
 SPECTRAL_MOMENTUM = 0.6  # the momentum for square tiles
 SOFTNESS = 4.0  # the width in px of the soft D1 threshold; barely wrong pixels may be correct in another scene

@@ -139,7 +139,7 @@ class Scenes:
             disparity = self.network.predict(left, right)
             is_finite = disparity.isfinite().flatten(1).all(dim=1).double()
             numbers = torch.stack((d1_error(disparity, reference), bad_pixels(disparity, reference, 1), is_finite))
-            d1, bad1, finite = numbers.tolist()  # a single transfer, because each one synchronizes with the GPU
+            d1, bad1, finite = numbers.tolist()  # copy to the CPU once, because each copy waits for the GPU
             if not all(finite):
                 report(Doubt(f"{network_name(self.network)}: {NOT_FINITE}"))
             return list(zip(d1, bad1, strict=True))

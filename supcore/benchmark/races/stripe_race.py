@@ -12,12 +12,12 @@ from supcore.compact_sups import COLORS, Wave
 # The numbers of candidates at an effort of 1.
 STARTS = 48
 LEADERS = (4, 3, 2)  # for each round, the number of best candidates that are mutated
-NEIGHBORS = 5  # mutations per candidate
+NEIGHBORS = 5  # the number of mutations per candidate
 REACHES = (0.3, 0.2, 0.1)  # for each round, the standard deviation of the mutations of the log period
 
-PERIODS_DOWN = (5, 80)  # the range in px for the initial candidates; mutations may leave these ranges
+PERIODS_DOWN = (5, 80)  # the range of the initial vertical periods in px; mutations may leave this range
 PERIODS_ACROSS = (8, 128)
-SHIFTS = (0.25, 1.0)  # fractions of a period
+SHIFTS = (0.25, 1.0)  # the range of the initial shifts between the views, as fractions of a period
 STRIDE = 64  # px, a multiple of common network strides; stripes with this period affect all features equally
 
 

@@ -78,4 +78,5 @@ def _changed(texture: _Texture, reach: float, generator: np.random.Generator) ->
         parts.append(
             wave._replace(down=wave.down + SLANT * slant, across=wave.across * math.exp(together + change / 2))
         )
-    return _Texture(tuple(parts), (texture.disparity + 3) * math.exp(nearer / 2) - 3)  # the offset lets 0 change, too
+    # Add 3 px before scaling and subtract them afterwards, so that a disparity of 0 can also change.
+    return _Texture(tuple(parts), (texture.disparity + 3) * math.exp(nearer / 2) - 3)

@@ -9,8 +9,8 @@ FRAMES = {"kitti2015": 40, "kitti2012": 34, "flyingthings3d": 4370}
 
 # Patterns for the end of these frames' left image paths, without the suffix. No other path in the dataset matches.
 _ENDINGS = {
-    "kitti2015": r"/0001[6-9]\d_10",  # 000160 to 000199
-    "kitti2012": r"/0001([6-8]\d|9[0-3])_10",  # 000160 to 000193
+    "kitti2015": r"/0001[6-9]\d_10",  # frames 000160 to 000199
+    "kitti2012": r"/0001([6-8]\d|9[0-3])_10",  # frames 000160 to 000193
     "flyingthings3d": r"/TEST/[ABC]/\d{4}/left/\d{4}",
 }
 
@@ -33,7 +33,8 @@ def are_paper_frames(dataset: str, left_images: Iterable[str]) -> bool:
     frames = set()
     for path in left_images:
         path_without_suffix = PurePath(path).with_suffix("").as_posix()
-        ending = re.search(f"{_ENDINGS[dataset]}$", f"/{path_without_suffix}")  # the slash lets a whole path match
+        # Prepend a slash, so that a pattern can also match a relative path from its first character.
+        ending = re.search(f"{_ENDINGS[dataset]}$", f"/{path_without_suffix}")
         if ending is None:
             return False
         frames.add(ending[0])

@@ -11,7 +11,7 @@ from supcore.perturbation import PUBLISHED_IMAGE_SIZE, StereoPerturbation
 from supcore.sup_names import tile_size
 
 RELEASED = "released:"
-COLLECTION = "authors"  # in config/weights.yaml
+COLLECTION = "authors"  # the name under which config/weights.yaml lists the published SUPs
 
 
 def load_sup(name: str | Path, *, cache: str | Path | None = None) -> StereoPerturbation:
@@ -27,7 +27,8 @@ def load_sup(name: str | Path, *, cache: str | Path | None = None) -> StereoPert
     if not str(name).startswith(RELEASED):
         return StereoPerturbation.load(name)
 
-    from supcore.download import load_registry, obtain_checkpoint  # only needed for published SUPs
+    # Import the download code lazily, because only published SUPs need it.
+    from supcore.download import load_registry, obtain_checkpoint
     from supcore.download.obtain import checkpoint_place
 
     network, size, epsilon = _split_name(str(name))
@@ -57,7 +58,8 @@ def source_of(name: str | Path) -> str:
         if header.get("target"):
             return ""
         return str(header.get("source") or header.get("network") or "")
-    match = re.fullmatch(r"sups_(\w+)_(tile\d+|full)_norm\d+", Path(name).stem)  # the authors' file names
+    # The paper's authors name their SUP files after the network, the tile size and epsilon.
+    match = re.fullmatch(r"sups_(\w+)_(tile\d+|full)_norm\d+", Path(name).stem)
     return match[1] if match else ""
 
 

@@ -219,7 +219,7 @@ def _draw_series(
 def _print_number(axes: Axes, value: float, published: float, place: tuple[float, float]) -> None:
     """Print a value to the right of ``place``, followed by the published value in parentheses."""
     text = f"{value:z.1f}"
-    distance = 2  # points
+    distance = 2  # the gap before the label, in typographic points
     if not np.isnan(published):
         text += f" ({published:z.1f})"
         distance = 4  # leave room for the marker of the published value
@@ -267,7 +267,8 @@ def transfer_heatmap(
     columns = max(1, min(len(panels), int(PAGE_WIDTH // panel_width)))
     lines = math.ceil(len(panels) / columns)
     width = COLUMN_WIDTH if columns == 1 and panel_width < COLUMN_WIDTH else PAGE_WIDTH
-    row_height = 0.44 if shown["text"].str.count("\n").max() > 1 else 0.32  # inches, for three or two text lines
+    # The row height in inches depends on whether the cells contain three lines of text, or fewer.
+    row_height = 0.44 if shown["text"].str.count("\n").max() > 1 else 0.32
     note = wrap(_heatmap_note(shown, metric), int(18 * width))  # about 18 characters per inch in 6.5 pt type
     height = 0.25 + lines * (0.85 + row_height * most_sources) + 0.12 * len(note)
     figure = Figure(figsize=(width, height), layout="constrained")

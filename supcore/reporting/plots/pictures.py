@@ -20,7 +20,7 @@ from supcore.networks.output_checks import OutputCheck, is_of_library, network_n
 from supcore.networks.repetition import doubt_repetition
 from supcore.perturbation import StereoPerturbation
 from supcore.reporting.plots.style import PAGE_WIDTH, styled
-from supcore.reporting.tabular.selection import MEDIAN, WORST, Scene, chosen_scenes  # noqa: F401 (public here, too)
+from supcore.reporting.tabular.selection import MEDIAN, WORST, Scene, chosen_scenes  # noqa: F401 (re-exported)
 from supcore.sup_names import epsilon_text
 
 Image = NDArray[np.floating]

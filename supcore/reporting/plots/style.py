@@ -64,7 +64,8 @@ def figure_style() -> Iterator[None]:
     with matplotlib.rc_context():
         matplotlib.rcdefaults()
         matplotlib.rcParams.update(STYLE)
-        if any("$" in name for name in run_labels()):  # user-defined names are not math text
+        # Prevent Matplotlib from parsing a dollar sign in a user-defined name as math text.
+        if any("$" in name for name in run_labels()):
             matplotlib.rcParams["text.parse_math"] = False
         yield
 
@@ -91,7 +92,7 @@ def panel_grid(panels: int, at_most: int = 3) -> tuple[int, int, float]:
 def legend_below(figure: Figure, handles: Sequence[Artist], at_most: int) -> None:
     """Draw one legend below all panels, with up to ``at_most`` columns, or fewer if the entries are long."""
     longest = max(len(str(handle.get_label())) for handle in handles)
-    entry_width = 0.47 + 0.055 * longest  # in inches, for text of 7 points
+    entry_width = 0.47 + 0.055 * longest  # the estimated width in inches of a legend entry in 7 pt type
     columns = max(1, min(at_most, len(handles), int(figure.get_figwidth() / entry_width)))
     figure.legend(handles=handles, loc="outside lower center", ncols=columns)
 

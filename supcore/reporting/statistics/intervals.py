@@ -68,7 +68,7 @@ def ratio_interval(
         >>> [round(end, 3) for end in ratio_interval(6, 4, lambda a, b: 2 * abs(b))]
         [1.0, 3.0]
     """
-    from scipy.optimize import brentq  # slow to import, and few tables need it
+    from scipy.optimize import brentq  # imported lazily, because SciPy is slow to load and few tables need it
 
     if not (denominator > margin(0, 1) and np.isfinite(margin(1, 0))):
         return np.nan, np.nan
@@ -82,7 +82,7 @@ def ratio_interval(
             step *= 2
         return float(brentq(excess, center, center + step))
 
-    if excess(center) >= 0:  # the variance is zero
+    if excess(center) >= 0:  # with zero variance, the interval is a single point
         return center, center
     return end(-1), end(1)
 
@@ -115,7 +115,8 @@ def mean_interval(
 
     error = std / (count - 1) ** 0.5
     share = mean / highest
-    with np.errstate(divide="ignore", invalid="ignore"):  # occurs if all images have the value 0 or `highest`
+    # A division by zero occurs if all images have the value 0, or all have the value `highest`.
+    with np.errstate(divide="ignore", invalid="ignore"):
         factor = np.exp(student_margin(error, count - 1) / (mean * (1 - share)))
         limits = mean / (share + (1 - share) * np.stack([factor, 1 / factor]))
     return np.where(error == 0, mean, limits)

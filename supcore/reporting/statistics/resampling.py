@@ -171,7 +171,8 @@ class _Contrast:
         if factor is not None and factor[0] == _NETWORKS:
             for row, each in zip(shares, self._comparisons, strict=True):
                 for network in {each.network, each.source}.intersection(self._networks):
-                    row *= weights[:, self._networks.index(network)] > 0  # white-box SUPs get no extra weight
+                    # Drop the comparisons that involve the omitted network. The others keep equal weights.
+                    row *= weights[:, self._networks.index(network)] > 0
         shares /= shares.sum(axis=0)
         if self._measure == "difference":
             return np.asarray((shares * (more - less)).sum(axis=0))

@@ -122,7 +122,8 @@ def to_latex(matrix: Matrix, *, intervals: bool = True, caption: str | None = No
     if matrix._is_compact:
         return _floats("table", _compact_bodies(whole), caption, note, name)
 
-    caption_height = min(_caption_height(caption, note, _TEXT_WIDTH), _TEXT_HEIGHT - 150)  # leave room for some rows
+    # Cap the caption height, so that the first page always has room for some rows.
+    caption_height = min(_caption_height(caption, note, _TEXT_WIDTH), _TEXT_HEIGHT - 150)
     parts: list[_Part] = []
     for columns in _split_columns(whole):
         parts += _split_rows(columns, caption_height if not parts else _SHORT_CAPTION)
@@ -152,7 +153,7 @@ def _split_rows(whole: _Part, caption_height: int) -> list[_Part]:
     height = (_TEXT_HEIGHT - caption_height) / _SMALLEST_SCALE
     if whole.height() <= height:
         return [whole]
-    blocks: list[list[Row]] = []  # rows that stay together
+    blocks: list[list[Row]] = []  # each block contains rows that must stay on the same page
     for _, group in groupby(whole.rows, key=lambda row: row.section):
         section = list(group)
         if replace(whole, rows=section).height() <= height:
@@ -212,7 +213,8 @@ def _compact_bodies(whole: _Part) -> list[list[str]]:
             cells.append([f"\\textbf{{{text}}}" if cell.is_bold else text])
         blocks[-1] += _lines(cells)
 
-    opening = [f"\\fontsize{{{_TYPE_SIZE}}}{{{_LINE_HEIGHT}}}\\selectfont", _column_gap(gap)]  # fixed type size
+    # Set an absolute font size, so that the table's width does not depend on the document's font size.
+    opening = [f"\\fontsize{{{_TYPE_SIZE}}}{{{_LINE_HEIGHT}}}\\selectfont", _column_gap(gap)]
     opening += [f"\\begin{{tabular}}{{@{{}}l{'r' * len(whole.columns)}@{{}}}}", "\\toprule"]
     opening += [*_lines(_escaped(head), at_bottom=True), "\\midrule"]
     return [[*opening, *block, "\\bottomrule", "\\end{tabular}"] for block in blocks]
@@ -224,7 +226,7 @@ def _name_box(name: str, width: float) -> tuple[str, int]:
         return latex_text(name), 1
     words = []
     for word in name.split():
-        pieces = []  # a line break is allowed between pieces
+        pieces = []  # LaTeX may break the line between the pieces of a word
         for part in re.split(r"(?<=[a-z])(?=[A-Z])|(?<=[_/])", word):
             pieces += [part] if _text_width(part) <= width - _TYPE_SIZE / 2 else list(part)
         words.append(r"\hspace{0pt}".join(map(latex_text, pieces)))
@@ -315,7 +317,8 @@ def _wrapped(text: str, width: int) -> Cell:
 
 def _text_width(text: str) -> float:
     """Estimate the text width in pt: half the font size per character, adjusted for narrow and wide characters."""
-    text = re.sub(r"[^\x00-\u03ff\u2000-\u22ff]", "[U+FFFF]", text)  # `latex_text` prints most as code points
+    # `latex_text` prints most characters outside these Unicode ranges as code points, so measure them in that form.
+    text = re.sub(r"[^\x00-\u03ff\u2000-\u22ff]", "[U+FFFF]", text)
     narrow = sum(character in " .,:;-()[]ijlt" for character in text)
     wide = sum(character.isupper() or character in "±+mw%&#@" for character in text)
     widest = sum(character in "MW" for character in text)

@@ -389,7 +389,7 @@ def _counts(shown: pd.DataFrame) -> str:
         counted = shown[is_attack(shown)]  # clean images and noise always have one seed
     images = count_range(shown["n_images"])
     note = f"n = {images} image{'' if images == '1' else 's'}"
-    if "n_seeds" in shown:  # without this column, the study lists the individual seeds
+    if "n_seeds" in shown:  # a table without `n_seeds` lists each seed separately, and needs no seed count
         seeds = count_range(counted["n_seeds"])
         note += f", {seeds} seed{'' if seeds == '1' else 's'}"
     return f"{note}."

@@ -15,7 +15,7 @@ from supcore.evaluation.labels import attack_title, attack_words, ordered
 from supcore.studies.base import Study
 from supcore.studies.plans.classes import ClassesPlan
 
-if TYPE_CHECKING:  # tables need no Matplotlib
+if TYPE_CHECKING:  # import Matplotlib only for type checking, because writing tables does not need it
     from matplotlib.figure import Figure
 
 # The paper's figure omits this many classes, those with the lowest D1.

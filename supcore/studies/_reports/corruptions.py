@@ -16,7 +16,7 @@ from supcore.reproduction.published import PublishedResults
 from supcore.studies.base import Study
 from supcore.studies.plans.corruptions import CorruptionsPlan, published_conditions
 
-if TYPE_CHECKING:  # tables need no Matplotlib
+if TYPE_CHECKING:  # import Matplotlib only for type checking, because writing tables does not need it
     from matplotlib.figure import Figure
 
 ERRORS = ["d1", "epe"]

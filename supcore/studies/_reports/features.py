@@ -15,7 +15,7 @@ from supcore.studies._reports.lines import condition_names, lines_of
 from supcore.studies.base import Study
 from supcore.studies.plans.features import FeaturesPlan
 
-if TYPE_CHECKING:  # tables need no Matplotlib
+if TYPE_CHECKING:  # import Matplotlib only for type checking, because writing tables does not need it
     from matplotlib.figure import Figure
 
 _TITLES = {"between_views": "between the views", "with_clean": "with clean features"}

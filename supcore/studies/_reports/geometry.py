@@ -15,7 +15,7 @@ from supcore.studies._reports.lines import condition_names, lines_of
 from supcore.studies.base import Study
 from supcore.studies.plans.geometry import GeometryPlan
 
-if TYPE_CHECKING:  # tables need no Matplotlib
+if TYPE_CHECKING:  # import Matplotlib only for type checking, because writing tables does not need it
     from matplotlib.figure import Figure
 
 _WAYS = ("nearer", "farther")

@@ -12,7 +12,7 @@ from supcore.evaluation.labels import label, ordered
 from supcore.studies.base import Study
 from supcore.studies.plans.offsets import OffsetsPlan
 
-if TYPE_CHECKING:  # tables need no Matplotlib
+if TYPE_CHECKING:  # import Matplotlib only for type checking, because writing tables does not need it
     from matplotlib.figure import Figure
 
 ALL_LAYERS = 0  # value of the column `layer` for the mean over all layers; actual layers are numbered from 1
@@ -23,7 +23,7 @@ class OffsetsReport(OffsetsPlan, Study):
 
     labels = ("layer",)
     measures = ("offset",)
-    reference = "clean"  # available for every dataset, even without ground truth
+    reference = "clean"  # the clean prediction is available even for datasets without ground truth
 
     def numbers(self, table: pd.DataFrame) -> pd.DataFrame:
         """Return an empty table, because the paper reports no offsets."""

@@ -14,7 +14,7 @@ from supcore.studies.base import Study
 from supcore.studies.plans.targeted import TargetedPlan
 from supcore.sup_names import epsilon_text
 
-if TYPE_CHECKING:  # tables need no Matplotlib
+if TYPE_CHECKING:  # import Matplotlib only for type checking, because writing tables does not need it
     from matplotlib.figure import Figure
 
 

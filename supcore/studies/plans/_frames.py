@@ -75,7 +75,7 @@ def _selection_in_words(frames: _Frames) -> str:
     numbers = sorted(frame for frame in frames if isinstance(frame, int))
     if not numbers:
         if any(str(name).endswith("/") for name in frames):
-            return "selected pairs"  # a folder can contain any number of pairs
+            return "selected pairs"  # omit the count, because a folder can contain any number of pairs
         return f"{len(frames)} selected pair{'s' if len(frames) != 1 else ''}"
     if len(numbers) == 1:
         return f"frame {numbers[0]}"

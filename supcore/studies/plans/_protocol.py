@@ -133,7 +133,8 @@ def describe_source(plan: Plan, source: Source) -> dict[str, Any]:
     pairs = source.training
     facts["dataset"] = pairs["dataset"]
     facts["frames"] = frames_in_words(plan, pairs["dataset"], pairs["split"])
-    if pairs["dataset"] not in plan.transfer_datasets:  # the size of evaluated datasets is stated elsewhere
+    # For evaluated datasets, `describe_images` already reports the image size.
+    if pairs["dataset"] not in plan.transfer_datasets:
         facts["size"] = _size_in_words(plan, pairs["dataset"])
     facts["crops"] = _describe_crops(source, plan.image_size(pairs["dataset"]))
     facts["tested"] = [name for name in sorted(plan.transfer_datasets) if _includes_test_frames(plan, pairs, name)]
@@ -218,7 +219,8 @@ def _findings(plan: Plan, dataset: str, network: str, weights: str) -> Iterator[
             overlaps = _includes_test_frames(plan, pairs, dataset)
             if overlaps is not False:
                 yield "trained" if overlaps else "unknown"
-    elif "untrained" not in entry or not plan._architecture(network).is_built_in:  # user code may load weights
+    # A user-defined network may load weights itself, so its training data is unknown even with `untrained`.
+    elif "untrained" not in entry or not plan._architecture(network).is_built_in:
         yield "unknown"
 
     for role, origin in origins(plan.config, network, weights).items():

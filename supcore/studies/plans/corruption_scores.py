@@ -25,7 +25,7 @@ class CorruptionScoresPlan(StudyPlan):
         return CorruptionsPlan.settings_in("corruptions", plan)
 
     def check(self, plan: Plan) -> None:
-        """Check nothing: the corruption study has checked the settings."""
+        """Do nothing, because the corruption study already validates the shared settings."""
 
     def figures(self, plan: Plan) -> dict[str, Drawing]:
         """Return {}, because this study has no figure."""

@@ -110,7 +110,8 @@ class CorruptionsPlan(StudyPlan):
         noises = super().looks(plan, network) - len(self.attacks(plan, network))
         redrawn = (conditions if is_random(name) else noises for name, _ in self.chosen())
         further_draws = int(self.settings.get("draws", 1)) - 1
-        first_draw = conditions * len(self.chosen()) - 1  # minus the clean prediction, which is cached
+        # Subtract the clean prediction, because it is cached.
+        first_draw = conditions * len(self.chosen()) - 1
         return first_draw + (further_draws and further_draws * sum(redrawn))
 
     def paper_cells(self, plan: Plan, dataset: str, network: str) -> Iterable[PaperCell]:

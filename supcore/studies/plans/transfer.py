@@ -38,7 +38,8 @@ class TransferPlan(StudyPlan):
     keys = {}
     evaluates = False
     category = "Transfer"
-    table_labels = {"figure": "table (Markdown)"}  # the report lists figures and tables in one column
+    # Use the label key `figure`, so that the report lists this table in the same column as the figures.
+    table_labels = {"figure": "table (Markdown)"}
 
     @classmethod
     def settings_in(cls, name: str, plan: Plan) -> Mapping[str, Any] | None:
