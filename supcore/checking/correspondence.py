@@ -18,7 +18,7 @@ Map = NDArray[np.float32]
 WIDEST = 640  # px; wider images are downscaled first
 _FEWEST_PIXELS = 200  # minimum number of pixels with a known disparity for judging a map
 _FEWEST_POINTS = 15  # minimum number of matched keypoints for judging the alignment of two views
-_FIT = 0.8  # a map fits if its mismatch is below this
+_FIT = 0.8  # a disparity map fits its images if `Fit.mismatch` is below this value
 # An alternative interpretation of a map (rescaled, depth, or right view) is accepted if its mismatch is below both
 # _CLEAR_FIT and _CLEARLY_BETTER times the mismatch of the unchanged map.
 _CLEAR_FIT = 0.6

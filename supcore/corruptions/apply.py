@@ -128,6 +128,6 @@ def _images(image: Tensor, name: str) -> Tensor:
     if image.dim() not in (3, 4) or image.shape[-3] != 3 or 0 in image.shape[-2:]:
         raise InputError(f"corruption {name}: needs 3×H×W or N×3×H×W images, RGB, got {tuple(image.shape)}")
     batch = image.detach().to("cpu", torch.float32).reshape(-1, *image.shape[-3:])
-    if not ((batch >= 0) & (batch <= 1)).all():  # also catches NaN
+    if not ((batch >= 0) & (batch <= 1)).all():  # the negated comparison also rejects NaN
         raise SupError(f"corruption {name}: image values must be in [0, 1]; scale or clamp the images first")
     return batch

@@ -173,7 +173,7 @@ def _smooth(image: np.ndarray, sigma: float) -> np.ndarray:
 
 # ---- weather ---------------------------------------------------------------------------------------------------------
 ICE = np.array([0.85, 0.93, 1.0])  # color of thick frost, RGB
-NEEDLE_LENGTH = 24  # in pixels
+NEEDLE_LENGTH = 24  # length of the ice needles in the frost texture, in pixels
 
 
 def snow(
@@ -374,7 +374,7 @@ def _interpolate(image: np.ndarray, places: np.ndarray, axis: int) -> np.ndarray
     weight = (places - below).astype(image.dtype).reshape(-1, *(1,) * (image.ndim - 1 - axis))
     low = image.take(below, axis)
     result = image.take(above, axis)
-    # low + weight * (high - low), in place
+    # Compute low + weight * (high - low) in place.
     result -= low
     result *= weight
     result += low

@@ -293,7 +293,7 @@ class StereoNetwork(nn.Module, ABC):
 
     def _autocast(self, device: torch.device) -> Any:
         """Return the autocast context for :attr:`precision`. With float32, the caller's autocast stays in effect."""
-        if self._mean.dtype in (torch.float16, torch.bfloat16):  # after network.half()
+        if self._mean.dtype in (torch.float16, torch.bfloat16):  # the network was converted to half precision
             return torch.autocast(device.type, self._mean.dtype)
         precision = precision_of(self)
         if precision == "float32":

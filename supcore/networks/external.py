@@ -24,7 +24,7 @@ from supcore.networks.options import ExternalNetworkOptions
 from supcore.networks.semi_global import fill_from_background
 
 ANSWER = "done"
-_SECONDS_TO_EXIT = 5  # grace period after the program's stdin is closed
+_SECONDS_TO_EXIT = 5  # time that the program has to exit after its stdin is closed
 
 
 class ExternalNetwork(StereoNetwork):
@@ -84,7 +84,8 @@ class ExternalNetwork(StereoNetwork):
                     stderr=errors,
                     text=True,
                     errors="replace",
-                    process_group=0,  # so that its children can be stopped with it
+                    # A separate process group allows killing the program together with its children.
+                    process_group=0,
                 )
         except OSError as error:
             folder.cleanup()
@@ -176,5 +177,6 @@ def _end_program(process: subprocess.Popen[str], folder: "tempfile.TemporaryDire
 
 def _kill(process: subprocess.Popen[str]) -> None:
     """Kill a program and its child processes, such as a stereo method that a shell script has started."""
-    with suppress(ProcessLookupError, PermissionError):  # already exited (macOS raises PermissionError)
+    # The program may have exited already. macOS then raises PermissionError.
+    with suppress(ProcessLookupError, PermissionError):
         os.killpg(process.pid, signal.SIGKILL)

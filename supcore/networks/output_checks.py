@@ -22,7 +22,7 @@ _AHEAD_OF_PLANE = 0.9
 # also exceeds the D1 threshold. The limits are slightly lower because the measured factors are imprecise.
 _WRONG_UNIT = 3.8
 _LARGE_FACTOR = 1.9
-_FORGIVEN = 3  # px
+_FORGIVEN = 3  # the D1 threshold, in pixels
 _REMEDY = (
     "return disparity in pixels (x in the left view minus x in the right view); for an external program, set the "
     "options disparity_scale and sign"

@@ -197,7 +197,7 @@ def make_options(name: str, entry: NetworkEntry, class_of_options: Any, options:
     # Check the names and the types.
     try:
         types = get_type_hints(class_of_options)  # also resolves string annotations
-    except NameError:  # a type that is imported for type checkers only
+    except NameError:  # an annotation uses a type that is imported only for type checkers
         types = {}
     declared = fields(class_of_options)
     known = {option.name: types.get(option.name, option.type) for option in declared}

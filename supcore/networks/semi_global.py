@@ -34,13 +34,13 @@ def aggregate(costs: Tensor, small: float, large: float) -> Tensor:
     total = torch.zeros_like(costs)
     penalties = (small, large)
 
-    # Down and up, straight and diagonally: six directions.
+    # Aggregate along the six vertical and diagonal directions.
     rows = costs.movedim(1, 0)
     row_sums = total.movedim(1, 0)
     _walk(rows, row_sums, range(len(rows)), (-1, 0, 1), penalties)
     _walk(rows, row_sums, reversed(range(len(rows))), (-1, 0, 1), penalties)
 
-    # To the right and to the left.
+    # Aggregate along the two horizontal directions.
     columns = costs.movedim(2, 0)
     column_sums = total.movedim(2, 0)
     _walk(columns, column_sums, range(len(columns)), (0,), penalties)
@@ -115,7 +115,7 @@ def fill_from_background(disparity: Tensor) -> Tensor:
     A gap receives the smaller of its two neighbors in the row, since occluded pixels belong to the background. Empty
     rows are filled in the same way from above and below. An empty map becomes 0.
     """
-    for axis in (-1, -2):  # along the rows, then along the columns
+    for axis in (-1, -2):  # fill along the rows first, then along the columns
         from_before = _carried_on(disparity, axis)
         from_behind = _carried_on(disparity.flip(axis), axis).flip(axis)
         disparity = torch.fmin(from_before, from_behind)  # fmin returns NaN only if both values are NaN

@@ -158,7 +158,7 @@ def _hash(text: str) -> str:
 def _build(kind: str, library: Path, failure: Path) -> None:
     """Compile a library and install it atomically. On failure, write the compiler output to the file ``failure``."""
     environment = {**os.environ, "PATH": search_path()}
-    _remove_unfinished(library.parent)  # left over from a killed build
+    _remove_unfinished(library.parent)  # delete partial files that a killed build left behind
     if kind in INSTRUCTION_SETS:
         logger.info(
             "convolutions: compiling their kernels into %s; this is needed once and takes seconds", library.parent

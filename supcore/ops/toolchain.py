@@ -31,7 +31,8 @@ def missing_tool(kind: str) -> str | None:
         return None
     if _find_program("ninja") is None:
         return "no 'ninja' (pip install ninja)"
-    if find_spec("setuptools") is None:  # PyTorch's builder imports it
+    # PyTorch's extension builder requires setuptools.
+    if find_spec("setuptools") is None:
         return "no 'setuptools' (pip install setuptools)"
     if kind == "cuda" and cuda_home() is None:
         return "no 'nvcc' (set CUDA_HOME)"

@@ -69,7 +69,7 @@ def driver_problem(index: int = 0) -> str | None:
 
 def _kernel_problem(index: int) -> str | None:
     """Return an error message if the installed PyTorch has no kernels for the GPU, and otherwise None."""
-    builds = re.findall(r"sm_(\d+)(\d)", " ".join(torch.cuda.get_arch_list()))  # empty for AMD GPUs
+    builds = re.findall(r"sm_(\d+)(\d)", " ".join(torch.cuda.get_arch_list()))  # this list is empty for AMD GPUs
     if not builds:
         return None
     major, minor = torch.cuda.get_device_capability(index)
@@ -114,7 +114,8 @@ def seed_everything(seed: int) -> None:
 
 def is_exporting() -> bool:
     """Return whether PyTorch is exporting or tracing a graph, which needs standard operators, not custom kernels."""
-    by_export = getattr(torch.compiler, "is_exporting", torch.compiler.is_compiling)  # for older PyTorch versions
+    # Older PyTorch versions lack `is_exporting`, so fall back to `is_compiling`.
+    by_export = getattr(torch.compiler, "is_exporting", torch.compiler.is_compiling)
     return bool(by_export() or torch.jit.is_tracing())
 
 
@@ -127,7 +128,7 @@ def fast_precision(device: torch.device) -> Literal["float32", "bfloat16"]:
     is_fast = False
     if device.type == "cuda":
         is_fast = torch.cuda.get_device_capability(device) >= (8, 0)
-    elif device.type == "cpu" and hasattr(torch.cpu, "get_capabilities"):  # missing in older PyTorch versions
+    elif device.type == "cpu" and hasattr(torch.cpu, "get_capabilities"):  # older PyTorch lacks this function
         capabilities = torch.cpu.get_capabilities()
         is_fast = bool(capabilities.get("amx_bf16") or capabilities.get("avx512_bf16"))
     return "bfloat16" if is_fast else "float32"

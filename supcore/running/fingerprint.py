@@ -84,7 +84,8 @@ def _forget_place_of_network(network: dict[str, Any]) -> None:
         network["architecture"] = architecture.rpartition("/")[2]
         return
     network["architecture"] = "ONNX"
-    if str(network["options"].get("path")).endswith(".checkpoint"):  # a file that the workflow downloaded
+    # The suffix `.checkpoint` marks a file that the workflow downloaded.
+    if str(network["options"].get("path")).endswith(".checkpoint"):
         del network["options"]["path"]
 
 

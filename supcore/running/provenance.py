@@ -128,7 +128,8 @@ def git_commit() -> str | None:
     Return None outside supcore's repository, even if the package is installed inside another project's repository.
     """
     try:
-        _git("ls-files", "--error-unmatch", Path(__file__).name)  # fails in the repository of another project
+        # This command fails if the package is installed inside another project's repository.
+        _git("ls-files", "--error-unmatch", Path(__file__).name)
         commit = _git("rev-parse", "HEAD")
         changed_files = _git("status", "--porcelain", "--untracked-files=no")
         return f"{commit}+changes" if changed_files else commit

@@ -46,7 +46,8 @@ def network_identity(network: nn.Module) -> dict[str, Any]:
     if hasattr(network, "_foreign"):
         cast(Any, network)._foreign.complete_options(network)
     digest = hashlib.sha256()
-    weights = vars(network).get("identifying_weights") or network.state_dict()  # set by `accelerate`
+    # `accelerate` changes the weights, so it stores the weights that identify the network in this attribute.
+    weights = vars(network).get("identifying_weights") or network.state_dict()
     for name, value in _on_cpu(weights).items():
         digest.update(name.encode())
         digest.update(_bytes_of(value))
@@ -99,7 +100,7 @@ def _bytes_of(entry: Any) -> bytes:
         values = entry.detach().cpu()
         values = values.dequantize() if values.is_quantized else values.to_dense()
         return values.contiguous().view(-1).view(torch.uint8).numpy().tobytes()  # NumPy has no bfloat16
-    if isinstance(entry, torch.ScriptObject):  # packed weights
+    if isinstance(entry, torch.ScriptObject):  # quantized layers store their packed weights as a ScriptObject
         return _bytes_of(entry.__getstate__())
     if isinstance(entry, Mapping):
         return _bytes_of(list(entry.items()))

@@ -6,21 +6,21 @@ that depend on them. Keep the version for changes that preserve the results, suc
 """
 
 VERSIONS = {
-    "images": 1,  # rendered scenes; how pairs are read, resized and cropped
-    "networks": 1,  # predictions and gradients
+    "images": 1,  # covers scene rendering, and how pairs are read, resized and cropped
+    "networks": 1,  # covers the networks' predictions and gradients
     "training": 1,
     "attack": 1,
-    "evaluation": 1,  # errors of every image
-    "studies": 1,  # per-image attacks, corruptions and other conditions
-    "overlap": 1,  # the overlap table, which is the only table that reads images
+    "evaluation": 1,  # covers the per-image error metrics
+    "studies": 1,  # covers per-image attacks, corruptions and other test conditions
+    "overlap": 1,  # covers the overlap table, which is the only table that reads images
     "tables": 11,
-    "figures": 11,  # figures and HTML pages
-    "benchmark": 1,  # the benchmark's steps, within one protocol version
-    "rows": 2,  # the steps and checks included in a benchmark result; finished steps remain valid
-    # How networks from outside the library are run. Only results of such networks depend on these three.
-    "modules": 1,  # networks defined in user code
+    "figures": 11,  # covers figures and HTML pages
+    "benchmark": 1,  # covers how the benchmark's steps are computed, within one protocol version
+    "rows": 2,  # covers which steps and checks a benchmark result includes; finished steps remain valid
+    # The next three versions cover how third-party networks are run, and affect only the results of such networks.
+    "modules": 1,  # covers networks that are defined in user code
     "onnx": 1,
-    "zoo": 3,  # the package stereo-matching
+    "zoo": 3,  # covers networks from the package stereo-matching
 }
 
 

@@ -85,7 +85,7 @@ def card(path: str | Path, transfer: str | Path | None = None, terms: str | None
     rows = []
     for name, text in described.facts.items():
         if text:
-            one_line = " ".join(text.split())  # a header may contain anything
+            one_line = " ".join(text.split())  # values from a file header may contain line breaks
             rows.append(f"| {name} | {_escaped(one_line)} |")
     license_text = terms or "Not stated. Add a license before you share the file."
 
@@ -185,7 +185,8 @@ def _weights_files(inputs: Mapping[str, Any]) -> str:
 
 def _training_pairs(inputs: Mapping[str, Any], header: Mapping[str, Any]) -> str:
     """Describe the pairs that a SUP was optimized on: the dataset and split, or the number of user-provided pairs."""
-    manifest = Path(inputs.get("training_manifest", {}).get("path", ""))  # …/manifests/<dataset>/<split>.csv
+    # The path has the form …/manifests/<dataset>/<split>.csv.
+    manifest = Path(inputs.get("training_manifest", {}).get("path", ""))
     if manifest.name:
         return f"dataset {manifest.parent.name}, split {manifest.stem}"
     if "pairs" in header:
@@ -326,7 +327,7 @@ def _measured_errors(path: Path, cells: Mapping[str, Any], transfer: str | Path)
 
 
 def _network_name(name: str, miniatures: Mapping[str, Mapping[str, Any]]) -> str:
-    """Return the display name of a network or source, given the miniatures listed in the table's metadata file."""
+    """Return the display name of a network or SUP source, marking scaled-down networks listed in ``miniatures``."""
     network = miniatures.get(name, {})
     return network_label(name, stored_miniature(str(network.get("architecture")), network.get("options")))
 

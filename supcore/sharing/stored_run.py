@@ -18,7 +18,7 @@ from supcore.earlier.adapters import earlier_members
 from supcore.files import atomic_files, write_text
 from supcore.files.package_files import SHIPPED, expanded
 
-# The files to store, by their folders in <shared> and in <results>.
+# Glob patterns of the files to store, for each subfolder of the shared folder and of the results folder.
 _SHARED = {
     "manifests": ("*/*.csv", "*/*.json"),
     "weights": ("*/*.csv", "*/*.json"),
@@ -27,7 +27,7 @@ _SHARED = {
 _RESULTS = {
     "evaluations": ("*/*/*/*.csv", "*/*/*/*.txt", "*/*/*/*.json"),
     "leaderboard": ("*/*/*/*.json",),
-    "tables": ("*overlap.csv", ".*overlap.csv.json"),  # the only tables that need images
+    "tables": ("*overlap.csv", ".*overlap.csv.json"),  # only these tables cannot be recomputed without images
 }
 
 
@@ -102,7 +102,7 @@ def _opened_files(record: str) -> list[str]:
 def _relative(path: Path) -> str:
     """Return a relative path to a file outside the project, so that later runs can still detect changes to it."""
     if path.is_relative_to(Path.home()) and not Path.cwd().is_relative_to(Path.home()):
-        return f"~/{path.relative_to(Path.home())}"  # without the user's name
+        return f"~/{path.relative_to(Path.home())}"  # use ~, so that the path does not reveal the user name
     return os.path.relpath(path)
 
 

@@ -159,6 +159,7 @@ class TrainingOptions:
         """Return the options that affect the trained weights, for the checkpoint's fingerprint."""
         identity = asdict(self)
         del identity["workers"]
-        if self.optimizer == "adam":  # omitted, so that older checkpoints without this key still match
+        # Omit the default optimizer, so that older checkpoints without this key still match.
+        if self.optimizer == "adam":
             del identity["optimizer"]
         return identity

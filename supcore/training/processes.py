@@ -166,7 +166,7 @@ def _run(
         torch.cuda.set_device(rank)
     backend = "nccl" if device == "cuda" else "gloo"
     dist.init_process_group(backend, init_method=f"file://{folder / 'processes'}", rank=rank, world_size=count)
-    work, network, arguments = pickle.loads((folder / "order").read_bytes())  # noqa: S301, from the starting process
+    work, network, arguments = pickle.loads((folder / "order").read_bytes())  # noqa: S301, our parent process wrote it
 
     def report(*values: Any) -> None:
         if rank == 0:

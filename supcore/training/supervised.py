@@ -38,7 +38,8 @@ class Supervised:
 
     def _loss_of(self, network: StereoNetwork, output: StereoOutput, target: Tensor) -> Tensor:
         """Compute the mean loss over the pixels where the N×1×h×w target is positive."""
-        with network._foreign.surrounded(network):  # a subclass's loss is also user code
+        # The loss of a user's subclass must run in the context for user code.
+        with network._foreign.surrounded(network):
             return network.loss(output, target)
 
     def _begin(self, options: TrainingOptions, state: dict[str, Any] | None) -> None:

@@ -33,7 +33,7 @@ class KnownFile:
 
     @property
     def finding(self) -> str:
-        """The part of a warning between the path of the file and the options that it needs."""
+        """The middle of a warning message, such as "contains the pretrained weights NAME, which need"."""
         verb = "contains" if self.is_certain else "probably contains"
         return f"{verb} the pretrained weights {self.entry.label.rpartition('/')[2]}, which need"
 

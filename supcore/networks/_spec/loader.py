@@ -69,7 +69,8 @@ def load(spec: NetworkSpec, device: Device = None, downloads: Path = Path()) -> 
             _load_file(network, spec, path)
     elif weights.source is Source.INCLUDED:
         _check_included(network, spec, device)
-    if spec.corrections and not spec.is_planned:  # a configuration sets its `mode` explicitly
+    # Skip this message in the workflow, where the configuration key `mode` selects the behavior explicitly.
+    if spec.corrections and not spec.is_planned:
         argument = advice(python="as_published=True", command="--as-published", configuration="as_published=True")
         _warn_once(f"{spec.corrections}; for that, pass {argument}")
     return network
@@ -85,7 +86,7 @@ def build(spec: NetworkSpec, device: Device, *, awaits_weights: bool = False) ->
     """
     if spec.is_planned:  # a workflow job runs in its own process, without the working directory on sys.path
         make_own_code_importable()
-    # If a user's code calls supcore itself, commands and configurations cannot change its arguments: advise on Python.
+    # Messages about supcore calls inside a user's code suggest Python syntax, since no command option affects them.
     entry_point = entered_by("python") if spec.architecture.runs_user_code else nullcontext()
     with building_on(device or building_device(), awaits_weights=awaits_weights), entry_point:
         network: StereoNetwork = build_network(spec.architecture.name, **spec.options)
@@ -112,7 +113,7 @@ def overlooked_options(network: StereoNetwork, spec: NetworkSpec) -> dict[str, A
 
 def _check_file(path: Path) -> None:
     """Raise an error unless the path is a readable file."""
-    if os.path.isdir(path):  # noqa: PTH112, which unlike Path.is_dir accepts a path that cannot be accessed
+    if os.path.isdir(path):  # noqa: PTH112, because Path.is_dir raises an error for an inaccessible path
         raise SupError(f"{path}: is a folder; specify a file inside it")
     existing(path)
 
@@ -124,7 +125,8 @@ def _checkpoint(spec: NetworkSpec, downloads: Path) -> Iterator[Path]:
         yield spec.weights.path
         return
     entry = spec.releases.entry(spec.architecture, spec.weights)
-    content = "pretrained" if entry.difference else spec.weights.name  # name the file after its content
+    # For weights that are stored as a difference, the unpacked file contains only the pretrained base weights.
+    content = "pretrained" if entry.difference else spec.weights.name
     with checkpoint_place(downloads, unpacked_name(spec.architecture, content)) as path:
         yield obtain_weights(entry, path, downloads)
 

@@ -23,7 +23,8 @@ from supcore.running.provenance import network_options
 
 Options = Mapping[str, Any]
 
-SAVED_WITH = "was saved with the options"  # in warnings, between the path of a file and these options
+# Warnings have the form "PATH was saved with the options OPTIONS".
+SAVED_WITH = "was saved with the options"
 
 
 @dataclass(frozen=True)

@@ -26,7 +26,8 @@ from supcore.ops.convolution_kernels import VARIABLE
 logger = logging.getLogger(__name__)
 
 MOST_DIFFERENCE = 0.01  # largest allowed mean disparity difference, in pixels
-MOST_GRADIENT_DIFFERENCE = 0.1  # relative to the gradient norm; rounding moves some values across ReLU kinks
+# Largest allowed relative gradient error. It is generous because rounding flips some ReLUs on or off.
+MOST_GRADIENT_DIFFERENCE = 0.1
 # Reject the kernels only if they are clearly slower. Otherwise, machine load would affect the last bits of the results.
 MOST_SLOWDOWN = 1.25
 NOTICEABLE = 0.03  # additional slowdown that is tolerated, in seconds
@@ -38,7 +39,8 @@ class ForeignKernels:
     def __init__(self, name: str) -> None:
         self.name = name
         self._mode = Convolutions()
-        self._is_usable: dict[tuple[Any, ...], bool] = {}  # keyed by image shape and whether gradients are needed
+        # Whether the kernels may be used, for each image shape, with and without gradients.
+        self._is_usable: dict[tuple[Any, ...], bool] = {}
 
     def __reduce__(self) -> tuple[Any, ...]:
         return ForeignKernels, (self.name,)  # omit the packed weights from copies and pickles

@@ -29,7 +29,8 @@ class _Normalize(torch.autograd.Function):
         mean = _mean(features)
         centered = features - mean
         factor = torch.rsqrt(_mean(centered * centered) + eps)
-        context.save_for_backward(features, mean, factor)  # not the output, which an in-place ReLU may overwrite
+        # Save the input instead of the output, which an in-place ReLU may overwrite.
+        context.save_for_backward(features, mean, factor)
         context.eps = eps
         return centered.mul_(factor)
 

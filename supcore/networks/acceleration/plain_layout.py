@@ -39,7 +39,8 @@ class Convolutions(TorchFunctionMode):
 
     def __init__(self) -> None:
         super().__init__()
-        self._frozen: dict[tuple[Any, ...], tuple[Any, FrozenConvolution]] = {}  # keyed by weight and settings
+        # Cache of packed convolutions, keyed by the weight and the convolution settings.
+        self._frozen: dict[tuple[Any, ...], tuple[Any, FrozenConvolution]] = {}
 
     def __torch_function__(
         self, func: Callable[..., Any], types: Any, args: tuple[Any, ...] = (), kwargs: dict[str, Any] | None = None

@@ -32,7 +32,8 @@ class BottleneckFeatures(nn.Module):
             if isinstance(module, nn.Conv2d):
                 nn.init.kaiming_normal_(module.weight, mode="fan_out", nonlinearity="relu")
             if isinstance(module, Bottleneck) and isinstance(module.conv2, nn.Conv2d):
-                nn.init.zeros_(module.bn3.weight)  # so that the block initially outputs only its shortcut
+                # With a zero weight in its last norm, a block initially outputs only its shortcut.
+                nn.init.zeros_(module.bn3.weight)
 
     def forward(self, image: Tensor) -> list[Tensor]:
         """Map N×3×H×W images to N×4·base×H/3×W/3, N×8·base×H/6×W/6 and N×16·base×H/12×W/12 features."""

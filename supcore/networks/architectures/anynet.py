@@ -19,7 +19,7 @@ from supcore.ops.maps import propagated
 from supcore.running.device import at_least_float32, full_precision
 
 PROPAGATED_CHANNELS = 8
-LOSS_WEIGHTS = (0.25, 0.5, 1.0, 1.0)  # one per stage, coarsest first
+LOSS_WEIGHTS = (0.25, 0.5, 1.0, 1.0)  # loss weight of each stage, coarsest first
 
 
 class AnyNet(CascadeNetwork):
@@ -60,7 +60,8 @@ class AnyNet(CascadeNetwork):
         mask = target > 0
         stages = [*output.auxiliary, output.disparity]
         losses = []
-        for weight, disparity in zip(LOSS_WEIGHTS, stages, strict=False):  # there may be no fourth stage
+        # The fourth stage is optional, so there may be more loss weights than stages.
+        for weight, disparity in zip(LOSS_WEIGHTS, stages, strict=False):
             losses.append(weight * masked_smooth_l1(disparity, target, mask))
         return torch.stack(losses).sum()
 
@@ -187,8 +188,8 @@ def propagate(features: Tensor, gates: Tensor) -> Tensor:
     own_share = (1 - gates.sum(dim=1)) * features
 
     # Move the width axis to the front, so that each column is contiguous in memory.
-    own_columns = own_share.movedim(-1, 0).contiguous()  # w×N×C×h
-    gate_columns = gates.permute(4, 0, 2, 1, 3).contiguous()  # w×N×C×3×h
+    own_columns = own_share.movedim(-1, 0).contiguous()  # the result has shape w×N×C×h
+    gate_columns = gates.permute(4, 0, 2, 1, 3).contiguous()  # the result has shape w×N×C×3×h
     columns = [torch.zeros_like(own_columns[0])]
     for own, gate in zip(own_columns, gate_columns, strict=True):
         neighbors = F.pad(columns[-1], (1, 1)).unfold(-1, own.shape[-1], 1)

@@ -42,14 +42,14 @@ class IGEVStereo(IterativeNetwork):
         base = options.base_channels
         hidden = 2 * base
 
-        # Features of both views.
+        # Layers that extract the features of both views.
         self.feature = Features()
         self.stem_2 = _stem(3, STEMS[0])
         self.stem_4 = _stem(STEMS[0], STEMS[1])
         self.conv = conv_2d(MATCHED, MATCHED, "instance")
         self.desc = nn.Conv2d(MATCHED, MATCHED, 1)
 
-        # The geometry encoding volume.
+        # Layers that regularize the correlation volume into the geometry encoding volume.
         self.corr_stem = conv_3d(GROUPS, GROUPS)
         self.corr_feature_att = Attention(GROUPS, MATCHED)
         self.cost_agg = GeometryEncoding(GROUPS)

@@ -86,7 +86,7 @@ class MCCNN(StereoNetwork):
         columns = torch.arange(first.shape[2], device=first.device).view(-1, 1)
         disparities = torch.arange(first.shape[3], device=first.device)
         outside = first.new_zeros(first.shape[2:]).masked_fill(disparities > columns, -torch.inf)
-        outside = outside.t().unsqueeze(1)  # D×1×W
+        outside = outside.t().unsqueeze(1)  # the result has shape D×1×W
 
         scale = 1 / self.options.temperature
         maps = []

@@ -38,7 +38,7 @@ class NVResNet2D(RedtailNetwork):
             self.add_module(f"left_resblock{block}_conv2", convolution(CHANNELS, CHANNELS))
         self.left_encoder2D_out = convolution(CHANNELS, CHANNELS)
 
-        # The encoder.
+        # The 2-D encoder, which downsamples the initial disparity and the left features.
         self.conv2D_1 = convolution(CHANNELS + 1, 32)
         self.conv2D_2 = convolution(32, 32)
         self.conv2D_3ds = convolution(32, 64, stride=2)
@@ -48,7 +48,7 @@ class NVResNet2D(RedtailNetwork):
         self.conv2D_7 = convolution(128, 128)
         self.conv2D_8 = convolution(128, 128)
 
-        # The decoder.
+        # The 2-D decoder, which upsamples the encoded features to a disparity map.
         self.deconv2D_1 = nn.ConvTranspose2d(128, 64, 3, stride=2, padding=1)
         self.deconv2D_2 = nn.ConvTranspose2d(64, 32, 3, stride=2, padding=1)
         self.deconv2D_3 = nn.ConvTranspose2d(32, 1, 3, stride=2, padding=1)

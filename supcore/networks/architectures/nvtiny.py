@@ -34,7 +34,7 @@ class NVTiny(RedtailNetwork):
         self.left_conv4 = convolution(32, 32)
         self.left_conv5 = convolution(32, 8)
 
-        # The encoder.
+        # The 3-D encoder, which downsamples the cost volume.
         self.conv3D_1 = Convolution3d(16, 16, 3, padding=1)
         self.conv3D_2 = Convolution3d(16, 16, 3, padding=1)
         self.conv3D_3ds = Halving(16, 32)
@@ -44,7 +44,7 @@ class NVTiny(RedtailNetwork):
         self.conv3D_7 = Convolution3d(64, 64, 3, padding=1)
         self.conv3D_8 = Convolution3d(64, 64, 3, padding=1)
 
-        # The decoder.
+        # The 3-D decoder, which upsamples the cost volume again.
         self.deconv3D_1 = Doubling(64, 32)
         self.deconv3D_2 = Doubling(32, 16)
         self.deconv3D_3 = Doubling(16, 1)

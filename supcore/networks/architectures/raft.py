@@ -75,7 +75,7 @@ class RAFTStereo(IterativeNetwork):
         costs = CostPyramid(correlation, levels, self.options.correlation_radius)
 
         # The iterations begin with a disparity of 0.
-        zero = torch.zeros_like(correlation[:, None, :, :, 0, 0])  # N×1×h×w
+        zero = torch.zeros_like(correlation[:, None, :, :, 0, 0])  # the result has shape N×1×h×w
         columns = torch.arange(zero.shape[-1], device=zero.device, dtype=zero.dtype)
 
         def update(states: list[Tensor], disparity: Tensor) -> tuple[list[Tensor], Tensor]:
@@ -94,7 +94,8 @@ class RAFTStereo(IterativeNetwork):
         def upsample(disparity: Tensor, state: Tensor) -> Tensor:
             """Upsample an N×1×h×w disparity map to N×1×H×W."""
             factor = 2**self.options.halvings
-            logits = 0.25 * self.update_block.mask(state)  # as in the authors' code, to balance gradients
+            # The factor 0.25 comes from the authors' code, which uses it to balance the gradients.
+            logits = 0.25 * self.update_block.mask(state)
             logits = logits.unflatten(1, (9, factor, factor)).permute(0, 1, 4, 2, 5, 3)
             return convex_upsampling(factor * disparity, logits)
 

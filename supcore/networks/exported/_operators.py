@@ -146,7 +146,8 @@ def _by_products(model: onnx.ModelProto, node: onnx.NodeProto, shape: Sequence[i
         return np.asarray(session.run(None, {node.input[0]: np.ascontiguousarray(values, np.float32)})[0])
 
     of_zeros = resized(np.zeros(shape))
-    corner = resized(np.ones(shape)).flat[0]  # less than 1 if the pooling includes padding in its average
+    # The first output value for an all-ones input. It is below 1 if average pooling includes the padding.
+    corner = resized(np.ones(shape)).flat[0]
     if of_zeros.any() or not corner > 0:
         raise NoGradientError(
             f"it has the operator {node.op_type} with a region beyond the image; export it with a Pad"

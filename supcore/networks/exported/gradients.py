@@ -110,7 +110,8 @@ def _folded(file: OnnxFile, shapes: Sequence[Sequence[int]]) -> onnx.ModelProto:
         options = onnxruntime.SessionOptions()
         options.graph_optimization_level = onnxruntime.GraphOptimizationLevel.ORT_ENABLE_BASIC
         options.optimized_model_filepath = str(Path(folder, "folded.onnx"))
-        options.add_session_config_entry("session.disable_quant_qdq", "1")  # so that quantized weights are folded, too
+        # Disable the special handling of quantization nodes, so that quantized weights are constant-folded, too.
+        options.add_session_config_entry("session.disable_quant_qdq", "1")
         new_session(model.SerializeToString(), 1, options)
         return onnx.load(options.optimized_model_filepath)
 

@@ -30,12 +30,13 @@ from supcore.ops.convolution_kernels import convolution_backend
 
 logger = logging.getLogger(__name__)
 
-# PyTorch's gradients are used only if its disparities are within this mean distance of ONNX Runtime's.
-MOST_DIFFERENCE = 0.05  # in pixels
-MOST_DIFFERENCE_WITHOUT_ROUNDING = 1.0  # in pixels, for a quantized file
+# PyTorch's gradients are used only if its disparities differ from ONNX Runtime's by at most this mean, in pixels.
+MOST_DIFFERENCE = 0.05
+MOST_DIFFERENCE_WITHOUT_ROUNDING = 1.0  # the larger tolerance for a quantized file, in pixels
 SLOPE_STEPS = (1e-4, 1e-5, 1e-3)  # finite-difference steps: large for discontinuous networks, small for steep ones
 MOST_SLOPE_RATIO = 2.0  # largest allowed factor between a finite difference and the gradient, in either direction
-MOST_REPETITIONS = 4  # uses of one convolution (two views at two sizes); more indicate an iterative network
+# A network that applies one convolution more often than this (two views at two sizes) is considered iterative.
+MOST_REPETITIONS = 4
 OPEN_SIDES_UNIT = 64  # dynamic input sizes are padded to a multiple of this, which suits common downsampling factors
 
 
@@ -79,7 +80,7 @@ class OnnxNetwork(StereoNetwork):
         else:
             self.fixed_image_size = (found.pair.left.shape[2], found.pair.left.shape[3])
 
-        self._graphs: dict[tuple[int, ...], TorchGraph] = {}  # keyed by image size
+        self._graphs: dict[tuple[int, ...], TorchGraph] = {}  # cache of converted graphs, keyed by image size
         self._known_pair = found.pair
         self._target_only: bool | None = None
         logger.warning(self._report(options, stated, found))

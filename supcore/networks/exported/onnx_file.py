@@ -19,7 +19,7 @@ from supcore.networks.exported.onnx_content import content_hash, read_graph
 from supcore.networks.probe.inputs import FREE_SIZE as FREE_SIZE
 from supcore.networks.probe.inputs import Input as Input
 
-MOST_PIXELS = 2**24  # limit per input, such as 4096×4096
+MOST_PIXELS = 2**24  # maximum number of pixels per input (4096×4096)
 
 _TYPES = {
     onnx.TensorProto.FLOAT: "float32",

@@ -31,7 +31,8 @@ class CompiledConvolution(nn.modules.conv._ConvNd):
 
     is_accelerated = False
     _is_planar = False  # whether to use the channels-first kernel, which is faster for few channels
-    _prefers_channels_last = False  # for the PyTorch fallback; if False, the fallback matches a plain layer bit for bit
+    # Whether the PyTorch fallback converts to channels-last. If False, it matches a plain layer bit for bit.
+    _prefers_channels_last = False
     # Cache: the settings and weight state that the packed convolution was built from, and that convolution.
     _frozen: tuple[tuple[Any, ...], FrozenConvolution] | None = None
 

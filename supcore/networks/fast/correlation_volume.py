@@ -41,7 +41,7 @@ def grouped_correlation_volume(left: Tensor, right: Tensor, disparities: int, gr
         left_rows = left_band.unflatten(1, (groups, -1)).permute(0, 3, 1, 4, 2).flatten(1, 2)
         right_rows = right_band.unflatten(1, (groups, -1)).permute(0, 3, 1, 4, 2).flatten(1, 2)
         products = banded_products(left_rows / left_rows.shape[3], F.pad(right_rows, (0, 0, disparities - 1, 0)))
-        bands.append(products.unflatten(1, (-1, groups)).permute(0, 4, 1, 3, 2))  # N×D×rows×W×G
+        bands.append(products.unflatten(1, (-1, groups)).permute(0, 4, 1, 3, 2))  # the result has shape N×D×rows×W×G
     return torch.cat(bands, dim=2).movedim(4, 1).contiguous(memory_format=memory_format(left, 5))
 
 

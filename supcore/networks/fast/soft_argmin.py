@@ -79,7 +79,7 @@ class _SoftArgmin(torch.autograd.Function):
 
     @staticmethod
     def forward(volume: Tensor, depths: Tensor, rows: Tensor, columns: Tensor) -> Tensor:
-        wide = torch.matmul(volume, columns.t())  # N×d×h×W
+        wide = torch.matmul(volume, columns.t())  # the result has shape N×d×h×W
         disparity = volume.new_empty(len(volume), 1, len(rows), len(columns))
         for block, near in _blocks(depths, rows, columns):
             coarse = torch.matmul(rows[block, near], wide[:, :, near]).flatten(2)
@@ -136,7 +136,7 @@ def _gradients(grad: Tensor, disparity: Tensor, coarse: Tensor, depths: Tensor) 
     weights = _softmax_weights(coarse, depths)
     factor = grad.unsqueeze(1) / weights.sum(1, keepdim=True)
     distance = _candidates(depths).unsqueeze(1) - disparity.unsqueeze(1)
-    grad_logits = weights.mul_(distance).mul_(factor)  # in place, which keeps the block in the cache
+    grad_logits = weights.mul_(distance).mul_(factor)  # multiply in place, so that the block stays in the CPU cache
     return torch.matmul(depths.t(), grad_logits)
 
 

@@ -41,6 +41,6 @@ def _banded(weight: Tensor, bias: Tensor | None, disparities: int) -> tuple[Tens
     # Kernel tap t connects input disparity d + t - 1 to output disparity d.
     taps = torch.arange(3).view(3, 1, 1)
     targets = torch.arange(disparities).view(-1, 1)
-    band = (targets + taps - 1 == torch.arange(disparities)).to(weight)  # 3×D×D
+    band = (targets + taps - 1 == torch.arange(disparities)).to(weight)  # the result has shape 3×D×D
     kernel = torch.einsum("octyx,tde->odceyx", weight, band).flatten(2, 3).flatten(0, 1)
     return kernel, None if bias is None else bias.repeat_interleave(disparities)

@@ -115,7 +115,8 @@ class DeformableConvolution(nn.Module):
         self.deform_conv: Any = nn.Module()
         self.deform_conv.register_parameter("bias", None)
         self.deform_conv.weight = nn.Parameter(torch.empty(outputs, inputs, 3, 3))
-        nn.init.kaiming_uniform_(self.deform_conv.weight, a=math.sqrt(5))  # uniform within ±1 / sqrt(9 inputs)
+        # Initialize the weights uniformly within ±1 / sqrt(9 × input channels).
+        nn.init.kaiming_uniform_(self.deform_conv.weight, a=math.sqrt(5))
         self.offset_conv = nn.Conv2d(inputs, self.groups * 27, 3, stride, dilation, dilation, groups=self.groups)
 
     def forward(self, features: Tensor) -> Tensor:
@@ -131,7 +132,7 @@ class DeformableConvolution(nn.Module):
         return deform_conv2d(
             features,
             offsets,
-            2 * weight,  # equals doubling the mask exactly, but needs less memory
+            2 * weight,  # doubling the weight is equivalent to doubling the mask, but needs less memory
             bias,
             stride=self.stride,
             padding=self.dilation,

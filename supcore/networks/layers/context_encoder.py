@@ -30,7 +30,8 @@ class EncoderBlock(nn.Module):
         self.norm2 = make_norm(norm, outputs)
         self.downsample: nn.Module
         if stride != 1 or inputs != outputs:
-            self.norm3 = make_norm(norm, outputs)  # pretrained files store it as both norm3 and downsample.1
+            # Pretrained files store this norm under two names, `norm3` and `downsample.1`.
+            self.norm3 = make_norm(norm, outputs)
             self.downsample = nn.Sequential(nn.Conv2d(inputs, outputs, 1, stride), self.norm3)
         else:
             self.downsample = nn.Identity()

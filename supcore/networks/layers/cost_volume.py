@@ -9,7 +9,7 @@ def concatenation_volume(left: Tensor, right: Tensor, disparities: int) -> Tenso
     """Concatenate left features with right features shifted by each disparity: N×2C×D×H×W, zero where x < d."""
     column = torch.arange(left.shape[-1], device=left.device)
     disparity = torch.arange(disparities, device=left.device).view(-1, 1, 1)
-    is_defined = (column >= disparity).to(left.dtype)  # D×1×W
+    is_defined = (column >= disparity).to(left.dtype)  # the result has shape D×1×W
     left_part = left.unsqueeze(2) * is_defined
     right_part = torch.stack(shifted(right, disparities), dim=2)
     return torch.cat((left_part, right_part), dim=1)

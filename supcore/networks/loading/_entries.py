@@ -106,7 +106,7 @@ class _Check:
             part = waiting.pop()
             if isinstance(part, dict | list | tuple | set):
                 self._parts_left -= len(part)
-                if self._parts_left < 0:  # also stops at a container that contains itself
+                if self._parts_left < 0:  # this limit also ends the loop for a container that contains itself
                     return "too large a value"
                 waiting += part
                 if isinstance(part, dict):

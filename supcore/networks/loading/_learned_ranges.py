@@ -14,14 +14,15 @@ from supcore.running.resume import network_identity
 # shifted right view: beyond this range, most pixels are wrong, even with a larger `max_disparity`. For nvresnet2d, a
 # larger `max_disparity` also multiplies the error within the range.
 _RANGES: dict[str, dict[str, int]] = {
-    "aanet": {"2df75b6c4836d010": 96},  # the distilled weights
-    "deeppruner": {"a1dc74097e41f164": 32, "a9500de2e843840a": 144},  # demo and distilled weights
-    "nvresnet2d": {"d9010c891f867f44": 96, "156e81e3fbadc05f": 96, "8cdd170f0ebaaadb": 96},  # all three sets of weights
-    "psmnet": {"273ec234e44c86d8": 48},  # the demo weights
-    "psmnet_deform25": {"1e7165964170cef8": 48},  # the demo weights
-    "psmnet_deform25_patchmatch": {"39258d00b084f5c8": 32, "a18ca31a662c5c45": 144},  # demo and distilled weights
-    "raft_small": {"8f599e2f7e1da789": 144, "c1867ea989d9a2dc": 168},  # defended and balanced weights
-    "raft_stereo": {"7b54a91db277a74b": 32},  # the demo weights
+    "aanet": {"2df75b6c4836d010": 96},  # hash of the distilled weights
+    "deeppruner": {"a1dc74097e41f164": 32, "a9500de2e843840a": 144},  # hashes of the demo and distilled weights
+    "nvresnet2d": {"d9010c891f867f44": 96, "156e81e3fbadc05f": 96, "8cdd170f0ebaaadb": 96},
+    "psmnet": {"273ec234e44c86d8": 48},  # hash of the demo weights
+    "psmnet_deform25": {"1e7165964170cef8": 48},  # hash of the demo weights
+    # Hashes of the demo weights and the distilled weights.
+    "psmnet_deform25_patchmatch": {"39258d00b084f5c8": 32, "a18ca31a662c5c45": 144},
+    "raft_small": {"8f599e2f7e1da789": 144, "c1867ea989d9a2dc": 168},  # hashes of the `defended` and `balanced` weights
+    "raft_stereo": {"7b54a91db277a74b": 32},  # hash of the demo weights
 }
 
 

@@ -103,7 +103,7 @@ class Snapshot:
         for attributes, initial in self._attributes:
             attributes.clear()
             attributes.update(initial)
-        for tensor, kind, data in self._lazy:  # the reverse of `materialize`
+        for tensor, kind, data in self._lazy:  # make the tensors of lazy modules uninitialized again
             tensor.data = data
             tensor.__class__ = kind
         for tensor, value in self._dense:
@@ -153,7 +153,8 @@ def holds(entry: Any, value: Any) -> bool:
     """Whether an entry of a network equals a value from a file, after the conversion to the entry's type."""
     if not (_is_dense(entry) and _is_dense(value)):
         return False
-    if entry.shape == () and value.shape == (1,):  # as saved before PyTorch 0.4
+    # PyTorch before 0.4 saved scalars with shape (1,).
+    if entry.shape == () and value.shape == (1,):
         value = value[0]
     return _are_equal(entry, cast(value, entry.dtype))
 
@@ -164,7 +165,7 @@ def _run(path: str | Path, attempt: Attempt, entries: Mapping[str, Any]) -> None
         attempt.load(entries)
     except SupError:
         raise
-    except Exception as error:  # from the user's hooks or `set_extra_state`, which may raise anything
+    except Exception as error:  # a user's hooks or `set_extra_state` may raise any exception
         reason = sanitized(" ".join(str(error).split()) or type(error).__name__, 300)
         raise SupError(f"{path}: the network's load_state_dict failed ({reason}); check its options") from error
 
@@ -201,7 +202,7 @@ class _Verification:
         names = [name for name, value in state.items() if isinstance(value, Tensor) and not _is_unverified(name)]
         unloaded = set(attempt.absent)
         for name in names:
-            if not _is_dense(state[name]):  # such as the weight of a lazy module that is still uninitialized
+            if not _is_dense(state[name]):  # for example, the weight of a lazy module may still be uninitialized
                 unloaded.add(name)
             elif name not in unloaded and not holds(state[name], attempt.entries.get(name)):
                 self._differing[name] = state[name].detach().to("cpu", copy=True)

@@ -29,7 +29,7 @@ from supcore.networks.loading._plain_entries import header_for
 from supcore.networks.loading._verification import Attempt, Outcome, Snapshot, holds, load_best
 from supcore.networks.loading.differences import BASE
 from supcore.networks.loading.state_dicts import _read_saved_state, _SavedState, _without_data_parallel
-from supcore.networks.loading.state_dicts import read_state_dict as read_state_dict  # also imported from here
+from supcore.networks.loading.state_dicts import read_state_dict as read_state_dict
 from supcore.networks.own.builders import build_own
 from supcore.networks.own.module_network import ModuleNetwork
 from supcore.networks.own.surroundings import building_on
@@ -216,7 +216,8 @@ def _attempt_by_name(
     if expected and is_own(getattr(network, "architecture", None) or ""):
         further = [name for name in weights if name not in expected and name not in ignored]
         taken = set(map(id, weights.values()))
-        further += [name for name, value in stored.items() if id(value) not in taken]  # a wrapper's other submodules
+        # Also count the entries that belong to the other submodules of a wrapper.
+        further += [name for name, value in stored.items() if id(value) not in taken]
     left_as_built = []
     # Allow a partial load only if the file has no additional entries: those would indicate mismatched names.
     if getattr(network, "_foreign", Foreign()).order is not None and weights and not further:
@@ -444,7 +445,8 @@ def _has_shape_of(value: Any, expected: Any) -> bool:
     """Return whether ``load_state_dict`` accepts the shape of a value. A lazy module accepts any shape."""
     if not has_shape(value) or not has_shape(expected):
         return True
-    is_old_scalar = expected.shape == () and value.shape == (1,)  # as saved before PyTorch 0.4
+    # PyTorch before 0.4 saved scalars with shape (1,).
+    is_old_scalar = expected.shape == () and value.shape == (1,)
     return is_old_scalar or value.shape == expected.shape
 
 

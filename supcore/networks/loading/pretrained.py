@@ -57,13 +57,14 @@ def load_pretrained(
         >>> network.options.max_disparity
         32
     """
-    from supcore.networks._spec.loader import load  # imports PyTorch
+    from supcore.networks._spec.loader import load  # imported late, because it imports PyTorch
 
     find_network(name)  # reject an unknown name before anything is downloaded
     architecture = Architecture(name)
     releases = Releases(registry or shipped_file(REGISTRY))
     chosen = named_weights(architecture, weights, releases)
-    if chosen.source is not Source.RELEASE:  # a command passes one key for all of its weights
+    # Ignore `key` and `prefix` for pretrained weights, because a command passes the same key for all weights.
+    if chosen.source is not Source.RELEASE:
         chosen = replace(chosen, key=key, prefix=prefix)
     if chosen.name == DEMO and chosen.path is not None:
         verify_hash(chosen.path)

@@ -26,7 +26,7 @@ from supcore.networks.loading._entries import (
 )
 from supcore.networks.loading._plain_entries import entries_in
 
-_MOST_LISTED = 8  # names in a message
+_MOST_LISTED = 8  # maximum number of entry names that a message lists
 
 
 @dataclass(frozen=True)
@@ -86,7 +86,7 @@ def _read_saved_state(path: str | Path, key: str | None, expected: Mapping[str, 
     """Read a file as :func:`read_state_dict` does. The shapes in ``expected`` help to select among its state dicts."""
     header: dict[str, Any] = {}
     if Path(path).suffix == ".safetensors" or is_safetensors(path):
-        tensors, header = read_tensors(path, _as_weights=True)  # empty for a network without weights
+        tensors, header = read_tensors(path, _as_weights=True)  # a network without weights has no tensors
         whole = Candidate((), tensors | entries_in(path, header))
         chosen = _part(whole, key or "") or whole
     elif is_tensorrt_weights(path):

@@ -64,7 +64,8 @@ class AuthorsOrder:
         if not _has_own_modes(network):
             return network.state_dict()
         if self._states is not None and _are_equal(self._states[1], network.state_dict()):
-            return self._states[0]  # exact, even if `train()` cannot undo what `eval()` has done
+            # Return the state saved before `eval()`, because `train()` may not undo the changes exactly.
+            return self._states[0]
         with self.as_built(network):
             return _copied_state(network)
 

@@ -12,7 +12,8 @@ from weakref import WeakValueDictionary
 import torch
 from torch import Tensor, nn
 
-_ON_GPU: WeakValueDictionary[int, Tensor] = WeakValueDictionary()  # keyed by id()
+# The tensors that would be on the GPU, keyed by `id()`.
+_ON_GPU: WeakValueDictionary[int, Tensor] = WeakValueDictionary()
 _MOVES = {Tensor.cuda, Tensor.cpu, Tensor.to, Tensor.type, Tensor.type_as, torch.as_tensor, torch.asarray}
 
 
@@ -49,8 +50,9 @@ def _destination(function: Callable[..., Any], arguments: Sequence[Any]) -> str 
         if isinstance(argument, Tensor):
             return "gpu" if _any_on_gpu([argument]) else "cpu"
         if isinstance(argument, torch.device) or type(argument) is int or "cuda" in str(argument):
-            return "gpu"  # includes `.to(other.device)`
-        if isinstance(argument, str | type):  # such as `"cuda" if torch.cuda.is_available() else "cpu"`
+            return "gpu"  # any `torch.device`, as in `.to(other.device)`, is assumed to be a GPU
+        # A device name may come from an expression such as `"cuda" if torch.cuda.is_available() else "cpu"`.
+        if isinstance(argument, str | type):
             return "either"
     return None
 

@@ -41,7 +41,8 @@ def build_own(name: str, options: Mapping[str, Any]) -> StereoNetwork:
     awaits_weights = _AWAITS_WEIGHTS.get()
 
     def build(builder: Any) -> StereoNetwork:
-        with noting_opened_files(name, builds=True), building_on(building_device()):  # resets `awaits_weights`
+        # Entering `building_on` again resets `awaits_weights` for any networks that the builder creates.
+        with noting_opened_files(name, builds=True), building_on(building_device()):
             if _is_subclass(builder):
                 _, class_of_options = checked_classes(name, builder)
                 network = network_of_classes(
@@ -174,7 +175,7 @@ def _around_module(
             for_forward[key] = value
     check_options(f"network {name}", dict.fromkeys([*MODULE_OPTIONS, *types, *of_forward]), for_forward)
     network._forward_arguments = for_forward
-    if isinstance(module, StereoNetwork):  # its conventions are known and need no auto-detection
+    if isinstance(module, StereoNetwork):  # a StereoNetwork declares its conventions, so auto-detection is skipped
         network._fill({"values": "0..1", "output": 0, "factor": 1.0, "padding_unit": 1})
     network.architecture = name
     return network

@@ -125,7 +125,7 @@ class ModuleNetwork(StereoNetwork):
         """Wrap the module for auto-detection."""
 
         def call(left: Tensor, right: Tensor) -> Any:
-            dtype = self._mean.dtype  # after `double()` or `half()`
+            dtype = self._mean.dtype  # the buffer's dtype reflects any call of `double()` or `half()`
             precision = nullcontext() if dtype == torch.float32 else self._autocast(self.device)
             with evaluation_mode(self), precision:
                 return self._foreign.call(self, self._outputs, left.to(dtype), right.to(dtype))
@@ -184,7 +184,8 @@ class ModuleNetwork(StereoNetwork):
         """Detect the conventions of the output again, and remove the outdated ones from the weights' origin."""
         stored = origin.options or {}
         outdated = [name for name in _OF_OUTPUT if name in self._taken_from_file or getattr(self.options, name) is None]
-        if "output" in outdated and (stored.get("output") or 0) < 0:  # only a user sets a negative index
+        # Keep a negative output index: auto-detection never produces one, so the user must have set it.
+        if "output" in outdated and (stored.get("output") or 0) < 0:
             outdated.remove("output")
         valid = {name: value for name, value in stored.items() if name not in outdated}
         given = self.options
@@ -193,7 +194,7 @@ class ModuleNetwork(StereoNetwork):
         subject = f"{network_name(self)}: its weights were saved with a different {', '.join(changed)}"
         try:
             self._probe()
-        except SupError:  # for example, with untrained weights
+        except SupError:  # auto-detection can fail, for example with untrained weights
             self.options = given
             report(
                 Doubt(f"{subject}, and auto-detection failed with the new options; check the options output and factor")
@@ -209,7 +210,7 @@ class ModuleNetwork(StereoNetwork):
 
     def _follow_names(self, names: Collection[str]) -> None:
         """Find the submodule whose names match the loaded file, so that saved weights omit the wrapper's prefix."""
-        endings: set[str] = set()  # for a.b.c, these are a.b.c, b.c and c
+        endings: set[str] = set()  # suffixes of the dotted names; for a.b.c, these are a.b.c, b.c and c
         for name in names:
             parts = name.split(".")
             endings.update(".".join(parts[start:]) for start in range(len(parts)))

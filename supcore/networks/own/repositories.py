@@ -145,7 +145,8 @@ class Repository:
                 sys.path.remove(path)
         folders -= {Path(path).resolve() for path in sys.path}
         for name, home in homes.items():
-            if name in self._modules or home in folders:  # a forward pass may have imported it
+            # Also remove repository modules that were first imported during a forward pass.
+            if name in self._modules or home in folders:
                 self._modules[name] = sys.modules.pop(name)
         sys.modules.update(self._hidden)
         self._hidden = {}

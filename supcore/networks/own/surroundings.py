@@ -79,7 +79,8 @@ class Surroundings:
             # This may import PyTorch's compiler, so do it before the user's modules are active and files are tracked.
             eagerly = nullcontext() if self._needs_tracing else running_eagerly()
             with eagerly, self.repository.entered(), warnings.catch_warnings(record=True) as caught, on_device:
-                warnings.filterwarnings("ignore", "None of the inputs have requires_grad")  # every prediction warns
+                # Gradient checkpointing would issue this warning in every prediction.
+                warnings.filterwarnings("ignore", "None of the inputs have requires_grad")
                 with noting_opened_files(self.name), restoring_torch_settings() as restored:
                     yield
             if restored:

@@ -7,7 +7,7 @@ import torch.nn.functional as F
 from timm.models.vision_transformer import VisionTransformer
 from torch import Tensor, nn
 
-SIZES = {  # channels, blocks, heads
+SIZES = {  # numbers of channels, blocks and attention heads for each model size
     "dinov2_vits14": (384, 12, 6),
     "dinov2_vitb14": (768, 12, 12),
     "dinov2_vitl14": (1024, 24, 16),

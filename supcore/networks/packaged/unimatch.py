@@ -13,7 +13,7 @@ from torch import Tensor
 
 from supcore.networks.options import UniMatchOptions
 
-REFINEMENT_RADIUS = 4  # pixels of the finest resolution, around each match
+REFINEMENT_RADIUS = 4  # search radius around each match, in pixels of the finest resolution
 
 
 def disparity_maps(

@@ -236,7 +236,7 @@ class _Prober:
 
     def _exact_factors(self, feeding: Feeding, reading: Reading) -> list[float]:
         """Return the usual scale factors: for pixels of the input or the map, width fractions, and fixed point."""
-        if reading.is_depth:  # focal length times baseline may be any number
+        if reading.is_depth:  # for depth, the factor is focal length × baseline, which can be any number
             return []
         width = self.pairs(feeding.packing)[0].truth.shape[3]
         output = self.outputs(feeding, 0)[reading.output]

@@ -68,7 +68,7 @@ def convolve_deformably(
     if shortcut is not None:
         check_readable("shortcut", shortcut, (len(input), outputs, *maps.shape[-2:]))
 
-    USED_BACKENDS.setdefault("deform_conv_backend", "cpp")  # keep any fallback that `deform_conv2d` reported
+    USED_BACKENDS.setdefault("deform_conv_backend", "cpp")  # do not overwrite a fallback backend that was recorded
     tensors = [None if tensor is None else _channels_last(tensor) for tensor in (input, maps, shortcut)]
     # Fuse only ELU: PyTorch computes the other activations about as fast, and provides their gradients.
     output: Tensor = _Convolve.apply(*tensors, plain, groups, gain, activation == ELU)

@@ -8,7 +8,8 @@ from torch import Tensor
 
 from supcore.ops.convolution_kernels import PANEL, Method
 
-POINTS = (0.0, 0.625, -0.625, 1.5, -1.5)  # Winograd points, plus infinity; see csrc/convolution/winograd.h
+# Interpolation points of the Winograd transform, in addition to infinity; see csrc/convolution/winograd.h.
+POINTS = (0.0, 0.625, -0.625, 1.5, -1.5)
 
 
 def choose_method(weight: Tensor, stride: tuple[int, ...], dilation: tuple[int, ...]) -> Method:
@@ -25,7 +26,7 @@ def choose_method(weight: Tensor, stride: tuple[int, ...], dilation: tuple[int, 
 
 def pack(weight: Tensor, method: Method, lanes: int) -> Tensor:
     """Pack an outputs×inputs×kernel weight into the layout for ``method`` and SIMD vectors of ``lanes`` values."""
-    taps = weight.flatten(2).transpose(1, 2)  # outputs×taps×inputs
+    taps = weight.flatten(2).transpose(1, 2)  # the result has shape outputs×taps×inputs
     if method == Method.FEW_OUTPUTS:
         return filled_up(taps, lanes)
 

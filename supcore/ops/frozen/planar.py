@@ -63,7 +63,7 @@ class PlanarConvolution(FrozenConvolution):
     @cached_property
     def _packed(self) -> tuple[Tensor, Tensor]:
         """The weight and bias, packed into the kernel's layout."""
-        taps = self.weight.flatten(2).permute(2, 1, 0)  # taps×inputs×outputs
+        taps = self.weight.flatten(2).permute(2, 1, 0)  # the result has shape taps×inputs×outputs
         if self.is_transposed:
             taps = taps.flip(0)
         groups = filled_up(taps, GROUP).unflatten(2, (-1, GROUP)).movedim(2, 0)

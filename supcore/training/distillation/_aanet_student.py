@@ -27,7 +27,8 @@ class AANetStudent(Student):
 
     def initialize(self) -> None:
         _start_with_clipped_edges(self.network.feature_extractor)
-        for lateral in self.network.fpn.lateral_convs[1:]:  # coarse features would blur the finest ones
+        # Scale down the coarser pyramid inputs, which would blur the finest features.
+        for lateral in self.network.fpn.lateral_convs[1:]:
             lateral.weight.mul_(0.1)
         for _, norm, _ in self.network.fpn.fpn_convs:
             norm.weight.fill_(2)
@@ -55,7 +56,8 @@ class AANetStudent(Student):
         target = torch.where(target < self.network.max_disparity, target, 0)
         labels = self.labels_of_cells(target, SCALE)
         candidates = torch.arange(self._logits.shape[1], device=target.device).view(-1, 1, 1)
-        probabilities = (1 - (candidates - labels).abs()).clamp(min=0)  # linear weights of the two nearest candidates
+        # The target distribution interpolates linearly between the two disparity candidates nearest to the label.
+        probabilities = (1 - (candidates - labels).abs()).clamp(min=0)
         loss = cross_entropy(self._logits, probabilities, labels > 0)
         for disparity, scale in zip((output.disparity, *output.auxiliary), (1, SCALE, 2), strict=True):
             enlarged = scale * F.interpolate(disparity, target.shape[2:], mode="bilinear")
@@ -88,7 +90,8 @@ def _start_with_clipped_edges(features: Any) -> None:
     """Initialize the features as mixtures of clipped edges. Without clipping, correlation favors strong edges."""
     convolution, norm, _ = features.conv1
     smooth = F.avg_pool2d(convolution.weight.mean(dim=1, keepdim=True), 3, stride=1, padding=1, divisor_override=1)
-    convolution.weight.copy_(smooth - smooth.mean(dim=(2, 3), keepdim=True))  # invariant to color and brightness
+    # Zero-mean kernels ignore constant offsets in color and brightness.
+    convolution.weight.copy_(smooth - smooth.mean(dim=(2, 3), keepdim=True))
 
     # relu(10 x + 1) - relu(10 x - 1) clips x. The first block's shortcut computes this difference.
     half = convolution.out_channels // 2

@@ -25,7 +25,8 @@ def student_crop(
     """Return a random crop: both views, 3×h×w in [0, 1], and the 1×h×w disparity in pixels (0 means no label)."""
     height, width = options.augmentation.crop_size or pair.left.shape[1:]
     if height > pair.left.shape[1] or width > pair.left.shape[2]:
-        return augment(pair, options.augmentation, generator)  # raises an error that reports the original image size
+        # The image is too small for the crop, so `augment` raises an error that reports the original image size.
+        return augment(pair, options.augmentation, generator)
     top = int(generator.integers(max(0, pair.left.shape[1] - height) + 1))
     rows = slice(top, top + height)
     band = replace(pair, left=pair.left[:, rows], right=pair.right[:, rows], disparity=pair.disparity[:, rows])

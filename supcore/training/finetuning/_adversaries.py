@@ -12,7 +12,7 @@ from supcore.attack.sup.step_rules import SpectralRule, divide_by_l1_norm
 from supcore.compact_sups import COLORS, Wave
 
 MOMENTUM = 0.8
-SMALLEST_TILE = (16, 24)  # px
+SMALLEST_TILE = (16, 24)  # minimum height and width of a SUP tile, in pixels
 WEIGHT_OF_START = 0.5  # weight of the initial stripes in the momentum buffer, relative to one gradient step
 
 LEADERS = 8  # number of strongest stripe patterns that are kept

@@ -33,7 +33,7 @@ REPLAYS = 3  # number of consecutive training steps on each batch
 LIFETIME = 40  # updates after which a SUP is replaced, since the network has learned to ignore it
 SUPS_PER_CROP = 2
 WEIGHT_OF_OTHER_MAPS = 0.6  # total loss weight of the auxiliary disparity maps, relative to the final map
-_UNIT = 3.0  # px, the threshold of D1
+_UNIT = 3.0  # errors in the loss are divided by this value, the D1 threshold in pixels
 
 
 @dataclass
@@ -87,7 +87,7 @@ class UniversalFinetuning(Finetuning):
     def identity(self) -> dict[str, Any]:
         """Return the settings that affect the training steps, for the checkpoint's fingerprint."""
         settings = {name: getattr(self, name) for name in ("probability", "gray_share", "ground_truth", "seed")}
-        if self.stripe_share:  # omitted if zero, so that older checkpoints without this key still match
+        if self.stripe_share:  # omit a zero `stripe_share`, so that older checkpoints without this key still match
             settings["stripe_share"] = self.stripe_share
         return {"universal": {"epsilons": list(self.epsilons), **settings}}
 
@@ -116,7 +116,8 @@ class UniversalFinetuning(Finetuning):
     def _loss_of(self, network: StereoNetwork, output: StereoOutput, target: Tensor) -> Tensor:
         """Compute a logarithmic loss, which damps large errors, because D1 counts all wrong pixels equally."""
         others = [disparity for disparity in output.auxiliary if disparity.shape == target.shape]
-        if network.family == "PatchMatch":  # some of its auxiliary maps are search-range bounds, not disparities
+        # Skip the auxiliary maps of PatchMatch networks, because some are search-range bounds, not disparities.
+        if network.family == "PatchMatch":
             others = []
         is_labeled = target > 0
         if self._striped:
@@ -130,7 +131,7 @@ class UniversalFinetuning(Finetuning):
 
         return mean_error(output.disparity) + WEIGHT_OF_OTHER_MAPS * sum(map(mean_error, others)) / max(1, len(others))
 
-    # ---- perturbations: every process keeps those of the whole batch -------------------------------------------------
+    # ---- perturbations: each process stores the perturbations of the whole batch -------------------------------------
 
     def _begin(self, options: TrainingOptions, state: dict[str, Any] | None) -> None:
         if options.augmentation.crop_size is None:

@@ -21,7 +21,7 @@ from supcore.training.finetuning.stripes import add_random_stripes
 from supcore.training.processes import Shard
 from supcore.training.validation import clean_and_perturbed, mean_errors, validate
 
-# One step from a random start, as in "Fast is better than free" (Wong et al., ICLR 2020).
+# FGSM takes one step from a random start, as in "Fast is better than free" (Wong et al., ICLR 2020).
 _FGSM = PerImageOptions(steps=1, alpha_of_epsilon=1.25, random_start=True)
 
 
@@ -99,7 +99,8 @@ class StripeFinetuning(Finetuning):
             if not truth.any():  # without ground truth, FGSM has no loss to maximize
                 return left, right
             attack = PerImageAttack(network, epsilon, _FGSM, seed=derived_seed(self.seed, "fgsm", *place))
-            return attack(left, right, images=[0], target=truth)  # the index is arbitrary: the seed differs per pair
+            # The image index can be constant, because each pair already has a different seed.
+            return attack(left, right, images=[0], target=truth)
         striped_left, striped_right = add_random_stripes(left[0], right[0], epsilon, generator)
         return striped_left[None], striped_right[None]
 
