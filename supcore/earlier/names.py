@@ -25,6 +25,7 @@ MODULES = {
 
 # Functions, classes and values that have another name.
 NAMES = {
+    "supcore.attack.optimisation.Row": "supcore.attack.sup.optimization_state.Row",
     "supcore.attack.optimisation.optimise_sup": "supcore.attack.sup.optimization.optimize_sup",
     "supcore.benchmark.attacks.whole_tiles": "supcore.earlier.functions.views_of_whole_tiles",
     "supcore.benchmark.open_data.open_pairs": "supcore.earlier.benchmark_2.open_pairs",
