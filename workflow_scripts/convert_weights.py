@@ -52,6 +52,7 @@ with job(snakemake) as running:
     # Later jobs do not repeat the auto-detection, so store in the header whether the input range was guessed.
     header: dict[str, object] = {}
     if network._foreign.open_ranges:
+        assert running._making is not None
         earlier = [folder / Path(snakemake.output.weights).name for folder, _ in running._making.replaced()]
         header["open_ranges"] = earlier_open_ranges(earlier, network._foreign.open_ranges)
     if params.get("difference"):

@@ -13,7 +13,7 @@ from supcore.imports import lazy_names
 if TYPE_CHECKING:
     from supcore.attack.image_specific.per_image import PerImageAttack
     from supcore.attack.stripe.stripe_search import StripeSearch
-    from supcore.attack.sup._make import make_sup
+    from supcore.attack.sup.making import make_sup
     from supcore.attack.sup.optimization import SupResult, optimize_sup
     from supcore.attack.sup.two_stages import TwoStageAttack
     from supcore.attack.sup.universal import UniversalAttack
