@@ -58,13 +58,15 @@ def test_pairs_are_held_out_from_eight_on_and_cropped_to_one_size(count, held_ou
 
 def test_an_interrupted_call_resumes_from_its_checkpoint(pairs, tmp_path, monkeypatch):
     network = Interrupted().eval()
-    expected = make_sup(network, pairs, **SMALL)
     monkeypatch.setattr(Interrupted, "passes", 0)
-    network.last_pass = 28
+    expected = make_sup(network, pairs, **SMALL)
+    complete, Interrupted.passes = Interrupted.passes, 0
+    network.last_pass = 28  # in the second of two rounds
     with pytest.raises(KeyboardInterrupt):
         make_sup(network, pairs, checkpoint=tmp_path / "work.pt", **SMALL)
     assert make_sup(network, pairs, checkpoint=tmp_path / "work.pt", **SMALL).left.equal(expected.left)
-    assert Interrupted.passes < 28 + 20
+    # Each of the first round's seven steps has a clean and a perturbed pass, which are not repeated.
+    assert Interrupted.passes - 28 <= complete - 2 * 7
     assert not list(tmp_path.iterdir())
 
 
