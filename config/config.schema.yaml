@@ -381,7 +381,7 @@ properties:
       steps:
         description: >-
           Number of optimization steps. `null` means one pass over the training pairs. With `multistart`, this is the
-          total over all starts, and `null` means 160.
+          total over all starts, and `null` means 144.
         type: [integer, "null"]
         minimum: 1
         default: null

@@ -147,11 +147,11 @@ class SupOptions:
         return self.second_start or self.step_rule == "multistart"
 
 
-MULTISTART_STEPS = 160
+MULTISTART_STEPS = 144
 
 # For each `multistart` round except the last: the minimum useful number of initializations, their number at the default
 # budget, and the steps per initialization. See supcore/attack/sup/_multistart.py.
-_ROUNDS = {"screening": (1, 6, 8), "objectives": (2, 3, 10), "variations": (1, 3, 8), "finalists": (2, 2, 20)}
+_ROUNDS = {"screening": (1, 6, 8), "contenders": (2, 3, 12), "variations": (1, 3, 8), "finalists": (2, 2, 10)}
 _FEWEST_STEPS = 6  # an optimization needs about this many steps to settle on a frequency
 
 
@@ -165,8 +165,8 @@ def multistart_rounds(steps: int) -> dict[str, tuple[int, int]]:
         For each round, by name and in order: the number of initializations, and the steps per initialization.
 
     Examples:
-        >>> multistart_rounds(64)
-        {'screening': (6, 6), 'objectives': (2, 6), 'refinement': (1, 16)}
+        >>> multistart_rounds(72)
+        {'screening': (6, 6), 'contenders': (2, 8), 'refinement': (1, 20)}
     """
     if steps <= _FEWEST_STEPS:
         return {"screening": (1, steps)}

@@ -4,12 +4,12 @@ A ``spectral`` optimization settles on one frequency within its first steps, and
 therefore optimizes several initializations, called *starts*, in these rounds, and validates each start in each round:
 
 1. ``screening``: each start begins at zero. Most starts are restricted to a band of horizontal frequencies.
-2. ``objectives``: the strongest start is continued twice, with ``spectral`` and with the second stage of ``two_stage``,
-   which maximizes a smooth D1. Neither is better on every network. The next strongest starts use the better one.
+2. ``contenders``: the strongest starts are continued.
 3. ``variations``: the vertical frequencies of the strongest start are raised, lowered or mirrored.
 4. ``finalists``: the strongest starts are continued, but only one of those that derive from the same screened start.
-5. ``refinement``: the remaining steps maximize the smooth D1, from the strongest tiles so far.
+5. ``refinement``: the strongest start takes the remaining steps.
 
+A new start follows ``spectral``. A continued start has no band, and mainly maximizes D1, see :class:`_D1Attack`.
 :func:`~supcore.attack.options.multistart_rounds` divides the steps among the rounds.
 """
 
@@ -27,8 +27,10 @@ from supcore.attack.options import multistart_rounds
 from supcore.attack.sup._frequencies import BandLimitedAttack, has_frequencies, shift_vertical_frequencies
 from supcore.attack.sup._run import Candidate, Run, take_step, tiles_of
 from supcore.attack.sup.step_rules import divide_by_l1_norm, emphasize_waves
-from supcore.attack.sup.two_stages import TwoStageAttack
+from supcore.attack.sup.two_stages import smooth_d1
 from supcore.attack.sup.universal import UniversalAttack
+from supcore.networks import StereoNetwork
+from supcore.networks.base import StereoOutput
 from supcore.perturbation import StereoPerturbation
 from supcore.running.seeding import torch_generator
 
@@ -47,6 +49,10 @@ _WEIGHT_OF_VARIATION = 2.0  # a variation's momentum buffer is initialized as if
 # initializations are therefore screened at up to twice their epsilon, but validated at the true epsilon.
 _SCREENING_EPSILON = 0.01
 
+# The weight of the objective of `spectral` next to the smooth D1. Without this term, SUPs with a small epsilon converge
+# slowly. With a weight of 0.25, SUPs for RAFT small lose 8 points of D1 at an epsilon of 0.02.
+_WEIGHT_OF_SPECTRAL_LOSS = 0.1
+
 _CACHED_BYTES = 2**28  # size limit of the cache of clean predictions, which all initializations share
 
 
@@ -59,7 +65,7 @@ class Start:
         root: the number of the screened start that this start derives from, or its own number.
         tiles: 2×3×h×w, within ±epsilon.
         velocity: 2×3×h×w, the momentum buffer after the latest step.
-        band: the lowest and highest number of horizontal periods per 64 px in ``spectral`` steps; None is unrestricted.
+        band: the lowest and highest number of horizontal periods per 64 px in its first round; None is unrestricted.
     """
 
     origin: str
@@ -67,6 +73,18 @@ class Start:
     tiles: Tensor
     velocity: Tensor
     band: tuple[int, int] | None = None
+
+
+class _D1Attack(UniversalAttack):
+    """The optimizer ``spectral``, with :func:`~supcore.attack.sup.two_stages.smooth_d1` as its main objective.
+
+    The objective of ``spectral`` alone keeps moving pixels that are already wrong, which can lower D1. The smooth D1
+    alone has almost no gradient while the errors are small. Unlike the second stage of ``two_stage``, this attack keeps
+    the momentum buffer, so that the noisy gradients of a few crops cannot undo the earlier steps.
+    """
+
+    def _loss(self, network: StereoNetwork, output: StereoOutput, target: Tensor) -> Tensor:
+        return smooth_d1(output.disparity, target) + _WEIGHT_OF_SPECTRAL_LOSS * super()._loss(network, output, target)
 
 
 class Multistart:
@@ -92,12 +110,10 @@ class Multistart:
     def optimize(self) -> dict[str, Candidate]:
         """Take the remaining steps, and return the candidate with the highest validation score, keyed by its name."""
         self._screen(self._begin_round("screening"))
-        maximizes_d1 = self._choose_objective(self._begin_round("objectives"))
-        self._vary(self._begin_round("variations"), maximizes_d1)
-        for number in self._leaders(self._begin_round("finalists")):
-            self._advance(number, maximizes_d1)
-        if self._begin_round("refinement"):
-            self._refine()
+        self._continue_leaders(self._begin_round("contenders"))
+        self._vary(self._begin_round("variations"))
+        self._continue_leaders(self._begin_round("finalists"))
+        self._continue_leaders(self._begin_round("refinement"))
 
         best = self._run.state.best
         number = int(self._row(best["step"])["start"])
@@ -124,22 +140,13 @@ class Multistart:
                 start = Start("given tiles", 1, tiles_of(run.perturbation), run.state.attack.velocity)
             # Vary the batch order, because initializations with the same band would otherwise give identical results.
             repetitions = sum(bands[earlier % len(bands)] == band for earlier in range(index))
-            self._advance(self._add(start), maximizes_d1=False, skipped_batches=3 * repetitions)
+            self._advance(self._add(start), is_new=True, skipped_batches=3 * repetitions)
 
-    def _choose_objective(self, count: int) -> bool:
-        """Continue the strongest initializations, and return whether the smooth D1 is the better objective."""
-        if not count:
-            return True
-        leader, *others = self._leaders(count - 1)
-        copy = self._add(replace(self._starts[leader - 1], origin=f"start {leader} with the D1 objective"))
-        self._advance(leader, maximizes_d1=False)
-        self._advance(copy, maximizes_d1=True)
-        maximizes_d1 = self._scores[copy] > self._scores[leader]
-        for number in others:
-            self._advance(number, maximizes_d1)
-        return maximizes_d1
+    def _continue_leaders(self, count: int) -> None:
+        for number in self._leaders(count):
+            self._advance(number, is_new=False)
 
-    def _vary(self, count: int, maximizes_d1: bool) -> None:
+    def _vary(self, count: int) -> None:
         leaders = self._leaders(count)
         for index in range(count):
             rank, variation = divmod(index, len(_VARIATIONS))
@@ -148,17 +155,7 @@ class Multistart:
             tiles = self._run.perturbation.epsilon * emphasize_waves(change(parent.tiles)).sign()
             velocity = _WEIGHT_OF_VARIATION * divide_by_l1_norm(tiles)
             start = replace(parent, origin=f"start {leaders[rank]} {name}", tiles=tiles, velocity=velocity)
-            self._advance(self._add(start), maximizes_d1)
-
-    def _refine(self) -> None:
-        """Continue from the tiles with the best validation score so far, because later steps can weaken the tiles."""
-        state = self._run.state
-        earlier_rows = [row for row in state.history if row["step"] <= self._step]
-        number = int(max(earlier_rows, key=lambda row: row[state.score_column])["start"])
-        # Reset to the best tiles only at the beginning of the round, and not when resuming partway through it.
-        if self._run.step == self._step:
-            self._starts[number - 1].tiles = state.best["tiles"]
-        self._advance(number, maximizes_d1=True)
+            self._advance(self._add(start), is_new=True)
 
     def _leaders(self, count: int) -> list[int]:
         """Return the numbers of the strongest initializations, at most one per ``root``. Ties favor the earlier one."""
@@ -177,12 +174,12 @@ class Multistart:
 
     # ---- the steps of one initialization -----------------------------------------------------------------------------
 
-    def _advance(self, number: int, maximizes_d1: bool, skipped_batches: int = 0) -> None:
+    def _advance(self, number: int, is_new: bool, skipped_batches: int = 0) -> None:
         """Take the remaining steps of one initialization in the current round, and update its score.
 
         Args:
             number: the number of the initialization.
-            maximizes_d1: whether the steps maximize the smooth D1, instead of following ``spectral``.
+            is_new: whether this is its first round, whose steps follow ``spectral`` within its band.
             skipped_batches: this many of the round's first batches are moved to its end.
         """
         run = self._run
@@ -191,7 +188,7 @@ class Multistart:
         self._step += length
         if finished < length:
             start = self._starts[number - 1]
-            attack = self._attack(start, maximizes_d1, finished)
+            attack = self._attack(start, is_new)
             order = [(skipped_batches + index) % length for index in range(length)]
             batches = [(self._first_batch + index) % len(run.batches) + 1 for index in order]
             for batch, left, right in run.views(batches[finished:]):
@@ -207,8 +204,8 @@ class Multistart:
                 run.end_step(loss, validates=validates, labels={"round": self._round, "start": number})
         self._scores[number] = self._row(self._step)[run.state.score_column]
 
-    def _attack(self, start: Start, maximizes_d1: bool, finished: int) -> UniversalAttack:
-        """Create the attack that continues an initialization after ``finished`` steps of the current round."""
+    def _attack(self, start: Start, is_new: bool) -> UniversalAttack:
+        """Create the attack that continues an initialization in the current round."""
         run = self._run
         options = run.options
         epsilon = run.perturbation.epsilon
@@ -219,12 +216,10 @@ class Multistart:
 
         sup = StereoPerturbation(run.perturbation.size, run.perturbation.image_size, epsilon)
         attack: UniversalAttack
-        if maximizes_d1:
-            attack = TwoStageAttack(run.networks, sup, self._round_length, goal=options.target)
-            attack.first_steps = 0
-            attack.finished_steps = finished
-        else:
+        if is_new:
             attack = BandLimitedAttack(run.networks, sup, start.band, options.momentum, options.target)
+        else:
+            attack = _D1Attack(run.networks, sup, step_rule="spectral", momentum=options.momentum, goal=options.target)
         # The constructors would round given tiles to ±epsilon, so the state is restored afterwards.
         sup.left, sup.right = tiles
         attack.velocity = start.velocity

@@ -52,7 +52,7 @@ def make_sup(
             cropped at the right and bottom edges to the smallest size.
         epsilon: the largest change of a pixel value, for images in [0, 1].
         size: (h, w) of the tiles in pixels, or ``"full"`` for the size of the images.
-        steps: the total number of gradient steps over all initializations. None selects 160.
+        steps: the total number of gradient steps over all initializations. None selects 144.
         batch: the number of pairs per step.
         crop_size: (h, w) in pixels of the random crops on which the steps are taken. None uses whole pairs.
         target: the disparity toward which a targeted SUP moves the predictions. None is untargeted.

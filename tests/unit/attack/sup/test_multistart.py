@@ -10,6 +10,8 @@ from supcore.attack.options import Goal, SupOptions, multistart_rounds
 from supcore.attack.sup._frequencies import BandLimitedAttack, shift_vertical_frequencies
 from supcore.attack.sup.optimization import optimize_sup
 from supcore.attack.sup.seen_pairs import pair_hash, seen_pairs
+from supcore.attack.sup.two_stages import smooth_d1
+from supcore.attack.sup.universal import UniversalAttack
 from supcore.attack.sup.validation import SupValidator
 from supcore.data.dataset import StereoDataset
 from supcore.errors import SupError
@@ -30,9 +32,9 @@ def pairs(make_pairs):
 
 @pytest.fixture
 def run(pairs, tmp_path):
-    def run(networks, options=OPTIONS, name="job.pt", validation=pairs[1], sup=None, **arguments):
+    def run(networks, options=OPTIONS, name="job.pt", training=pairs[0], validation=pairs[1], sup=None, **arguments):
         sup = sup or StereoPerturbation((16, 32), (32, 64), 0.1)
-        result = optimize_sup(networks, sup, pairs[0], validation, options, checkpoint=tmp_path / name, **arguments)
+        result = optimize_sup(networks, sup, training, validation, options, checkpoint=tmp_path / name, **arguments)
         return sup, result
 
     return run
@@ -47,7 +49,7 @@ def test_every_budget_is_spent_exactly_and_a_larger_one_buys_more_and_longer_sta
         rounds = multistart_rounds(steps).values()
         assert sum(starts * length for starts, length in rounds) == steps
         assert min(map(min, rounds)) >= 1
-    for smaller, larger in pairwise(multistart_rounds(steps)["screening"] for steps in (20, 160, 400, 2000)):
+    for smaller, larger in pairwise(multistart_rounds(steps)["screening"] for steps in (20, 144, 400, 2000)):
         assert larger[0] > smaller[0]
         assert larger[1] > smaller[1]
 
@@ -111,10 +113,9 @@ def test_later_rounds_continue_the_strongest_starts_and_an_interrupted_run_has_t
     for row in result.history:
         scores[row["round"] - 1][row["start"]] = row["d1_ground_truth"]
     assert list(map(len, scores)) == [6, 3, 3, 2, 1]
-    first, second, *_ = sorted(scores[0], key=lambda start: -scores[0][start])
-    assert list(scores[1]) == [first, 7, second]
-    earlier_rows = [row for row in result.history if row["round"] < 5]
-    assert list(scores[4]) == [max(earlier_rows, key=lambda row: row["d1_ground_truth"])["start"]]
+    assert list(scores[1]) == sorted(scores[0], key=lambda start: -scores[0][start])[:3]
+    latest_scores = scores[0] | scores[1] | scores[2] | scores[3]
+    assert latest_scores[next(iter(scores[4]))] == max(latest_scores.values())
 
     # The run is interrupted again and again, between checkpoints in every round.
     interruptions = 0
@@ -130,6 +131,24 @@ def test_later_rounds_continue_the_strongest_starts_and_an_interrupted_run_has_t
     assert interruptions >= 8
     assert (resumed.header, resumed.history) == (result.header, result.history)
     assert both(resumed_sup).equal(both(sup))
+
+
+@pytest.mark.parametrize("goal", [None, Goal(shift=5)])
+def test_after_screening_the_loss_adds_the_smooth_d1_and_the_tiles_stay_saturated(run, pairs, toy_network, goal):
+    one_pair = StereoDataset(pairs[0].samples[:1])
+    options = replace(OPTIONS, steps=9, crop_size=None, target=goal, checkpoint_every=1)
+    assert multistart_rounds(9) == {"screening": (1, 6), "refinement": (1, 3)}
+    _, result = run(toy_network, options, training=one_pair)
+
+    attack = UniversalAttack(toy_network, StereoPerturbation((16, 32), (32, 64), 0.1), goal=goal)
+    views = one_pair[0].views()
+    for _ in range(6):
+        attack.step(*views)
+    [target] = attack.clean_targets(*views)
+    d1 = float(smooth_d1(toy_network.predict(*attack.perturbation(*views)), target))
+    assert result.history[6]["loss"] == pytest.approx(d1 + 0.1 * float(attack.step(*views)), rel=1e-4)
+    # The second stage of `two_stage` would leave some elements inside the bounds.
+    assert result.history[-1]["l2"] == pytest.approx(0.1 * (2 * 3 * 16 * 32) ** 0.5)
 
 
 class FixedSize(Toy):

@@ -29,8 +29,8 @@ def test_the_latest_step_is_shown_with_the_latest_validation(note, error):
     progress(25)
     assert latest_progress([*messages, "warning: anything"]) == f"step 25 of 64, {error} at step 24"
 
-    progress(26, stage="round 2 of 5 (objectives)")
-    assert latest_progress(messages) == f"step 26 of 64 in round 2 of 5 (objectives), {error} at step 24"
+    progress(26, stage="round 2 of 5 (contenders)")
+    assert latest_progress(messages) == f"step 26 of 64 in round 2 of 5 (contenders), {error} at step 24"
 
     messages.append(SecondStart(steps=3, scores={"zero": 71.28}).progress_note(16, "d1_ground_truth"))
     assert latest_progress(messages) == "second initialization: step 3 of 16, D1 71.3 % from zero"
