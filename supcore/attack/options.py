@@ -88,7 +88,7 @@ class SupOptions:
             not use ``alpha``, and 0 for the others.
         batch: stereo pairs per step.
         steps: the number of steps. None selects one pass over the training pairs, as in the paper. With ``multistart``,
-            this is the total over all initializations, and None selects 160.
+            this is the total over all initializations, and None selects 144.
         seed: the seed of the order of the pairs, their crops and the target noise.
         checkpoint_every: the number of steps between validations. Each one adds a history row and saves a checkpoint.
         snapshot_steps: also keep the SUPs after these steps, to show how the error grows with the number of pairs. For
@@ -168,10 +168,10 @@ def multistart_rounds(steps: int) -> dict[str, tuple[int, int]]:
         >>> multistart_rounds(72)
         {'screening': (6, 6), 'contenders': (2, 8), 'refinement': (1, 20)}
     """
-    if steps <= _FEWEST_STEPS:
+    reserved = max(steps // 9, min(steps // 3, 16))  # the number of steps reserved for the last round
+    if steps - reserved < _FEWEST_STEPS:
         return {"screening": (1, steps)}
     scale = math.sqrt(steps / MULTISTART_STEPS)
-    reserved = max(steps // 9, min(steps // 3, 16))  # the number of steps reserved for the last round
     remaining = steps
     rounds = {}
     for name, (fewest_starts, default_starts, default_length) in _ROUNDS.items():

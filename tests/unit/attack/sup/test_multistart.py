@@ -46,6 +46,7 @@ def both(sup):
 
 def test_every_budget_is_spent_exactly_and_a_larger_one_buys_more_and_longer_starts():
     for steps in [*range(1, 700), 23_945]:
+        assert "screening" in multistart_rounds(steps)
         rounds = multistart_rounds(steps).values()
         assert sum(starts * length for starts, length in rounds) == steps
         assert min(map(min, rounds)) >= 1
