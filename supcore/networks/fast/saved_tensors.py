@@ -45,7 +45,8 @@ def _convolution(
     groups: int = 1,
 ) -> Tensor:
     """Memory-saving replacement for ``F.conv2d`` and ``F.conv3d``."""
-    if not _only_input_learns(input, weight, bias):
+    # torch.convolution does not accept padding="same" or "valid".
+    if isinstance(padding, str) or not _only_input_learns(input, weight, bias):
         return function(input, weight, bias, stride, padding, dilation, groups)
     return _convolve_frozen(input, weight, bias, stride, padding, dilation, False, 0, groups)
 

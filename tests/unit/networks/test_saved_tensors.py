@@ -147,3 +147,10 @@ def test_iterations_recomputed_in_another_thread_save_the_same():
         loss = network(*pair).disparity.mean()
         found = threads.submit(torch.autograd.grad, loss, pair, retain_graph=True).result()
         assert_same_bits(found, torch.autograd.grad(loss, pair))
+
+
+@pytest.mark.parametrize("padding", ["same", "valid"])
+def test_padding_by_name_gives_the_same_bits(padding):
+    layer = nn.Conv2d(4, 3, 3, padding=padding).requires_grad_(False)
+    _, found = saved_and_found(layer, image(), context=MemorySavingBackward)
+    assert_same_bits(found, saved_and_found(layer, image())[1])
