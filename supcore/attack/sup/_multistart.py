@@ -50,7 +50,7 @@ _WEIGHT_OF_VARIATION = 2.0  # a variation's momentum buffer is initialized as if
 _SCREENING_EPSILON = 0.01
 
 # The weight of the objective of `spectral` next to the smooth D1. Without this term, SUPs with a small epsilon converge
-# slowly. With a weight of 0.25, SUPs for RAFT small lose 8 points of D1 at an epsilon of 0.02.
+# slowly. A larger weight, such as 0.25, weakens the SUPs for RAFT small.
 _WEIGHT_OF_SPECTRAL_LOSS = 0.1
 
 _CACHED_BYTES = 2**28  # size limit of the cache of clean predictions, which all initializations share
