@@ -186,7 +186,7 @@ def chosen_corruptions(wanted: str | Sequence[str]) -> tuple[str, ...]:
     """Return the corruption names in the group ``wanted``, or validate and return a list of names.
 
     Raises:
-        SupError: there is no corruption of this name.
+        SupError: there is no group or no corruption of this name.
 
     Examples:
         >>> len(chosen_corruptions("published")), len(chosen_corruptions("common"))
@@ -194,6 +194,8 @@ def chosen_corruptions(wanted: str | Sequence[str]) -> tuple[str, ...]:
         >>> chosen_corruptions(["jpeg", "imagenet_c_fog"])
         ('jpeg', 'imagenet_c_fog')
     """
+    if isinstance(wanted, str) and wanted not in GROUPS:
+        raise SupError(f"unknown group of corruptions {wanted!r}; use {', '.join(GROUPS)}, or a list of corruptions")
     names = GROUPS[wanted] if isinstance(wanted, str) else tuple(wanted)
     for name in names:
         find_corruption(name)

@@ -197,4 +197,6 @@ def test_a_listed_name_that_does_not_exist_is_one_line():
     """A study's list is checked before the first image is corrupted."""
     with pytest.raises(SupError, match=r"unknown corruption 'gama'; known: jpeg"):
         chosen_corruptions(["jpeg", "gama"])
+    with pytest.raises(SupError, match=r"unknown group of corruptions 'jpeg'; use published.* or a list"):
+        chosen_corruptions("jpeg")
     assert chosen_corruptions("published") == GROUPS["published"]
