@@ -21,6 +21,7 @@ _MULTISTART = (
     "The multistart optimizer divides its steps among several initializations, most of which are restricted to a band "
     "of frequencies, and refines the strongest of them."
 )
+_FEWEST_STARTS = 3  # a budget with fewer initializations does not fit this description
 
 
 def protocol(table: pd.DataFrame, settings: _Facts) -> str:
@@ -153,7 +154,7 @@ def _methods(perturbed: pd.DataFrame, settings: _Facts) -> list[str]:
             subject = "The searched stripes" if is_only_method else f"The searched stripes ({_names(sources)})"
         sentences.append(f"{subject} {text}")
         method = methods[sources[0]]
-        if method.get("step_rule") == "multistart" and _MULTISTART not in sentences:
+        if method.get("starts", 0) >= _FEWEST_STARTS and _MULTISTART not in sentences:
             sentences.append(_MULTISTART)
         if "dataset" in method:  # a published SUP has no seed
             seeds = seeds_in_words(perturbed[perturbed["source"].isin(sources)])

@@ -8,6 +8,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from supcore.attack.options import multistart_rounds
 from supcore.data.layouts import find_layout
 from supcore.networks.registry import NETWORKS
 from supcore.studies.plans._frames import frames_in_words, share_frames, split_frames
@@ -147,6 +148,8 @@ def describe_source(plan: Plan, source: Source) -> dict[str, Any]:
     facts["method"] = _describe_optimization(source)
     facts["validation"] = {"dataset": pairs["dataset"], "frames": frames_in_words(plan, **pairs)}
     facts["step_rule"] = source.attack["step_rule"]
+    if facts["step_rule"] == "multistart":
+        facts["starts"], _ = multistart_rounds(source.attack["steps"])["screening"]
     facts["selection"] = source.selection
     facts["second_start"] = source.second_start
     return facts

@@ -137,6 +137,12 @@ def test_the_protocol_follows_the_configuration(printed, overlay, words):
     assert words in printed(overlay)
 
 
+@pytest.mark.parametrize(("steps", "has_several_starts"), [(7, False), (40, True)])
+def test_the_protocol_describes_the_starts_only_if_the_budget_allows_them(printed, steps, has_several_starts):
+    text = printed(f"sups: {{step_rule: multistart, steps: {steps}}}")
+    assert ("several initializations" in text) == has_several_starts
+
+
 def test_the_protocol_names_the_exceptions_that_the_jobs_recorded(printed, tmp_path):
     overlay = (
         "{sups: {crop_size: [128, 320]}, networks: {mine: {architecture: '%s', weights: {own: {untrained: true}}}}}"
