@@ -11,7 +11,7 @@
 compare:
   about: The paper's table on four pretrained networks, computed with the template of `supcore init compare`
   data: KITTI 2015
-  time: minutes from its stored run; 4 hours to recompute it
+  time: 5 hours
   files: [../examples/compare.yaml, overlays/compare/measured.yaml]
   makes: [tables/transfer.csv, tables/image_errors.csv, tables/overlap.csv, index.html]
 

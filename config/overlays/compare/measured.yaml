@@ -27,5 +27,5 @@ networks:
   rtstereonet: {weights: kitti15}
 
 sups:
-  epsilons: [0.02, 0.01, 0.005]
-  epsilon_seeds: {0.02: [0, 1, 2], 0.01: [0, 1, 2]}
+  epsilons: [0.02, 0.01, 0.005, 0.002]
+  epsilon_seeds: {0.02: [0, 1, 2], 0.01: [0, 1, 2], 0.005: [0, 1, 2]}

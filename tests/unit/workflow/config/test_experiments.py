@@ -20,7 +20,7 @@ def test_own_settings_win_and_results_get_the_folder_of_the_name():
 
 def test_compare_has_three_seeds_at_its_main_epsilons_although_its_template_sets_one():
     source = read_plan({"experiment": "compare"}).source("psmnet")
-    assert [source.seeds(epsilon) for epsilon in (0.02, 0.01, 0.005)] == [[0, 1, 2]] * 2 + [[0]]
+    assert [source.seeds(epsilon) for epsilon in (0.02, 0.01, 0.005, 0.002)] == [[0, 1, 2]] * 3 + [[0]]
 
 
 def test_an_unknown_name_lists_all_with_their_data_and_time():
