@@ -93,9 +93,9 @@ def test_it_finds_the_results_of_a_clone_finished(environment, shipped, smoke, t
 
 def test_the_readme_s_snippet_runs(environment, tmp_path):
     code = "\n".join(block.code for block in blocks("python") if block.page == "README.md")
-    found = run([environment / "python", "-c", f"{code}\nimport supcore\nprint(supcore.__file__)"], tmp_path)
+    found = run([environment / "python", "-c", f"{code}\nimport supcore\nprint('from', supcore.__file__)"], tmp_path)
     assert "% of the pixels moved" in found
-    assert Path(found.split()[-1]).is_relative_to(environment.parent)
+    assert f"from {environment.parent}/" in found
     assert (tmp_path / "sup.safetensors").is_file()
 
 
