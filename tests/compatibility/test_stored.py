@@ -8,6 +8,7 @@ from pathlib import Path
 
 import cv2
 import numpy as np
+import pandas as pd
 import pytest
 import torch
 
@@ -47,7 +48,9 @@ def finished_jobs(said):
     return Counter(re.findall(r"^Finished jobid: \d+ \(Rule: (\w+)\)", said, re.MULTILINE))
 
 
-@pytest.fixture(params=[*WITH_A_FILE_PER_SOURCE, *BEFORE_FINGERPRINTS, "151dff67", "c262f344", "0.9.0", "0.10.0"])
+@pytest.fixture(
+    params=[*WITH_A_FILE_PER_SOURCE, *BEFORE_FINGERPRINTS, "151dff67", "c262f344", "0.9.0", "0.10.0", "0.11.0"]
+)
 def release(request, tmp_path, monkeypatch):
     """The name of a release; the working directory is one that it has left."""
     with tarfile.open(STORED / f"{request.param}.tar.xz") as archive:
@@ -125,7 +128,7 @@ def test_runs_go_on(release, tmp_path):
 
 @pytest.mark.workflow
 @pytest.mark.parametrize(
-    "release", [*in_ci(*BEFORE_FINGERPRINTS, "151dff67", "c262f344", "0.10.0"), "0.9.0"], indirect=True
+    "release", [*in_ci(*BEFORE_FINGERPRINTS, "151dff67", "c262f344", "0.10.0", "0.11.0"), "0.9.0"], indirect=True
 )
 def test_a_run_with_one_file_for_all_sources_only_finishes_what_it_has_begun(release, tmp_path):
     finished = [f"{SUP}.safetensors", f"{EVALUATION}/clean.csv"]
@@ -138,6 +141,26 @@ def test_a_run_with_one_file_for_all_sources_only_finishes_what_it_has_begun(rel
     assert finished_jobs(said) == {"train_sup": 1, "train_stereo": 1}
     for log in UNFINISHED_LOGS:
         assert re.search(r"resuming from step \d", Path("logs", log).read_text())
+
+
+@pytest.mark.workflow
+@pytest.mark.parametrize("release", in_ci("0.11.0"), indirect=True)
+def test_an_interrupted_multistart_optimization_resumes(release, tmp_path):
+    """The optimization was killed in its third round, so the remaining steps need the stored initializations."""
+    folder = Path(SUPS.format("starts"))
+    said = Workspace(tmp_path).make(f"{folder}/sup.safetensors", config=["stored.yaml", "multistart.yaml"])
+    assert finished_jobs(said) == {"train_sup": 1}
+    assert "resuming from step 76" in Path("logs/train_sup/starts/trained/tile16_eps0.02_seed0.log").read_text()
+    history = pd.read_csv(folder / "history.csv")
+    assert history["step"].max() == 96
+    assert set(history["start"].dropna()) == set(range(1, 8))
+
+
+@pytest.mark.workflow
+@pytest.mark.parametrize("release", in_ci("0.11.0"), indirect=True)
+def test_verified_weights_are_not_converted_again(release, tmp_path):
+    planned = Workspace(tmp_path).plan(WEIGHTS.format("converted"), config=["stored.yaml", "converted.yaml"])
+    assert not planned.rules
 
 
 @pytest.mark.workflow
@@ -211,7 +234,7 @@ def test_errors_of_a_release_outlast_their_predictions_and_weights(release, tmp_
 
 
 @pytest.mark.workflow
-@pytest.mark.parametrize("release", in_ci("c262f344", "0.9.0", "0.10.0"), indirect=True)
+@pytest.mark.parametrize("release", in_ci("c262f344", "0.9.0", "0.10.0", "0.11.0"), indirect=True)
 def test_cells_keep_their_names(release, tmp_path):
     for file in Path(EVALUATION).glob("perturbed.*"):
         file.unlink()
