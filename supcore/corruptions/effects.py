@@ -6,7 +6,7 @@ from io import BytesIO
 
 import cv2
 import numpy as np
-from PIL import Image, ImageEnhance
+from PIL import Image
 from scipy.ndimage import map_coordinates
 
 
@@ -320,13 +320,15 @@ def pixelate(image: np.ndarray, factor: float) -> np.ndarray:
 
 
 def scale_brightness(image: np.ndarray, low: float, high: float, random: np.random.Generator) -> np.ndarray:
-    """Multiply the 8-bit image by a factor from U[low, high) (Pillow's ``ImageEnhance.Brightness``)."""
-    return _enhance(ImageEnhance.Brightness, image, random.uniform(low, high))
+    """Multiply the 8-bit image by a factor from U[low, high), and truncate the result to 8 bits."""
+    return _scale_around(0, to_uint8(image), random.uniform(low, high))
 
 
 def scale_contrast(image: np.ndarray, low: float, high: float, random: np.random.Generator) -> np.ndarray:
-    """Scale the distance to the mean gray level by U[low, high) (Pillow's ``ImageEnhance.Contrast``, 8-bit)."""
-    return _enhance(ImageEnhance.Contrast, image, random.uniform(low, high))
+    """Scale the 8-bit image's distance to its mean gray level by U[low, high), and truncate the result to 8 bits."""
+    pixels = to_uint8(image)
+    gray = np.asarray(Image.fromarray(pixels).convert("L"))
+    return _scale_around(int(gray.mean() + 0.5), pixels, random.uniform(low, high))
 
 
 def add_brightness(image: np.ndarray, amount: float) -> np.ndarray:
@@ -345,11 +347,12 @@ def reduce_contrast(image: np.ndarray, factor: float) -> np.ndarray:
     return (image - mean) * factor + mean
 
 
-def _enhance(
-    operation: type[ImageEnhance.Brightness | ImageEnhance.Contrast], image: np.ndarray, factor: float
-) -> np.ndarray:
-    enhanced = operation(Image.fromarray(to_uint8(image))).enhance(factor)
-    return from_uint8(np.asarray(enhanced))
+def _scale_around(level: int, pixels: np.ndarray, factor: float) -> np.ndarray:
+    """Scale the distance of uint8 ``pixels`` to a gray level in [0, 255], and return a float32 image in [0, 1]."""
+    # The authors' code uses Pillow's ImageEnhance, which truncates up to Pillow 13.0 and rounds from 13.1.
+    # Truncating here gives the same images with every version.
+    scaled = level + np.float32(factor) * (pixels.astype(np.float32) - level)
+    return from_uint8(scaled.clip(0, 255).astype(np.uint8))
 
 
 # ---- geometry --------------------------------------------------------------------------------------------------------
