@@ -77,7 +77,7 @@ wildcard_constraints:
     source=one_of([*PLAN.sources, "noise"]),
     weights=PLAN.weights_in_paths(),
     split=r"[A-Za-z0-9_-]+",
-    size=r"full|tile\d+(x\d+)?",
+    size=r"full|tall\d+|tile\d+(x\d+)?",
     epsilon=r"0\.\d*[1-9]|1",
     seed=r"\d+",
 

@@ -762,7 +762,7 @@ $defs:
     uniqueItems: true
     items:
       type: string
-      pattern: '^(full|tile[1-9]\d{0,5}(x[1-9]\d{0,5})?)$'
+      pattern: '^(full|tall[1-9]\d{0,5}|tile[1-9]\d{0,5}(x[1-9]\d{0,5})?)$'
       examples: [tile64, tile64x128, full]
   epsilons:
     type: array

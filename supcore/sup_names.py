@@ -10,7 +10,7 @@ class SupName(NamedTuple):
     """The size, epsilon and seed that identify a SUP among the SUPs optimized on the same source networks.
 
     Attributes:
-        size: ``tile64``, ``tile32x64`` (height, width) or ``full``.
+        size: ``tile64``, ``tile32x64`` (height, width), ``tall64`` (as tall as the images, 64 px wide) or ``full``.
         epsilon: the bound of the SUP, as text.
         seed: the seed of its optimization.
     """
@@ -57,12 +57,20 @@ def canonical_size(size: str, image_size: tuple[int, int] | None = None) -> str:
 
 
 def tile_size(size: str, image_size: tuple[int, int]) -> tuple[int, int]:
-    """Convert a size name such as ``tile64``, ``tile32x64`` or ``full`` to (h, w) in pixels."""
+    """Convert a size name to (h, w) in pixels, for images of ``image_size`` (H, W).
+
+    Examples:
+        >>> [tile_size(size, (256, 640)) for size in ("tile64", "tile32x64", "tall64", "full")]
+        [(64, 64), (32, 64), (256, 64), (256, 640)]
+    """
     if size == "full":
         return image_size
+    tall = re.fullmatch(r"tall([1-9]\d*)", size)
+    if tall is not None:
+        return image_size[0], int(tall[1])
     match = re.fullmatch(r"tile([1-9]\d*)(?:x([1-9]\d*))?", size)
     if match is None:
-        raise SupError(f"{size!r} is neither 'full' nor like 'tile64'")
+        raise SupError(f"{size!r} is neither 'full' nor like 'tile64' or 'tall64'")
     return int(match[1]), int(match[2] or match[1])
 
 
