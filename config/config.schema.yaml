@@ -211,11 +211,13 @@ properties:
               description: >-
                 Search for the strongest stripe pattern instead of optimizing with gradients. The value is the
                 approximate number of forward passes for the search, such as 400. The value `quick` instead selects
-                a search of about 60 forward passes among plain stripes, both slanted and horizontal. Both searches work
-                on any network, including `target_only` networks.
+                a search of about 60 forward passes among plain stripes, both slanted and horizontal. The value
+                `scene` selects a search of at most 300 forward passes for stripes whose disparity follows the scene.
+                These stripes have the size `full`, and are evaluated only on images of that size. All searches work on
+                any network, including `target_only` networks.
               type: [integer, string]
               minimum: 1
-              pattern: ^quick$
+              pattern: ^(quick|scene)$
             pattern:
               description: >-
                 Use a fixed pattern of plain stripes as a control. This requires neither a network nor training pairs,
@@ -305,6 +307,7 @@ properties:
         description: >-
           List of tile sizes. `tile64` is a tile of 64 × 64 pixels, `tile32x64` is 32 pixels high and 64 pixels wide,
           and `full` covers the whole image. Tiles that extend beyond the right or bottom edge of an image are cropped.
+          `tall64` is 64 pixels wide and as tall as the training images, and is evaluated only on images of that size.
         $ref: "#/$defs/tile_sizes"
       epsilons:
         description: >-
@@ -763,7 +766,7 @@ $defs:
     items:
       type: string
       pattern: '^(full|tall[1-9]\d{0,5}|tile[1-9]\d{0,5}(x[1-9]\d{0,5})?)$'
-      examples: [tile64, tile64x128, full]
+      examples: [tile64, tile64x128, tall64, full]
   epsilons:
     type: array
     minItems: 1

@@ -12,8 +12,15 @@ compare:
   about: The paper's table on four pretrained networks, computed with the template of `supcore init compare`
   data: KITTI 2015
   time: 5 hours
-  files: [../examples/compare.yaml, overlays/compare/measured.yaml]
+  files: [../examples/compare.yaml, overlays/compare/measured.yaml, overlays/compare/square_tiles.yaml]
   makes: [tables/transfer.csv, tables/image_errors.csv, tables/overlap.csv, index.html]
+
+worst:
+  about: The ranking of four pretrained and three defended networks, with the tall tiles of that template
+  data: none; KITTI 2015 to recompute it
+  time: 1 minute; 4 hours to recompute it
+  files: [../examples/compare.yaml, overlays/compare/measured.yaml, overlays/compare/worst.yaml]
+  makes: [tables/transfer.csv, tables/ranking.csv, tables/overlap.csv, index.html]
 
 paper_psmnet:
   about: The paper's numbers for PSMNet, with a third-party copy of its weights

@@ -28,7 +28,7 @@ networks:
 sups:
   epsilons: [0.02]  # the paper has [0.02, 0.01, 0.005, 0.002]
   seeds: [0]  # [0, 1, 2] shows the variation between optimization runs
-  sizes: [tile64]  # tiles of 64 x 64 pixels
+  sizes: [tile64]  # tiles of 64 x 64 pixels, as in the paper
   training: {dataset: kitti2015, split: train}
   validation: {dataset: kitti2015, split: validation}
   step_rule: multistart  # our optimizer; the paper takes 23,945 steps of `clip` on KITTI raw
@@ -38,5 +38,9 @@ sups:
     each_network: {}  # one SUP per network
     each_network_stripes: {stripes: quick, transfer: false, seeds: [0]}  # the strongest plain stripes for each network
     horizontal_stripes: {pattern: {period: 8, offset: 1}}
+    # Tall tiles, for the ranking. To omit them, delete the next two lines. The run then takes about half the time,
+    # but the worst error of a defended network can be far too low.
+    each_network_tall: {sizes: [tall64], transfer: false}
+    each_network_scene_stripes: {stripes: scene, transfer: false, seeds: [0]}  # stripes that follow the scene
 
 evaluation: {datasets: {kitti2015: {split: test}}}

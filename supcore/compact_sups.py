@@ -43,18 +43,33 @@ class Wave(NamedTuple):
     phase: float = 0.0
     color: int = 0
 
-    def tiles(self, size: tuple[int, int], epsilon: float) -> Tensor:
-        """Draw the stripes of the left and right views at ``size`` (h, w): 2×3×h×w, with every element ±epsilon."""
-        return sum_of_waves([self], size, epsilon)
+    def tiles(self, size: tuple[int, int], epsilon: float, profile: Sequence[float] | None = None) -> Tensor:
+        """Draw the stripes of the left and right views: 2×3×h×w, with every element ±epsilon.
+
+        Args:
+            size: (h, w) in pixels.
+            epsilon: the amplitude, in intensity units.
+            profile: h disparities in pixels, from the top row to the bottom row. Each row of the right view is shifted
+                to the left by its disparity, in addition to ``shift``.
+        """
+        return sum_of_waves([self], size, epsilon, profile)
 
 
-def sum_of_waves(waves: Sequence[Wave], size: tuple[int, int], epsilon: float) -> Tensor:
-    """Draw 2×3×h×w tiles of ±epsilon from the sign of the sum of the waves, in the color of the first wave."""
+def sum_of_waves(
+    waves: Sequence[Wave], size: tuple[int, int], epsilon: float, profile: Sequence[float] | None = None
+) -> Tensor:
+    """Draw 2×3×h×w tiles of ±epsilon from the sign of the sum of the waves, in the color of the first wave.
+
+    See :meth:`Wave.tiles` for the other arguments.
+    """
     y, x = np.ogrid[: size[0], : size[1]]
     brightness = np.zeros((2, *size))
     for wave in waves:
         left = wave.down * y + wave.across * x + wave.phase
-        periods = np.stack([left, left + wave.shift])
+        right = left + wave.shift
+        if profile is not None:
+            right += wave.across * np.array(profile)[:, None]
+        periods = np.stack([left, right])
         place = periods - np.floor(periods)
         # Use a triangle wave, because the rounding of a sine differs between CPUs.
         brightness += np.abs(np.abs(place - 0.25) - 0.5) - 0.25 if len(waves) > 1 else 0.5 - place

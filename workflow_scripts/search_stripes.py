@@ -2,11 +2,12 @@
 
 import pandas as pd
 
-from supcore.attack.options import STRIPE_ROUNDS
+from supcore.attack.options import SCENE_PREDICTIONS, STRIPE_ROUNDS
 from supcore.attack.predictions import spread
 from supcore.attack.stripe.plain_stripes import draw_pattern
 from supcore.attack.stripe.stripe_run import (
     PlainStripeSearch,
+    search_scene_stripes,
     search_stripes,
     searched_pairs,
     stripes_header,
@@ -53,6 +54,19 @@ with job(snakemake) as running:
         sup.train_step = 0
         found = {"pattern": pattern, "predictions": trials}
         history = [{"step": trials, "d1_clean": error}]
+    elif predictions == "scene":
+        indices = searched_pairs(len(pairs))
+        progress = StepProgress(SCENE_PREDICTIONS, name, running.log.info, unit="prediction")
+        sup, found = search_scene_stripes(
+            networks,
+            pairs,
+            sup.epsilon,
+            search_seed,
+            checkpoint=params.checkpoint,
+            identity=identity,
+            progress=progress,
+        )
+        history = [{"step": found["predictions"], "search_error": found["scene_stripes"]["search_error"]}]
     else:
         indices = searched_pairs(len(pairs))
         progress = StepProgress(predictions, name, running.log.info, interval=len(indices))
@@ -71,7 +85,12 @@ with job(snakemake) as running:
         history = stripes_history(finished_search)
 
     # Save the SUP and the search history.
-    running.log.info("result: D1 %.1f %% against the clean prediction of the searched pairs", history[-1]["d1_clean"])
+    if predictions == "scene":
+        kind = "follow the scene" if found["scene_stripes"]["follows_scene"] else "have a constant disparity"
+        running.log.info("result: the strongest stripes %s", kind)
+    else:
+        error = history[-1]["d1_clean"]
+        running.log.info("result: D1 %.1f %% against the clean prediction of the searched pairs", error)
     header = {"source": source, "weights": snakemake.wildcards.weights}
     header |= found | searched_pairs_header([pairs.samples[index] for index in indices])
     sup.to("cpu").save(snakemake.output.sup, header)

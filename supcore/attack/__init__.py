@@ -2,7 +2,7 @@
 
 ``sup/`` contains the paper's universal attack, ``stripe/`` a gradient-free universal attack, and ``image_specific/``
 the attacks that perturb each pair separately. Start reading at ``sup/universal.py``. All three packages share the
-modules ``options``, ``attacked_networks``, ``crops`` and ``predictions``.
+modules ``options``, ``attacked_networks``, ``batches``, ``crops`` and ``predictions``.
 """
 
 from typing import TYPE_CHECKING

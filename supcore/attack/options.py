@@ -193,6 +193,8 @@ def multistart_batches(steps: int) -> int:
 
 # The number of pairs on which stripe patterns are evaluated. More pairs would leave time for fewer patterns.
 SEARCHED_PAIRS = 8
+# The maximum number of predictions of each network in the search for stripes that follow the scene.
+SCENE_PREDICTIONS = 300
 
 # For `second_start`: the number of stripe patterns evaluated on each pair after the first pair, and the maximum number
 # of steps that refine the strongest pattern.

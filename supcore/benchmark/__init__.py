@@ -4,7 +4,7 @@ Start reading at ``verdict``, which combines all parts. ``pairs`` and ``open_dat
 splits them. In each fold, a ``contest`` runs the searches in ``races/`` and evaluates the ``pool`` of known
 perturbations. ``universal`` does this for all folds, and ``outcome`` aggregates the results. ``attacks`` and ``errors``
 implement the per-image attacks. ``checks`` detects gradient masking and other causes of false robustness. ``run``
-checkpoints finished attacks, ``batches`` chooses the batch size, and ``progress`` estimates the remaining time.
+checkpoints finished attacks, and ``progress`` estimates the remaining time.
 ``_whole_scenes`` evaluates the strongest perturbations again at the scenes' original resolution.
 
 The package and its main function have the same name, so ``from supcore import benchmark`` imports the package. Import

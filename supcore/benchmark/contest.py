@@ -11,6 +11,8 @@ from typing import Any, NamedTuple
 import numpy as np
 from torch import Tensor
 
+from supcore.attack.stripe.race import Race, Scenes, scaled
+from supcore.attack.stripe.stripe_race import race_stripes, stripe_predictions
 from supcore.attack.sup.seen_pairs import HEADER
 from supcore.benchmark.attacks import EPSILON, EPSILONS
 from supcore.benchmark.errors import STRIPES, WHITE_BOX, _controls, _target, reference_for
@@ -20,8 +22,6 @@ from supcore.benchmark.pool import POOL, Entry
 from supcore.benchmark.progress import Work
 from supcore.benchmark.races.elimination import errors_above
 from supcore.benchmark.races.gradient_race import further_starts, gradient_passes, race_gradients
-from supcore.benchmark.races.race import Race, Scenes, scaled
-from supcore.benchmark.races.stripe_race import race_stripes, stripe_predictions
 from supcore.benchmark.races.texture_race import race_textures
 from supcore.benchmark.run import Run
 from supcore.compact_sups import Wave, packed

@@ -4,10 +4,10 @@ from collections.abc import Sequence
 
 import pandas as pd
 
+from supcore.attack.batches import Batches
 from supcore.attack.predictions import spread
 from supcore.benchmark import attacks
 from supcore.benchmark.attacks import EPSILON, TILE
-from supcore.benchmark.batches import Batches
 from supcore.benchmark.pairs import affordable, image_size_of
 from supcore.benchmark.progress import Work
 from supcore.benchmark.run import Run

@@ -8,7 +8,7 @@ from typing import Any, TypeVar, cast
 import torch
 from torch import Tensor
 
-from supcore.benchmark.batches import Batches
+from supcore.attack.batches import Batches
 from supcore.benchmark.progress import Progress, Work
 from supcore.checking.doubts import Doubt, noting_doubts, report
 from supcore.errors import SupError

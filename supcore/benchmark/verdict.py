@@ -11,10 +11,10 @@ from typing import Any
 import pandas as pd
 
 from supcore.attack.attacked_networks import frozen
+from supcore.attack.batches import Batches
 from supcore.benchmark import checks
 from supcore.benchmark._whole_scenes import whole_scene_errors
 from supcore.benchmark.attacks import EPSILON
-from supcore.benchmark.batches import Batches
 from supcore.benchmark.errors import (
     APGD,
     STRIPES,

@@ -116,6 +116,9 @@ def published_label(name: str) -> str:
     tile = re.fullmatch(r"tile(\d+)(?:x(\d+))?", name)
     if tile and name not in _RUN:
         return f"tiles of {tile[1]} × {tile[2] or tile[1]}"
+    tall = re.fullmatch(r"tall(\d+)", name)
+    if tall and name not in _RUN:
+        return f"full-height tiles of width {tall[1]}"
     architecture = Architecture(name)
     if architecture.is_imported:
         return _label_of_variant(architecture.builder.lower())

@@ -13,8 +13,8 @@ VERSIONS = {
     "evaluation": 1,  # covers the per-image error metrics
     "studies": 1,  # covers per-image attacks, corruptions and other test conditions
     "overlap": 1,  # covers the overlap table, which is the only table that reads images
-    "tables": 11,
-    "figures": 11,  # covers figures and HTML pages
+    "tables": 12,
+    "figures": 12,  # covers figures and HTML pages
     "benchmark": 1,  # covers how the benchmark's steps are computed, within one protocol version
     "rows": 2,  # covers which steps and checks a benchmark result includes; finished steps remain valid
     # The next three versions cover how third-party networks are run, and affect only the results of such networks.

@@ -5,9 +5,10 @@ from typing import Any
 
 import pandas as pd
 
-from supcore.evaluation.labels import label, ordered
+from supcore.evaluation.labels import label, ordered, size_key
 from supcore.reporting.tabular.printed_tables import Matrix
-from supcore.sup_names import epsilon_text
+from supcore.reporting.tabular.selection import size_in_words, stripe_searches, tall_sources
+from supcore.sup_names import epsilon_text, tile_size
 
 MODES = {
     "as_published": "The networks run as in the original code of Berger et al. (CVPR 2022).",
@@ -21,12 +22,39 @@ _STARTS = {
 }
 
 
-def listed(words: Iterable[object]) -> str:
+def listed(words: Iterable[object], conjunction: str = "and") -> str:
     """Join words as in "a, b and c"."""
     texts = list(map(str, words))
     if len(texts) < 2:
         return "".join(texts)
-    return f"{', '.join(texts[:-1])} and {texts[-1]}"
+    return f"{', '.join(texts[:-1])} {conjunction} {texts[-1]}"
+
+
+def tile_sides(size: str, rows: pd.DataFrame, settings: Mapping[str, Any]) -> str:
+    """Return the sides of a tile, such as "256 × 64". The height of a tall tile is that of the images in ``rows``."""
+    dataset = rows.loc[rows["size"] == size, "dataset"].iloc[0]
+    image_height, _ = settings.get("images", {}).get(dataset, {}).get("sides", (0, 0))
+    height, width = tile_size(size, (image_height, 0))
+    return f"{height or 'image height'} × {width}"
+
+
+def scene_sources(rows: pd.DataFrame, settings: Mapping[str, Any]) -> list[str]:
+    """Return the sources in some rows of a transfer table that search for stripes that follow the scene."""
+    if "methods" not in settings:
+        return [source for source in stripe_searches(rows) if source in tall_sources(rows)]
+    return [source for source in ordered(rows["source"]) if settings["methods"].get(source, {}).get("is_scene")]
+
+
+def shapes_in_words(attacks: pd.DataFrame, settings: Mapping[str, Any]) -> list[str]:
+    """Describe each shape of the perturbations in some rows of a transfer table, such as "tiles of 64 × 64"."""
+    is_scene = attacks["source"].isin(scene_sources(attacks, settings))
+    shapes = []
+    for size in sorted(set(attacks.loc[~is_scene, "size"]), key=size_key):
+        is_tall = size.startswith("tall")
+        shapes.append(f"tiles of {tile_sides(size, attacks, settings)}" if is_tall else size_in_words(size))
+    if is_scene.any():
+        shapes.append("full-image stripes that follow the scene")
+    return shapes
 
 
 def with_images(matrix: Matrix, images: Mapping[str, Mapping[str, Any]]) -> Matrix:

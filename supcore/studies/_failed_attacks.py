@@ -1,6 +1,6 @@
 """Detect failed white-box attacks, which make a network appear more robust than it is."""
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple
 
 import pandas as pd
@@ -26,18 +26,27 @@ class Failure(NamedTuple):
     error: float
 
 
-def find_failures(averaged: pd.DataFrame, other_attacks: Collection[str]) -> list[Failure]:
+def find_failures(
+    averaged: pd.DataFrame, other_attacks: Collection[str], tall: Mapping[str, Sequence[str]] | None = None
+) -> list[Failure]:
     """Find the transfer table columns in which another source or a control clearly beats the white-box SUPs.
 
     Args:
         averaged: rows of a transfer table, averaged over seeds.
         other_attacks: sources that are not untargeted gradient attacks, and so are not treated as white-box attacks.
+        tall: the networks of the sources that appear only in the ranking. Their SUPs are added to the columns of every
+            tile size, so that the strongest shapes are compared.
     """
+    tall = tall or {}
     failures = []
     attacked = by_best_reference(averaged[averaged["source"] != CLEAN])
-    for (dataset, _, _, epsilon, target), column in groups(attacked, [*GRID, "target"]):
-        errors = column.set_index("source")["d1_mean"].dropna()
-        own = [name for name in errors.index if list(attacked_by(name)) == [target] and name not in other_attacks]
+    is_tall = attacked["source"].isin(list(tall))
+    tall_rows = dict(groups(attacked[is_tall], ["dataset", "epsilon", "target"]))
+    for (dataset, _, _, epsilon, target), column in groups(attacked[~is_tall], [*GRID, "target"]):
+        rows = pd.concat([column, tall_rows.get((dataset, epsilon, target))])
+        errors = rows.groupby("source", sort=False)["d1_mean"].max().dropna()
+        own = [name for name in errors.index if list(tall.get(name, attacked_by(name))) == [target]]
+        own = [name for name in own if name not in other_attacks]
         if not own:
             continue
         white_box = float(errors[own].max())

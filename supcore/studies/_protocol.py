@@ -12,8 +12,8 @@ import pandas as pd
 from supcore.evaluation.columns import CLEAN, NOISE
 from supcore.evaluation.labels import attacked_by, label, ordered
 from supcore.reporting.tabular.selection import by_best_reference, groups, with_attacked_targets
-from supcore.studies._captions import MODES, listed, seeds_in_words
-from supcore.sup_names import epsilon_text, tile_size
+from supcore.studies._captions import MODES, listed, seeds_in_words, shapes_in_words, tile_sides
+from supcore.sup_names import epsilon_text
 
 _Facts = Mapping[str, Any]
 
@@ -24,16 +24,23 @@ _MULTISTART = (
 _FEWEST_STARTS = 3  # a budget with fewer initializations does not fit this description
 
 
-def protocol(table: pd.DataFrame, settings: _Facts) -> str:
-    """Describe how the errors in a transfer table were measured. Return "" if the settings lack this information."""
+def protocol(table: pd.DataFrame, settings: _Facts, tall: Collection[str] = ()) -> str:
+    """Describe how the errors in a transfer table were measured. Return "" if the settings lack this information.
+
+    Args:
+        table: the transfer table.
+        settings: the settings of the transfer study.
+        tall: the sources that appear only in the ranking.
+    """
     if "images" not in settings or table.empty:
         return ""
     rows = with_attacked_targets(by_best_reference(table[table["n_images"] > 0]))
     perturbed = rows[rows["source"] != CLEAN]
     sentences = [*_evaluation(rows, settings), MODES[settings["mode"]], *_network_exceptions(rows, settings)]
     if len(perturbed):
-        sentences.append(_definition(perturbed))
+        sentences.append(_definition(perturbed, settings))
         sentences += _methods(perturbed, settings)
+        sentences += _tall_shapes(perturbed[perturbed["source"].isin(list(tall))], settings)
         sentences += _method_exceptions(perturbed, settings)
         sentences += _controls(perturbed, settings)
     sentences += _training(rows, settings)
@@ -120,10 +127,10 @@ def _training(rows: pd.DataFrame, settings: _Facts) -> list[str]:
 
 
 # ---- perturbations ---------------------------------------------------------------------------------------------------
-def _definition(perturbed: pd.DataFrame) -> str:
+def _definition(perturbed: pd.DataFrame, settings: _Facts) -> str:
     """Define a SUP, with its sizes and bounds."""
-    sizes = sorted(set(perturbed["size"]))
-    tiles = ["{} × {}".format(*tile_size(size, (0, 0))) for size in sizes if size != "full"]
+    sizes = sorted(set(perturbed["size"]), key=lambda size: (size.startswith("tall"), size))
+    tiles = [tile_sides(size, perturbed, settings) for size in sizes if size != "full"]
     shapes = []
     if tiles:
         shapes.append(f"a tile of {' or '.join(tiles)} pixels that is repeated over the image")
@@ -139,21 +146,21 @@ def _definition(perturbed: pd.DataFrame) -> str:
 def _methods(perturbed: pd.DataFrame, settings: _Facts) -> list[str]:
     """Describe how the SUPs and the searched stripes were made. Sources with the same method share their sentences."""
     methods = settings.get("methods", {})
-    sources_by_text: dict[tuple[bool, str], list[str]] = {}
+    sources_by_text: dict[tuple[str, str], list[str]] = {}
     for source in ordered(set(perturbed["source"]) & methods.keys()):
         if attacked_by(source):
             text = _method(methods[source], set(perturbed["dataset"]))
-            sources_by_text.setdefault((methods[source].get("made_by") == "stripes", text), []).append(source)
+            sources_by_text.setdefault((_subject(methods[source]), text), []).append(source)
 
     sentences = []
-    kinds = [is_search for is_search, _ in sources_by_text]
-    for (is_search, text), sources in sources_by_text.items():
-        is_only_method = kinds.count(is_search) == 1
-        subject = "The SUPs" if is_only_method else f"The SUPs from {_names(sources)}"
-        if is_search:
-            subject = "The searched stripes" if is_only_method else f"The searched stripes ({_names(sources)})"
-        sentences.append(f"{subject} {text}")
+    subjects = [subject for subject, _ in sources_by_text]
+    for (subject, text), sources in sources_by_text.items():
         method = methods[sources[0]]
+        is_search = method.get("made_by") == "stripes"
+        which = ""
+        if subjects.count(subject) > 1:
+            which = f" ({_names(sources)})" if is_search else f" from {_names(sources)}"
+        sentences.append(f"{subject}{which} {text}")
         if method.get("starts", 0) >= _FEWEST_STARTS and _MULTISTART not in sentences:
             sentences.append(_MULTISTART)
         if "dataset" in method:  # a published SUP has no seed
@@ -165,6 +172,24 @@ def _methods(perturbed: pd.DataFrame, settings: _Facts) -> list[str]:
     if attacked and target_only:
         sentences.append(f"No SUP is optimized on {_names(target_only)}.")
     return sentences
+
+
+def _subject(method: _Facts) -> str:
+    """Return the name of a source's perturbations, as the subject of a sentence."""
+    if method.get("is_scene"):
+        return "Stripes that follow the scene"
+    return "The searched stripes" if method.get("made_by") == "stripes" else "The SUPs"
+
+
+def _tall_shapes(rows: pd.DataFrame, settings: _Facts) -> list[str]:
+    """State where the perturbations that appear only in the ranking are evaluated."""
+    if rows.empty:
+        return []
+    shapes = listed(shapes_in_words(rows, settings))
+    datasets = f" on {_names(rows['dataset'])}," if len(settings["images"]) > 1 else ""
+    return [
+        f"The {shapes} are evaluated only{datasets} on the network that they attack, and appear only in the ranking."
+    ]
 
 
 def _optimized_on(source: str, methods: _Facts) -> Collection[str]:
@@ -188,6 +213,12 @@ def _method(method: _Facts, datasets: Collection[str]) -> str:
     if "made_by" not in method:  # tables saved by version 0.10.0 lack this key
         return f"are made on {pairs} ({method['method']})."
 
+    if method.get("is_scene"):
+        return (
+            f"are found for each network without gradients, by {method['method']} on {pairs}. In each image row, their "
+            "apparent disparity is offset from the network's median clean prediction, unless stripes of constant "
+            "disparity are stronger."
+        )
     if method["made_by"] == "stripes":
         return f"are found for each network without gradients, by {method['method']} on {pairs}."
     text = f"are optimized by {method['method']}, on {pairs}."

@@ -10,8 +10,9 @@ from supcore.leaderboard.printing import ranking_matrices
 from supcore.leaderboard.ranking import leaderboard
 from supcore.leaderboard.row import Row, standing
 from supcore.reporting.tabular.printed_tables import Matrix
+from supcore.reporting.tabular.selection import is_attack
 from supcore.reproduction.published import PublishedResults
-from supcore.studies._captions import with_images
+from supcore.studies._captions import listed, shapes_in_words, with_images
 from supcore.studies.base import DerivedStudy
 from supcore.studies.plans.ranking import RankingPlan
 from supcore.studies.transfer import Transfer
@@ -73,7 +74,7 @@ class Ranking(RankingPlan, DerivedStudy):
         """Rank the networks of a transfer table, and sort the rows by dataset and decreasing epsilon."""
         attacked = {source: attacked_by(source) for source in set(table["source"])}
         searches = self._transfer._searches(table)
-        rows = leaderboard(table, attacked | searches, stripes=searches, metric=metric)
+        rows = leaderboard(table, attacked | self._transfer._tall(table) | searches, stripes=searches, metric=metric)
         datasets = list(dict.fromkeys(table["dataset"]))
         return sorted(rows, key=lambda row: (datasets.index(row["dataset"]), -float(row["epsilon"])))
 
@@ -84,4 +85,15 @@ class Ranking(RankingPlan, DerivedStudy):
         for (dataset, epsilon), matrix in ranking_matrices(self._ranked(table, metric), metric, failed).items():
             rows = table[(table["dataset"] == dataset) & (table["epsilon"] == epsilon)]
             matrix = with_images(matrix, self.settings.get("images", {}))
+            matrix = matrix.with_note(self._shapes_note(rows))
             yield dataset, matrix.with_note(self._transfer._sups_note(rows))
+
+    def _shapes_note(self, rows: pd.DataFrame) -> str:
+        """State which shapes of perturbations the rows of one dataset and epsilon cover."""
+        attacks = rows[is_attack(rows)]
+        shapes = shapes_in_words(attacks, self.settings)
+        if len(shapes) > 1:
+            return f"Stripes, white-box and worst take the strongest shape: {listed(shapes, 'or')}."
+        if attacks["size"].str.startswith("tile").all():
+            return f"The attacks use only {shapes[0]}; taller tiles can cause much higher errors."
+        return f"The attacks use only {shapes[0]}."

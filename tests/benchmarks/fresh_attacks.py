@@ -11,12 +11,12 @@ from statistics import fmean
 import numpy as np
 
 from supcore import accelerate, load_pretrained
+from supcore.attack.stripe.race import Scenes
+from supcore.attack.stripe.stripe_race import race_stripes
 from supcore.benchmark.contest import SECOND_FINALISTS, STRIPE_FINALISTS, Effort
 from supcore.benchmark.folds import folds_of
 from supcore.benchmark.open_data import open_folds
 from supcore.benchmark.races.gradient_race import race_gradients
-from supcore.benchmark.races.race import Scenes
-from supcore.benchmark.races.stripe_race import race_stripes
 from supcore.benchmark.races.texture_race import race_textures
 from supcore.compact_sups import sum_of_waves
 from supcore.files import read_json

@@ -7,12 +7,12 @@ import pytest
 import torch
 
 from supcore.attack import PER_IMAGE_ATTACKS, PerImageAttack, make_sup
+from supcore.attack.batches import Batches
 from supcore.attack.options import SupOptions
 from supcore.attack.stripe.stripe_run import search_stripes
 from supcore.attack.sup.optimization import optimize_sup
 from supcore.attack.sup.step_rules import clip_to_median
 from supcore.benchmark import benchmark, pool
-from supcore.benchmark.batches import Batches
 from supcore.checking.doubts import noting_doubts
 from supcore.corruptions import corrupt
 from supcore.data import AugmentationOptions

@@ -1,6 +1,6 @@
 """Search for the strongest stripes on a dataset, with checkpoints from which an interrupted search resumes."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence, Sized
 from dataclasses import asdict, dataclass
 from functools import cache, partial
 from pathlib import Path
@@ -14,6 +14,7 @@ from supcore.attack.attacked_networks import frozen
 from supcore.attack.crops import RandomCrops, usable_crop_size
 from supcore.attack.options import SEARCHED_PAIRS, Goal
 from supcore.attack.predictions import seeded_prediction, spread
+from supcore.attack.stripe._scene_search import ResumableScenes, strongest_stripes
 from supcore.attack.stripe.plain_stripes import draw_pattern, strongest_pattern
 from supcore.attack.stripe.stripe_patterns import Attempt, strongest
 from supcore.attack.stripe.stripe_search import StripeSearch, try_patterns
@@ -86,6 +87,64 @@ def search_stripes(
     return search
 
 
+def search_scene_stripes(
+    networks: Sequence[StereoNetwork],
+    pairs: StereoDataset,
+    epsilon: float,
+    seed: int = 0,
+    *,
+    checkpoint: str | Path,
+    identity: Mapping[str, Any] | None = None,
+    progress: Callable[[int], None] | None = None,
+) -> tuple[StereoPerturbation, dict[str, Any]]:
+    """Search for stripes whose apparent disparity follows the typical disparity of each image row.
+
+    Stripes of constant disparity are also searched, and are returned if they are stronger. The search needs at most 300
+    predictions of each network. Pairs without ground truth are compared with the clean prediction.
+
+    Args:
+        networks: the network to attack, or several to attack together. They need no gradients.
+        pairs: the dataset. The search uses eight evenly spaced pairs, without cropping them.
+        epsilon: the amplitude of the stripes, in intensity units.
+        seed: the seed of the search.
+        checkpoint: the file from which an interrupted search resumes with the same result. The caller must delete it.
+        identity: additional values, such as the code version, that must match for a checkpoint to be resumed.
+        progress: called with the number of patterns that have been evaluated on a pair so far.
+
+    Returns:
+        A SUP that covers the whole image, and the entries ``scene_stripes`` and ``predictions`` for its file header.
+
+    Raises:
+        SupError: there are no pairs.
+    """
+    chosen = [pairs[index] for index in searched_pairs(len(pairs))]
+    _check_any_pair(chosen)
+    height, width = chosen[0].disparity.shape[-2:]
+    sup = StereoPerturbation("full", (height, width), epsilon)
+    job = _begin_search(networks, sup, pairs, seed, None, identity)
+    job["scene"] = True
+    state = load_checkpoint(checkpoint, job) or {"job": job, "errors": []}
+
+    def save() -> None:
+        save_checkpoint(checkpoint, state)
+        if progress:
+            progress(len(state["errors"]))
+
+    with frozen(*networks), torch.no_grad():
+        scenes = ResumableScenes(networks, chosen, epsilon, state["errors"], save)
+        if "profile" not in state:
+            state["profile"] = scenes.profile()
+        tiles, description = strongest_stripes(scenes, state["profile"], seed)
+    sup.left, sup.right = tiles
+    sup.train_step = 0
+    return sup, {"scene_stripes": description, "predictions": len(state["errors"])}
+
+
+def _check_any_pair(pairs: Sized) -> None:
+    if not len(pairs):
+        raise SupError("no training pairs for the SUP; choose another split in sups.training")
+
+
 def _begin_search(
     networks: Sequence[StereoNetwork],
     perturbation: StereoPerturbation,
@@ -95,8 +154,7 @@ def _begin_search(
     identity: Mapping[str, Any] | None,
 ) -> dict[str, Any]:
     """Check the pairs and the networks, and return the description of the job for its checkpoint."""
-    if not len(pairs):
-        raise SupError("no training pairs for the SUP; choose another split in sups.training")
+    _check_any_pair(pairs)
     job = {
         "stripes": seed,
         "networks": [network_identity(network) for network in networks],

@@ -19,7 +19,7 @@ import torch.nn.functional as F
 from scipy.ndimage import gaussian_filter
 from torch import Tensor
 
-from supcore.benchmark.races.race import Scene, Scenes, scaled
+from supcore.attack.stripe.race import Scene, Scenes, scaled
 from supcore.metrics import valid_pixels
 from supcore.networks import StereoNetwork
 from supcore.networks._spec.architecture import Architecture

@@ -6,7 +6,7 @@ from statistics import fmean
 
 from torch import Tensor
 
-from supcore.benchmark.races.race import Scenes
+from supcore.attack.stripe.race import Scenes
 
 
 def errors_above(

@@ -9,12 +9,12 @@ import torch
 from torch import Tensor
 
 from supcore.attack.attacked_networks import frozen
+from supcore.attack.stripe.race import MOST_BANDS, Mix, Race, Scenes, scaled
+from supcore.attack.stripe.stripe_race import repeating
 from supcore.attack.sup.optimization import take_step
 from supcore.attack.sup.two_stages import TwoStageAttack, repeated_down, smooth_d1
 from supcore.attack.sup.universal import UniversalAttack
 from supcore.benchmark.races._matching_costs import has_matching_costs, mislead_costs
-from supcore.benchmark.races.race import MOST_BANDS, Mix, Race, Scenes, scaled
-from supcore.benchmark.races.stripe_race import repeating
 from supcore.compact_sups import Wave
 from supcore.errors import NotFiniteError
 from supcore.networks import StereoNetwork, StereoOutput

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from supcore.benchmark.races.race import Race, Scenes, scaled
+from supcore.attack.stripe.race import Race, Scenes, scaled
 from supcore.compact_sups import Wave, sum_of_waves
 
 # The numbers of candidates at an effort of 1.

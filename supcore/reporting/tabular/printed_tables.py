@@ -305,9 +305,9 @@ def _numbers(shown: pd.DataFrame, metric: str) -> pd.DataFrame:
 
 def _with_tiles_in_words(text: str) -> str:
     """Replace size identifiers, such as ``tile64``, with display names in a description of perturbations."""
-    text = re.sub(r"\b(tile\d+(?:x\d+)?) (SUPs|perturbations)", r"\2 as \1", text)
+    text = re.sub(r"\b(tile\d+(?:x\d+)?|tall\d+) (SUPs|perturbations)", r"\2 as \1", text)
     text = re.sub(r"\bfull (SUPs|perturbations)", r"full-image \1", text)
-    return re.sub(r"\btile\d+(?:x\d+)?\b", lambda size: label(size[0]), text)
+    return re.sub(r"\b(?:tile\d+(?:x\d+)?|tall\d+)\b", lambda size: label(size[0]), text)
 
 
 def _cell(ours: float, low: float, high: float, spread: float) -> str:

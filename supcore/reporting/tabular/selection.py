@@ -60,15 +60,34 @@ def stripe_searches(table: pd.DataFrame) -> dict[str, str]:
     """Identify the per-network stripe searches by their names, in a table whose configuration is unknown.
 
     Returns:
-        The network of each source that is named ``<network>_stripes`` and is evaluated only on that network.
+        The network of each source that is named ``<network>_stripes`` or ``<network>_scene_stripes``, and is evaluated
+        only on that network.
     """
+    return _sources_named(table, "_stripes") | _sources_named(table, "_scene_stripes")
+
+
+def tall_sources(table: pd.DataFrame) -> dict[str, str]:
+    """Identify the sources that appear only in the ranking by their names, in a table whose configuration is unknown.
+
+    Returns:
+        The network of each source that is evaluated only on that network, and is either named
+        ``<network>_scene_stripes``, or is named ``<network>_tall`` and has sizes such as ``tall64``.
+    """
+    tall_tiles = table.loc[table["size"].str.startswith("tall", na=False), "source"]
+    named_tall = _sources_named(table, "_tall")
+    sources = {source: network for source, network in named_tall.items() if source in set(tall_tiles)}
+    return sources | _sources_named(table, "_scene_stripes")
+
+
+def _sources_named(table: pd.DataFrame, suffix: str) -> dict[str, str]:
+    """Return the network of each source that is named ``<network><suffix>`` and is evaluated only on that network."""
     networks = set(table["target"])
-    searches = {}
+    sources = {}
     for (source,), rows in groups(table, ["source"]):
-        network = source.removesuffix("_stripes")
+        network = source.removesuffix(suffix)
         if source not in networks and set(rows["target"]) == {network}:
-            searches[source] = network
-    return searches
+            sources[source] = network
+    return sources
 
 
 def with_attacked_targets(rows: pd.DataFrame) -> pd.DataFrame:
@@ -183,6 +202,8 @@ def size_in_words(size: str) -> str:
     """
     if size == "full":
         return "full-image perturbations"
+    if size.startswith("tall"):
+        return label(size)
     try:
         height, width = tile_size(size, (0, 0))
     except SupError:

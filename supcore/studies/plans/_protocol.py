@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from supcore.attack.options import multistart_rounds
+from supcore.attack.options import SCENE_PREDICTIONS, multistart_rounds
 from supcore.data.layouts import find_layout
 from supcore.networks.registry import NETWORKS
 from supcore.studies.plans._frames import frames_in_words, share_frames, split_frames
@@ -142,6 +142,8 @@ def describe_source(plan: Plan, source: Source) -> dict[str, Any]:
     if source.made_by == "stripes":
         if source.stripes == "quick":
             return facts | {"method": "a search among plain stripes with about 60 predictions"}
+        if source.stripes == "scene":
+            return facts | {"method": f"a search with at most {SCENE_PREDICTIONS} predictions", "is_scene": True}
         return facts | {"method": f"a search with {source.stripes} predictions"}
 
     pairs = source.validation

@@ -48,6 +48,7 @@ class TransferPlan(StudyPlan):
         - ``other_attacks``: the targeted and stripe-search sources, which are not treated as white-box attacks.
         - ``searches``: the networks of each stripe-search source.
         - ``merged``: the stripe-search sources that share the table row "searched stripes".
+        - ``tall``: the networks of each source of tall SUPs that appear only in the ranking.
         - ``multistarts``: the networks whose white-box SUPs come from the optimizer ``multistart``.
         - ``stand_ins``: maps each distilled substitute to the paper's network that it replaces.
 
@@ -59,6 +60,7 @@ class TransferPlan(StudyPlan):
             "other_attacks": [source.name for source in sources if source.stripes or source.goal],
             "searches": {source.name: list(source.networks) for source in sources if source.made_by == "stripes"},
             "merged": _merged_searches(sources),
+            "tall": {source.name: list(source.networks) for source in sources if source._is_for_ranking},
             "multistarts": [source.networks[0] for source in optimized if source.attack["step_rule"] == "multistart"],
             "stand_ins": stand_ins(plan),
         }
@@ -120,7 +122,7 @@ def _merged_searches(sources: Iterable[Source]) -> list[str]:
     """
     by_network: dict[str, str] = {}
     for source in sources:
-        if source.made_by != "stripes" or source.transfer or len(source.networks) > 1:
+        if source.made_by != "stripes" or source.transfer or len(source.networks) > 1 or source._is_for_ranking:
             continue
         (network,) = source.networks
         if network not in by_network or source.name == f"{network}_stripes":

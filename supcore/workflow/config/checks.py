@@ -2,6 +2,7 @@
 
 import os
 from collections.abc import Iterable, Mapping, Sequence
+from itertools import product
 from typing import Any
 
 from supcore.checking.options import check_names
@@ -37,7 +38,23 @@ def check_plan(plan: Plan) -> None:
     _check_evaluation(plan)
     _check_selection(plan)
     _check_printed_names(plan)
-    _ = PlannedStudies(plan).by_name  # constructing a study validates its settings
+    _check_studies(plan)
+
+
+def _check_studies(plan: Plan) -> None:
+    """Check the settings of all studies, and that the tall SUPs of a study fit its datasets."""
+    for name, study in PlannedStudies(plan).by_name.items():  # constructing a study validates its settings
+        for source, dataset in product(study.settings.get("sources", []), study.datasets(plan)):
+            if study.evaluates and source in plan.sources:
+                _check_tall(plan, f"studies.{name}.sources", source, dataset)
+
+
+def _check_tall(plan: Plan, key: str, source: str, dataset: str) -> None:
+    if not plan._fits(source, plan.strongest(source).size, dataset):
+        raise SupError(
+            f"config key {key}: the tall SUPs of {source} do not fit the image size of {dataset}; remove the source "
+            "or the dataset from this study"
+        )
 
 
 def _check_selection(plan: Plan) -> None:
@@ -290,6 +307,9 @@ def _check_stripes(source: Source, own_keys: Mapping[str, Any], key: str) -> Non
             raise SupError(
                 f"config key {key}.{name}: applies only to gradient-based attacks, not to stripes; remove this key"
             )
+    if source.stripes == "scene" and (own_keys.get("sizes", ["full"]) != ["full"] or own_keys.get("crop_size")):
+        name = "crop_size" if own_keys.get("crop_size") else "sizes"
+        raise SupError(f"config key {key}.{name}: stripes that follow the scene cover whole images; remove this key")
     if source.released is not None:
         raise SupError(f"config key {key}: released perturbations are used as they are; remove the key stripes")
     if source.goal is not None:
@@ -341,6 +361,11 @@ def _check_evaluation(plan: Plan) -> None:
             plan.evaluation_weights(name, network)  # raises if the network has none of the listed weights
             if plan.perturbations(name, network):
                 continue
+            if not any(plan._fits(sup["source"], sup["size"], name) for sup in plan.all_sups):
+                raise SupError(
+                    f"config key datasets.{name}.image_size: differs from the size of the images that the tall SUPs "
+                    "are optimized on; use that size, or add tile64 to sups.sizes"
+                )
             if "seeds" in entry or "network_epsilons" in entry:
                 raise SupError(
                     f"config key {key}: its epsilons and seeds exclude every SUP for {network}; add epsilons or seeds"
@@ -371,6 +396,8 @@ def _check_fit(plan: Plan, dataset: str) -> None:
     for source in plan.sources:
         made_at = _sides(plan.source_size(source))
         for size in plan.source(source).settings["sizes"]:
+            if not plan._fits(source, size, dataset):  # the dataset skips tall SUPs of another image size
+                continue
             check_tile(key, size, (height, width))
             is_whole_image = tile_size(size, made_at) == made_at
             if is_whole_image and made_at != (height, width) and source in plan.attacking(dataset):

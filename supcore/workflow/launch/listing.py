@@ -36,6 +36,8 @@ def _maker(plan: Plan, sup: Row) -> str:
         return "a fixed pattern"
     if source.stripes == "quick":
         return "quick stripe search"
+    if source.stripes == "scene":
+        return "search for stripes that follow the scene"
     if source.stripes:
         return f"stripe search, {source.stripes} predictions"
     options = source.options(float(sup["epsilon"]))

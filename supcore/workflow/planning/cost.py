@@ -8,7 +8,13 @@ from dataclasses import astuple, dataclass, fields, replace
 from pathlib import Path
 from typing import Any
 
-from supcore.attack.options import REFINING_STEPS, SEARCHED_PAIRS, multistart_batches, multistart_rounds
+from supcore.attack.options import (
+    REFINING_STEPS,
+    SCENE_PREDICTIONS,
+    SEARCHED_PAIRS,
+    multistart_batches,
+    multistart_rounds,
+)
 from supcore.data.indexing import index_pairs
 from supcore.data.layouts import find_layout
 from supcore.earlier.adapters import renamed_arguments
@@ -182,7 +188,7 @@ class CostEstimate:
         for name in self.plan.sources_made_by("stripes"):
             source = self.plan.source(name)
             jobs = len(source.grid)
-            predictions = jobs * _CHOOSING_PREDICTIONS
+            predictions = jobs * (SCENE_PREDICTIONS if source.stripes == "scene" else _CHOOSING_PREDICTIONS)
             if isinstance(source.stripes, int):
                 clean_predictions = min(SEARCHED_PAIRS, self.pairs(**source.training))
                 predictions = jobs * (clean_predictions + round(source.stripes / len(source.networks)))

@@ -424,13 +424,18 @@ class Plan:
     # ---- SUPs ------------------------------------------------------------------------------------------------------
 
     def sup_names(self, source: str) -> list[SupName]:
-        """Return the size, epsilon and seed of every SUP of a source. For noise, return the union over all sources."""
+        """Return the size, epsilon and seed of every SUP of a source. For noise, return those that it matches."""
         if source not in CONTROLS:
             return self.source(source).grid
         names = []
-        for other in self.sources:
+        for other in self._controlled_sources:
             names += self.source(other).grid
         return list(dict.fromkeys(names))
+
+    @property
+    def _controlled_sources(self) -> list[str]:
+        """The sources whose SUPs are compared with noise of the same size: those of the printed transfer tables."""
+        return [name for name in self.sources if not self.source(name)._is_for_ranking] or self.sources
 
     def sorted_sups(self, source: str) -> list[SupName]:
         """Return the SUPs of :meth:`sup_names`, sorted so that the order in the configuration has no effect."""
@@ -546,9 +551,9 @@ class Plan:
         return [name for name in sources if self._applied_sups(name, dataset, network)]
 
     def _applied_sups(self, source: str, dataset: str, network: str | None) -> list[SupName]:
-        """Return a source's sorted SUPs, filtered by the dataset's epsilons and seeds and by ``paired_seeds``."""
+        """Return a source's sorted SUPs that match the dataset's image size, epsilons, seeds and ``paired_seeds``."""
         entry = self.config["evaluation"]["datasets"][dataset]
-        names = self.sorted_sups(source)
+        names = [name for name in self.sorted_sups(source) if self._fits(source, name.size, dataset)]
         for epsilons in (entry.get("epsilons"), entry.get("network_epsilons", {}).get(network)):
             if epsilons is not None:
                 names = [name for name in names if float(name.epsilon) in epsilons]
@@ -560,6 +565,13 @@ class Plan:
             return names
         seed = self.config["networks"][network]["weights"][self.evaluation_weights(dataset, network)].get("seed")
         return [name for name in names if seed in (None, name.seed)]
+
+    def _fits(self, source: str, size: str, dataset: str) -> bool:
+        """Return whether SUPs can be applied to a dataset. Tall SUPs require the image size of their training pairs."""
+        if source in CONTROLS:
+            matched = [name for name in self._controlled_sources if size in self.source(name).settings["sizes"]]
+            return any(self._fits(name, size, dataset) for name in matched)
+        return not self.source(source)._is_tall(size) or self.source_size(source) == self.image_size(dataset)
 
     def _is_held_back(self, source: Source, dataset: str) -> bool:
         """Return whether ``evaluation.held_out`` excludes a source because its SUPs were optimized on this split."""

@@ -144,6 +144,10 @@ def source_settings(sups: Mapping[str, Any], own_keys: Mapping[str, Any]) -> dic
     for key in OWN_KEYS:
         if key in own_keys:
             settings[key] = own_keys[key]
+
+    if own_keys.get("stripes") == "scene":  # these stripes depend on the image row, and are searched on whole pairs
+        settings["sizes"] = ["full"]
+        settings.pop("crop_size", None)
     return settings
 
 
@@ -157,8 +161,8 @@ class Source:
         networks: the networks that are attacked together; usually one, and none for a fixed pattern.
         weights: the weights of each of the networks.
         released: the collection in ``weights.yaml`` from which the SUPs are downloaded; None to compute them.
-        stripes: the number of predictions for the stripe search, or ``quick`` for the search among plain stripes; None
-            to optimize by gradients.
+        stripes: the number of predictions for the stripe search, ``quick`` for the search among plain stripes, or
+            ``scene`` for stripes that follow the scene; None to optimize by gradients.
         transfer: whether the SUPs are also evaluated on networks that they were not optimized on.
         settings: the keys of ``sups``, overridden by the source's own keys.
         default_selection: the checkpoint to keep, ``best`` or ``last``, unless the settings specify ``selection``.
@@ -173,7 +177,7 @@ class Source:
     settings: Mapping[str, Any]
     default_selection: str
     goal: Mapping[str, float] | None = None
-    stripes: int | Literal["quick"] | None = None
+    stripes: int | Literal["quick", "scene"] | None = None
     transfer: bool = True
     pattern: Mapping[str, float] | None = None
 
@@ -190,6 +194,15 @@ class Source:
     def sees_pairs(self) -> bool:
         """Whether the workflow computes the source's SUPs from training pairs."""
         return self.made_by in ("gradients", "stripes")
+
+    def _is_tall(self, size: str) -> bool:
+        """Return whether the rows of the source's SUPs of this size correspond to the rows of the training images."""
+        return self.stripes == "scene" or size.startswith("tall")
+
+    @property
+    def _is_for_ranking(self) -> bool:
+        """Whether the source only adds tall white-box SUPs to the ranking, without a printed table or noise control."""
+        return not self.transfer and all(map(self._is_tall, self.settings["sizes"]))
 
     @property
     def folder(self) -> str:

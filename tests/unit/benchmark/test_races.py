@@ -10,13 +10,13 @@ import pytest
 import torch
 
 from supcore import StereoPerturbation
+from supcore.attack.stripe.race import Scenes
+from supcore.attack.stripe.stripe_race import race_stripes
 from supcore.attack.sup.seen_pairs import searched_pairs_header
 from supcore.benchmark import attacks, benchmark, contest, open_data, pool
 from supcore.benchmark.outcome import constant_error
 from supcore.benchmark.pairs import BenchmarkPairs
 from supcore.benchmark.races.gradient_race import race_gradients
-from supcore.benchmark.races.race import Scenes
-from supcore.benchmark.races.stripe_race import race_stripes
 from supcore.benchmark.races.texture_race import race_textures
 from supcore.checking.doubts import noting_doubts
 from supcore.cli.attack import networks_header

@@ -1,4 +1,4 @@
-"""Choose the benchmark's batch size according to the device, its memory and its tensor size limits."""
+"""Choose the batch size of a search according to the device, its memory and its tensor size limits."""
 
 import re
 from collections.abc import Callable, Sequence
@@ -8,12 +8,11 @@ from typing import Any, TypeVar
 import torch
 from torch.overrides import TorchFunctionMode
 
-from supcore.benchmark.checks import predict
-from supcore.benchmark.pairs import image_size_of
 from supcore.data.dataset import StereoPair, stack_pairs
 from supcore.errors import SupError, lack_of_memory
 from supcore.networks import StereoNetwork
 from supcore.networks._spec.architecture import Architecture
+from supcore.networks.repetition import repeatable_prediction
 
 ON_CPU = 4  # the CPU batch size for the smallest networks; larger networks do not benefit from batching
 # The maximum pixels per view for batching on a CPU. Batches of larger images do not fit into the CPU cache.
@@ -42,7 +41,7 @@ class Batches:
     @classmethod
     def suiting(cls, network: StereoNetwork, pairs: Sequence[StereoPair]) -> "Batches":
         """Choose the batch size for a network and pairs of equal size. It is 1 if batching affects the predictions."""
-        height, width = image_size_of(pairs)
+        height, width = pairs[0].disparity.shape[-2:]
         if network.device.type == "cpu":
             return cls(ON_CPU if network._has_few_channels and height * width <= MOST_PIXELS_ON_CPU else 1)
         if _has_onnx_file(network) or not _keeps_pairs_apart(network, pairs):
@@ -110,9 +109,9 @@ def _keeps_pairs_apart(network: StereoNetwork, pairs: Sequence[StereoPair]) -> b
     if Architecture.of(network).is_built_in:
         return not network.takes_generator
     left, right = stack_pairs([pairs[0], pairs[len(pairs) - 1]]).views(network.device)
-    alone = predict(network, left[1:], right[1:])
+    alone = repeatable_prediction(network, left[1:], right[1:])
     try:
-        in_batch = predict(network, left, right)[1:]
+        in_batch = repeatable_prediction(network, left, right)[1:]
     except (RuntimeError, AssertionError, ValueError, SupError):  # the network only supports a batch size of 1
         return False
     return float((in_batch - alone).abs().mean()) < MOST_CHANGE_BY_BATCH

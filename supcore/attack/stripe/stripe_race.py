@@ -2,12 +2,15 @@
 
 import math
 from collections.abc import Sequence
+from functools import partial
 
 import numpy as np
 from scipy.stats import qmc
 
-from supcore.benchmark.races.race import Race, Scenes, scaled
+from supcore.attack.stripe.race import Race, Scenes, scaled
 from supcore.compact_sups import COLORS, Wave
+
+_Range = tuple[float, float]
 
 # The numbers of candidates at an effort of 1.
 STARTS = 48
@@ -18,22 +21,32 @@ REACHES = (0.3, 0.2, 0.1)  # for each round, the standard deviation of the mutat
 PERIODS_DOWN = (5, 80)  # the range of the initial vertical periods in px; mutations may leave this range
 PERIODS_ACROSS = (8, 128)
 SHIFTS = (0.25, 1.0)  # the range of the initial shifts between the views, as fractions of a period
+# The same three ranges for stripes that follow the scene. These stripes are strongest slightly in front of the scene,
+# and a search that also starts behind it often ends in a weaker local optimum.
+_RANGES_IN_SCENE = ((7, 64), (14, 72), (0.15, 0.5))
 STRIDE = 64  # px, a multiple of common network strides; stripes with this period affect all features equally
 
 
-def race_stripes(scenes: Scenes, effort: float, generator: np.random.Generator) -> list[Wave]:
+def race_stripes(
+    scenes: Scenes, effort: float, generator: np.random.Generator, profile: Sequence[float] | None = None
+) -> list[Wave]:
     """Search for stripes, and return a diverse set of the strongest patterns, the best first.
 
     Args:
         scenes: the network, and the pairs to search on.
         effort: scales the number of predictions, see :func:`stripe_predictions`.
         generator: the random number generator for the stripes and for composing training pairs.
+        profile: the typical disparity of each image row in pixels, see :meth:`Scenes.profile`. If it is given, the
+            stripes follow the scene: the ``shift`` of each returned wave is an offset from this profile, and the wave
+            must be drawn with the same profile. By default, the stripes have a constant disparity.
     """
-    race: Race[Wave] = Race(scenes, scenes.collages(generator), lambda wave: wave.tiles(scenes.size, scenes.epsilon))
+    draw = partial(Wave.tiles, size=scenes.size, epsilon=scenes.epsilon, profile=profile)
+    race: Race[Wave] = Race(scenes, scenes.collages(generator), draw)
     root = math.sqrt(effort)
 
     # Screen gray stripes across the parameter ranges, then try the best patterns in the other colors.
-    starts = _starts(scaled(STARTS, effort), generator)
+    ranges = (PERIODS_DOWN, PERIODS_ACROSS, SHIFTS) if profile is None else _RANGES_IN_SCENE
+    starts = _starts(scaled(STARTS, effort), *ranges, generator)
     field = race.ranked(starts, 1)[: scaled(10, effort)]
     colored = []
     for wave in race.ranked(field, 2)[: scaled(1, effort)]:
@@ -62,13 +75,15 @@ def repeating(wave: Wave, width: int) -> Wave:
     return wave._replace(across=max(1, round(wave.across * width)) / width)
 
 
-def _starts(count: int, generator: np.random.Generator) -> list[Wave]:
+def _starts(
+    count: int, periods_down: _Range, periods_across: _Range, shifts: _Range, generator: np.random.Generator
+) -> list[Wave]:
     """Sample gray stripes whose log periods and shifts evenly cover their ranges."""
     waves = []
     for across, down, shift in qmc.Halton(3, seed=generator).random(count).tolist():
         slant = 1 if generator.random() < 0.5 else -1
-        shift = SHIFTS[0] + shift * (SHIFTS[1] - SHIFTS[0])
-        waves.append(Wave(slant * _frequency(down, *PERIODS_DOWN), _frequency(across, *PERIODS_ACROSS), shift))
+        shift = shifts[0] + shift * (shifts[1] - shifts[0])
+        waves.append(Wave(slant * _frequency(down, *periods_down), _frequency(across, *periods_across), shift))
     return waves
 
 

@@ -11,8 +11,9 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from supcore.attack.predictions import seeded_prediction
-from supcore.benchmark.batches import Batches
+from supcore.attack.batches import Batches
+from supcore.attack.options import SEARCHED_PAIRS
+from supcore.attack.predictions import seeded_prediction, spread
 from supcore.checking.doubts import Doubt, report
 from supcore.data.dataset import StereoPair
 from supcore.evaluation.predictions import NOT_FINITE
@@ -97,6 +98,24 @@ class Scenes:
         for place, index in enumerate(mix):
             bands.append([whole.tensor_split(len(mix), dim=2)[place] for whole in self._pair(index)])
         return Scene(*(torch.cat(parts, dim=2) for parts in zip(*bands, strict=True)))
+
+    def profile(self) -> list[float]:
+        """Return the typical disparity of each image row in pixels, from the top row to the bottom row.
+
+        The typical disparity is the median of the clean predictions for up to eight pairs. Ground truth is not used,
+        because it may lack whole rows. A row without any valid prediction receives the disparity 0.
+        """
+        indices = spread(range(len(self.pairs)), SEARCHED_PAIRS)
+        disparities = torch.cat([self._clean_prediction(index).cpu() for index in indices], dim=3)
+        disparities[~valid_pixels(disparities)] = torch.nan
+        return disparities[0, 0].nanmedian(dim=1).values.nan_to_num(0).tolist()
+
+    def _clean_prediction(self, index: int) -> Tensor:
+        """Return the network's prediction for an unperturbed pair, 1×1×H×W in pixels."""
+        left, right, reference = self._pair(index)
+        if not valid_pixels(self.pairs[index].disparity).any():
+            return reference
+        return repeatable_prediction(self.network, left, right, as_evaluated=self._as_evaluated)
 
     def _moved(self, pixels: Sequence[int]) -> "Scenes":
         """Return a copy in which the right view of each pair is shifted by the corresponding entry of ``pixels``."""
