@@ -2,7 +2,8 @@
 
 import hashlib
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
+from contextlib import AbstractContextManager
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from statistics import fmean
@@ -21,7 +22,7 @@ from supcore.benchmark.pairs import LARGE, image_size_of
 from supcore.benchmark.pool import POOL, Entry
 from supcore.benchmark.progress import Work
 from supcore.benchmark.races.elimination import errors_above
-from supcore.benchmark.races.gradient_race import further_starts, gradient_passes, race_gradients
+from supcore.benchmark.races.gradient_race import further_starts, gradient_passes, race_gradients, refine_scene_stripes
 from supcore.benchmark.races.texture_race import race_textures
 from supcore.benchmark.run import Run
 from supcore.compact_sups import Wave, packed
@@ -30,11 +31,13 @@ from supcore.metrics import valid_pixels
 from supcore.networks import StereoNetwork
 from supcore.networks._spec.architecture import Architecture
 from supcore.networks.acceleration import networks_of_library
-from supcore.running.seeding import numpy_generator
+from supcore.running.device import forked_random_state
+from supcore.running.seeding import derived_seed, numpy_generator
 
 # The numbers of perturbations that are evaluated on all test pairs of a fold, at an effort of 1.
 STRIPE_FINALISTS = 3
 SECOND_FINALISTS = 2
+_SCENE_FINALISTS = 2
 POOL_FINALISTS = 2
 POOL_SEMIFINALISTS = 6  # the number of pool SUPs that pass the first screening round
 # The number of SUPs that are screened at each smaller epsilon, after a first round at the mean of these epsilons.
@@ -108,6 +111,7 @@ class Contest:
         self.controls: dict[str, Errors] = {}
         self.errors: dict[Entry, Errors] = {}
         self._further: list[Entry] = []  # the perturbations from the additional initializations
+        self._in_scene: list[Entry] = []  # the stripes that follow the scene, and their refinement
         self._network = network
         self._effort = effort
         self._run = run
@@ -144,6 +148,24 @@ class Contest:
             starts = partial(further_starts, scenes, effort.gradients, self._generator("further starts"))
             self._further = [self._found(WHITE_BOX, tiles) for tiles in self._once("further starts", starts)]
             self._measure("the further starts", self._further)
+        with self._own_random_numbers("scene stripes"):
+            self._follow_scene(scenes)
+
+    def _follow_scene(self, scenes: Scenes) -> None:
+        """Search for stripes that follow the scene, refine the strongest by gradients, and test the results."""
+        effort = self._effort
+        profile = self._once("profile of the scene", scenes.profile)
+        search = partial(race_stripes, scenes, effort.stripes, self._generator("scene stripes"), profile)
+        waves = [Wave(*wave) for wave in self._once("stripes that follow the scene", search)]
+
+        # These stripes are stored as signs, because the stored form of a wave has no profile.
+        for wave in waves[: scaled(_SCENE_FINALISTS, effort.finalists)]:
+            self._in_scene.append(self._found(STRIPES, wave.tiles(self.image_size, EPSILON, profile)))
+        if effort.gradients:
+            generator = self._generator("refined scene stripes")
+            refine = partial(refine_scene_stripes, scenes, waves[0], profile, effort.gradients, generator)
+            self._in_scene.append(self._found(WHITE_BOX, self._once("refined stripes that follow the scene", refine)))
+        self._measure("stripes that follow the scene", self._in_scene)
 
     def try_pool(self, shipped: Sequence[Entry], given: Sequence[Entry], whole: bool) -> None:
         """Evaluate the fixed SUPs, the user's SUPs, the pool entries optimized on this network, and the best others.
@@ -167,8 +189,9 @@ class Contest:
     def try_smaller_epsilons(self, shipped: Sequence[Entry]) -> None:
         """At each smaller epsilon, evaluate the strongest perturbation so far and the best of a screening, rescaled."""
         smaller = [epsilon for epsilon in EPSILONS if epsilon < EPSILON]
-        raced = [entry for entry in self.errors if entry not in self._further]
-        winners = [max(entries, key=lambda entry: self.errors[entry].mean) for entries in (raced, list(self.errors))]
+        raced = self._raced()
+        winners = [self._winner(raced), self._winner([*raced, *self._further])]
+        overall_winner = self._winner(list(self.errors))
         factor = self._effort.finalists
         field = self._untried([entry.at(EPSILON) for entry in (*raced, *shipped)], also_measured=True)
         between = {entry.at(fmean(smaller)): entry for entry in field}
@@ -179,6 +202,12 @@ class Contest:
             finalists = self._strongest(f"race at {epsilon}", self._tested, semifinalists, [(scaled(2, factor), 1)])
             earlier = [entry for entry in shipped if self.is_own(entry) and entry.epsilon == epsilon]
             self._measure(f"epsilon {epsilon}", [*(winner.at(epsilon) for winner in winners), *finalists, *earlier])
+            with self._own_random_numbers(f"scene stripes at {epsilon}"):
+                self._measure(f"stripes that follow the scene at epsilon {epsilon}", [overall_winner.at(epsilon)])
+
+    def _follows_scene(self, entry: Entry) -> bool:
+        """Return whether a perturbation consists of this run's stripes that follow the scene, or refines them."""
+        return entry in self._in_scene
 
     @cached_property
     def counted(self) -> list[int]:
@@ -217,7 +246,10 @@ class Contest:
         pool = self._untried([entry.at(EPSILON) for entry in shipped])
         measured = 3 + len(self._untried(given)) + sum(entry.source != POOL for entry in pool)
         measured += scaled(STRIPE_FINALISTS + SECOND_FINALISTS + POOL_FINALISTS, effort.finalists)
-        predictions = stripe_predictions(effort.stripes) + len(pool) + scaled(POOL_SEMIFINALISTS, effort.finalists**2)
+        measured += scaled(_SCENE_FINALISTS, effort.finalists) + bool(effort.gradients)
+        predictions = (
+            2 * stripe_predictions(effort.stripes) + len(pool) + scaled(POOL_SEMIFINALISTS, effort.finalists**2)
+        )
         if whole:  # many perturbations are eliminated early, so count only half of the predictions
             predictions += len(pool) * len(self.fold.tested) // 2
         smaller = len(EPSILONS) - 1
@@ -231,6 +263,18 @@ class Contest:
             predictions + second_stage.predictions + 2 * JUDGED + measured * len(self.fold.tested),
             second_stage.gradients,
         )
+
+    def _raced(self) -> list[Entry]:
+        """Return the tested perturbations that may influence later screenings: all but those of the added attacks."""
+        return [entry for entry in self.errors if entry not in self._further and entry not in self._in_scene]
+
+    def _winner(self, entries: Collection[Entry]) -> Entry:
+        """Return the strongest of those ``entries`` that were tested. Ties favor the one that was tested first."""
+        return max((entry for entry in self.errors if entry in entries), key=lambda entry: self.errors[entry].mean)
+
+    def _own_random_numbers(self, name: str) -> AbstractContextManager[None]:
+        """Return a context in which a stochastic network does not consume the random numbers of the other attacks."""
+        return forked_random_state(self._network.device, derived_seed(self._run.seed, self.fold.number, name))
 
     def _found(self, source: str, pattern: list[Wave] | Tensor) -> Entry:
         """Create an entry for a perturbation generated in this run, including its complete file header."""
@@ -276,7 +320,7 @@ class Contest:
 
     def _measure_stronger(self, name: str, entries: Sequence[Entry]) -> None:
         """Store the errors of entries that beat the best result so far, ignoring pool SUPs made for these weights."""
-        raced = [entry for entry in self.errors if entry not in self._further]
+        raced = self._raced()
         of_newcomer = [self.errors[entry] for entry in raced if self.counts_for_newcomer(entry)]
         best = max(of_newcomer, key=lambda errors: errors.mean)
         # Start with the pairs that are hardest to attack, because they eliminate weak perturbations soonest.

@@ -61,6 +61,8 @@ def outcome(contests: Sequence[Contest], made_on: str | None) -> Row:
         "proofs": [_proof(contest, entry) for contest, entry in best.items()],
         "curve": [_point(epsilon, chosen) for epsilon, chosen in winners_by_epsilon(contests).items()],
     }
+    in_scene = winners(contests, lambda entry: any(contest._follows_scene(entry) for contest in contests))
+    row["scene_stripes"] = _errors(in_scene).mean
     if CLEAN in contests[0].controls:
         clean = _joined([contest.controls[CLEAN] for contest in contests])
         row["clean"] = clean.mean

@@ -94,6 +94,7 @@ class Row(Point, total=False):
     noise: _Percent | None
     white_box: _Percent | None
     waves: _Percent | None
+    scene_stripes: _Percent
     transfer: _Percent | None
     found: _Percent | None
     found_blind: _Percent | None

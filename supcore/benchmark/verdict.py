@@ -109,6 +109,8 @@ def benchmark(
         - ``white_box``: the largest error under a white-box SUP; None for a network without gradients;
         - ``transfer``: the mean error under the SUPs optimized on other networks;
         - ``waves``: the error under the strongest universal stripes;
+        - ``scene_stripes``: the error under the stripes that follow the scene, or under their refinement with
+          gradients. Results that were measured without this attack lack the entry;
         - ``per_image``: the error under the stronger of per-image Auto-PGD and stripes, on only ``per_image_pairs`` of
           the pairs. Compare it with ``worst_on_per_image_pairs``. ``per_image_bound`` covers all pairs, using the
           strongest attack on each pair;

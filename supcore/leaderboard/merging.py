@@ -11,13 +11,14 @@ import pandas as pd
 from supcore.benchmark.version import stored_table
 from supcore.errors import SupError
 from supcore.evaluation.columns import CLEAN, OWN, SEARCHED
+from supcore.evaluation.labels import attacked_by
 from supcore.files import read_json
 from supcore.files.package_files import SHIPPED
 from supcore.leaderboard.ranking import Conditions, Row, leaderboard, rank, standing
 from supcore.leaderboard.row import checked, is_same_network
 from supcore.leaderboard.trainings import merge_runs
 from supcore.reporting.statistics.summary import read_table
-from supcore.reporting.tabular.selection import groups, stripe_searches
+from supcore.reporting.tabular.selection import groups, stripe_searches, tall_sources
 from supcore.sup_names import epsilon_text
 
 
@@ -132,16 +133,20 @@ def _read_rows(path: str) -> list[Row]:
 def _rows_of_table(table: pd.DataFrame) -> list[Row]:
     """Compute leaderboard rows from a transfer table, recording each network's SUPs as its evaluation conditions."""
     searches = stripe_searches(table)
+    attacked: dict[str, Sequence[str]] = {source: attacked_by(source) for source in set(table["source"])}
+    for source, network in (searches | tall_sources(table)).items():
+        attacked[source] = [network]
+
     conditions: dict[str, dict[str, Conditions]] = {}
     for (dataset, target), rows in groups(table, ["dataset", "target"]):
-        conditions_of_network = {"own SUPs": _count_of_sups(rows[rows["source"] == target])}
         is_search = rows["source"].isin(list(searches))
+        own_sources = [source for source, networks in attacked.items() if list(networks) == [target]]
+        conditions_of_network = {"own SUPs": _count_of_sups(rows[rows["source"].isin(own_sources) & ~is_search])}
         if is_search.any():
             conditions_of_network[SEARCHED] = _count_of_sups(rows[is_search])
         for row in rows[~is_search].to_dict("records"):
-            conditions_of_network[_condition(row)] = OWN if row["source"] == target else "evaluated"
+            conditions_of_network[_condition(row)] = OWN if row["source"] in own_sources else "evaluated"
         conditions.setdefault(dataset, {})[target] = conditions_of_network
-    attacked = {source: [network] for source, network in searches.items()}
     return leaderboard(table, attacked, conditions=conditions, stripes=searches)
 
 

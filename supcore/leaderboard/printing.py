@@ -394,7 +394,7 @@ def to_table(rows: Sequence[Row], first_columns: Sequence[str] = ()) -> pd.DataF
     table = pd.DataFrame(table_rows).drop(columns=nested, errors="ignore")
     # Keep column positions stable: `command` precedes the newer columns only on the public leaderboard.
     last = _LAST_CSV_COLUMNS if "trained_on" in table else [*_LAST_CSV_COLUMNS, "command"]
-    last = [*last, *newest, *_CSV_COLUMNS_OF_TRAININGS, "worst_by_image", *_KEYS]
+    last = [*last, *newest, *_CSV_COLUMNS_OF_TRAININGS, "worst_by_image", *_KEYS, "scene_stripes"]
     further = [column for column in _FURTHER_CSV_COLUMNS if column in table]
     further += [column for column in table.columns if column not in last]
     further += [column for column in last if column in table]

@@ -187,9 +187,8 @@ def _tall_shapes(rows: pd.DataFrame, settings: _Facts) -> list[str]:
         return []
     shapes = listed(shapes_in_words(rows, settings))
     datasets = f" on {_names(rows['dataset'])}," if len(settings["images"]) > 1 else ""
-    return [
-        f"The {shapes} are evaluated only{datasets} on the network that they attack, and appear only in the ranking."
-    ]
+    place = f"only{datasets} on the network that they attack"
+    return [f"The {shapes} are evaluated {place}, and appear only in the ranking."]
 
 
 def _optimized_on(source: str, methods: _Facts) -> Collection[str]:

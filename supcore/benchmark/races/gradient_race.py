@@ -87,12 +87,24 @@ def further_starts(scenes: Scenes, effort: float, generator: np.random.Generator
     return finalists
 
 
+def refine_scene_stripes(
+    scenes: Scenes, wave: Wave, profile: Sequence[float], effort: float, generator: np.random.Generator
+) -> Tensor:
+    """Refine stripes that follow the scene with gradients, and return 2×3×H×w tiles of ±epsilon.
+
+    ``profile`` is the typical disparity of each image row, in pixels. See :func:`race_gradients` for the other
+    arguments.
+    """
+    bands = 1 if effort >= EFFORT_OF_WHOLE_PAIRS else MOST_BANDS
+    return _refined(scenes, _from_stripes(scenes, wave, profile), scaled(FINAL_STEPS, effort), bands, generator)
+
+
 def gradient_passes(effort: float) -> tuple[int, int]:
-    """Return the maximum predictions and gradient passes of :func:`race_gradients` plus the shifted-view SUP."""
+    """Return the maximum predictions and gradient passes of all functions above, except those on matching costs."""
     root = math.sqrt(effort)
     starts = scaled(STARTS, root)
     gradients = (starts // 2 + 1) * scaled(SPECTRAL_STEPS, root) + (starts + 1) * scaled(HEAT_STEPS, root)
-    return (starts + 1) * scaled(4, root), gradients + scaled(FINAL_STEPS, effort)
+    return (starts + 1) * scaled(4, root), gradients + 2 * scaled(FINAL_STEPS, effort)
 
 
 class _SoftAttack(TwoStageAttack):
@@ -113,12 +125,12 @@ def _from_zero(scenes: Scenes, side: int, steps: int, bands: int, generator: np.
     return repeated_down(_optimized(attack, scenes, steps, MOST_BANDS, generator), height)
 
 
-def _from_stripes(scenes: Scenes, wave: Wave) -> Tensor:
+def _from_stripes(scenes: Scenes, wave: Wave, profile: Sequence[float] | None = None) -> Tensor:
     """Draw stripes on the narrowest tall tile that fits their period. More repetitions reduce the gradient noise."""
     height, width = scenes.size
     fitting = (side for side in WIDTHS if math.isclose(repeating(wave, side).across, wave.across, rel_tol=0.015))
     width = min(width, next(fitting, round(1 / wave.across)))
-    return repeating(wave, width).tiles((height, width), scenes.epsilon)
+    return repeating(wave, width).tiles((height, width), scenes.epsilon, profile)
 
 
 def _refined(scenes: Scenes, start: Tensor, steps: int, bands: int, generator: np.random.Generator) -> Tensor:
