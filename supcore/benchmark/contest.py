@@ -247,9 +247,8 @@ class Contest:
         measured = 3 + len(self._untried(given)) + sum(entry.source != POOL for entry in pool)
         measured += scaled(STRIPE_FINALISTS + SECOND_FINALISTS + POOL_FINALISTS, effort.finalists)
         measured += scaled(_SCENE_FINALISTS, effort.finalists) + bool(effort.gradients)
-        predictions = (
-            2 * stripe_predictions(effort.stripes) + len(pool) + scaled(POOL_SEMIFINALISTS, effort.finalists**2)
-        )
+        predictions = 2 * stripe_predictions(effort.stripes)  # constant stripes, and stripes that follow the scene
+        predictions += len(pool) + scaled(POOL_SEMIFINALISTS, effort.finalists**2)
         if whole:  # many perturbations are eliminated early, so count only half of the predictions
             predictions += len(pool) * len(self.fold.tested) // 2
         smaller = len(EPSILONS) - 1

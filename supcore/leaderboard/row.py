@@ -32,7 +32,7 @@ HEADINGS = {
     "whole_attacked": "whole attacked",
 }
 # Errors that are maxima over several attacks. When benchmark runs are merged, the maximum over all runs is used.
-_LARGEST: Final = ("white_box", "waves", "found")
+_LARGEST: Final = ("white_box", "waves", "found", "scene_stripes")
 # Required keys, which all versions of supcore write.
 _KEYS_OF_POINT = ("epsilon", "worst", "worst_ci")
 _KEYS_OF_ROW = (*_KEYS_OF_POINT, "dataset", "reference", "target", "worst_source", "worst_size", "n_images", "n_sups")

@@ -77,13 +77,13 @@ def test_it_makes_the_table_from_the_authors_files_and_completes_it_after_a_fail
     (releases / AUTHORS_FILES["deeppruner"]).rename(tmp_path / "downloads" / AUTHORS_FILES["deeppruner"])
     done = forked_snakemake(tmp_path, ["--snakefile", str(REPOSITORY / "Snakefile"), *arguments])
     assert done.returncode == 0, done.stdout[-3000:]
-    assert Plan(done.stdout).rules["train_sup"] == 1
+    assert Plan(done.stdout).rules["train_sup"] == 2
     rows = pd.read_csv(table).query("reference == 'ground_truth'")
     networks = [*AUTHORS_FILES, "ours"]
     sources = ["none", "noise", "horizontal_stripes", *networks]
     assert sorted(zip(rows["source"], rows["target"], strict=True)) == sorted(
         [(source, target) for source in sources for target in networks]
-        + [(f"{network}_stripes", network) for network in networks]
+        + [(f"{network}_{kind}", network) for network in networks for kind in ("stripes", "tall", "scene_stripes")]
     )
     assert set(rows["n_images"]) == {2}
     history = pd.read_csv(tmp_path / "results/sups/ours/own/tile16_eps0.02/seed0/history.csv")
@@ -116,8 +116,9 @@ def test_a_network_without_gradients_keeps_its_column_and_its_stripes_but_fails_
     assert re.search(r"config key networks\.frozen: .* set target_only: true", done.stdout.strip().splitlines()[-1])
     rows = pd.read_csv(tmp_path / "results/tables/transfer.csv")
     sources = rows.groupby("target")["source"].apply(set)
-    assert sources["frozen"] == {"none", "noise", "horizontal_stripes", "ours", "frozen_stripes"}
-    assert sources["ours"] == {"none", "noise", "horizontal_stripes", "ours", "ours_stripes"}
+    common = {"none", "noise", "horizontal_stripes", "ours"}
+    assert sources["frozen"] == {*common, "frozen_stripes", "frozen_scene_stripes"}
+    assert sources["ours"] == {*common, "ours_stripes", "ours_scene_stripes", "ours_tall"}
 
 
 @pytest.mark.parametrize(
@@ -136,8 +137,8 @@ def test_a_network_without_gradients_keeps_its_column_and_its_stripes_but_fails_
 def test_each_variant_in_its_comments_takes_one_line(tmp_path, old, new, sups):
     write_template(tmp_path, (old, new))
     plan = read_plan(read_yaml(tmp_path / "compare.yaml"))
-    assert len([sup for sup in plan.all_sups if not sup["source"].endswith("_stripes")]) == sups
+    assert len([sup for sup in plan.all_sups if sup["source"] in plan.networks]) == sups
     assert {plan.source(network).selection for network in plan.networks} == {"best"}
     arguments = ["run", "-n", "--cores", "4", "--configfile", "compare.yaml", "--quiet", "host"]
     if "cuda" in new:
-        assert Plan(forked_snakemake(tmp_path, arguments, main=supcore).stdout).rules["train_sup"] == sups
+        assert Plan(forked_snakemake(tmp_path, arguments, main=supcore).stdout).rules["train_sup"] == 2 * sups

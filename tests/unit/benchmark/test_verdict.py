@@ -54,7 +54,7 @@ def test_a_matcher_without_gradients_is_tested_by_transferred_sups_and_stripes(l
     assert verdict["tested_by"] == "SUPs made on other networks and stripes alone, because it has no gradients"
     assert verdict["white_box"] is None
     assert verdict["warnings"] == []
-    assert verdict["waves"] > 0
+    assert verdict["waves"] >= verdict["scene_stripes"] > 0
 
 
 def errors(**mean_errors):

@@ -91,6 +91,36 @@ def test_the_command_leaderboard_takes_a_networks_stripes_for_no_transferred_sup
     assert (rows["psmnet"]["waves"], rows["psmnet"]["transfer"]) == (30, 15)
 
 
+TALL = [
+    row("aanet", "aanet_tall", 70.0, size="tall64"),
+    row("aanet", "aanet_scene_stripes", 65.0, size="full"),
+    row("psmnet", "psmnet_tall", 20.0, size="tall64"),
+    row("psmnet", "psmnet_scene_stripes", 64.0, size="full", half=5),
+]
+WITH_TALL = frame([*TABLE.to_dict("records"), *TALL])
+
+
+def test_the_ranking_and_its_marks_take_the_strongest_shape(tmp_path):
+    square, _ = STUDY.matrices(TABLE)
+    tall, _ = STUDY.matrices(WITH_TALL)
+    assert [line.replace("*", "") for line in cells(tall)[1:3]] == [
+        "PSMNet 2.0 2.5 64.0 15.0 60.0† 64.0",
+        "AANet 3.0 3.5 65.0 40.0 70.0 70.0",
+    ]
+    assert "The attacks use only tiles of 64 × 64" in to_markdown(square)
+    assert "× 64 or full-image stripes that follow the scene" in to_markdown(tall)
+
+    write_csv(WITH_TALL, tmp_path / "transfer.csv")
+    (aanet,) = (row for row in merged_leaderboard([tmp_path / "transfer.csv"]) if row["target"] == "aanet")
+    assert (aanet["waves"], aanet["white_box"], aanet["transfer"]) == (65, 70, 40)
+
+
+def test_tall_sups_change_no_printed_transfer_table_unless_they_are_all_that_is_selected():
+    transfer = make_study("transfer", {})
+    assert list(map(cells, transfer.all_matrices(WITH_TALL))) == list(map(cells, transfer.all_matrices(TABLE)))
+    assert len(list(transfer.matrices(frame(TALL[:1])))) == 2
+
+
 @pytest.mark.slow
 @pytest.mark.skipif(not shutil.which("pdflatex"), reason="needs texlive-latex-recommended")
 def test_many_networks_with_any_names_fit_one_column_without_scaling(monkeypatch, tmp_path):

@@ -23,6 +23,11 @@ def test_compare_has_three_seeds_at_its_main_epsilons_although_its_template_sets
     assert [source.seeds(epsilon) for epsilon in (0.02, 0.01, 0.005, 0.002)] == [[0, 1, 2]] * 3 + [[0]]
 
 
+def test_only_the_experiment_worst_has_the_tall_tiles_of_the_template():
+    assert {sup["size"] for sup in read_plan({"experiment": "compare"}).all_sups} == {"tile64"}
+    assert {sup["size"] for sup in read_plan({"experiment": "worst"}).all_sups} == {"tile64", "tall64", "full"}
+
+
 def test_an_unknown_name_lists_all_with_their_data_and_time():
     with pytest.raises(
         SupError, match=r"(?s)'distiled' is not in.*claims/transfer: .*DrivingStereo. Time on one core: 4 hours"
