@@ -22,6 +22,13 @@ worst:
   files: [../examples/compare.yaml, overlays/compare/measured.yaml, overlays/compare/worst.yaml]
   makes: [tables/transfer.csv, tables/ranking.csv, tables/overlap.csv, index.html]
 
+rig:
+  about: Seven stereo methods under simulated faults of the right camera
+  data: KITTI 2015
+  time: 1 to 2 hours
+  files: [../examples/compare.yaml, overlays/compare/measured.yaml, overlays/compare/rig.yaml]
+  makes: [tables/corruptions.csv, tables/rig_tolerance.csv]
+
 paper_psmnet:
   about: The paper's numbers for PSMNet, with a third-party copy of its weights
   data: KITTI raw and 2015

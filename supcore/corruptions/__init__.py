@@ -1,4 +1,4 @@
-"""Image corruptions: the paper's corruptions, the fifteen of ImageNet-C, and five simulated sensor artifacts.
+"""Image corruptions: the paper's corruptions, the fifteen of ImageNet-C, and simulated faults of sensors and rigs.
 
 Names without a prefix are the corruptions in the SUP authors' code. That code lists an eleventh, ``impulse_noise``, but
 does not implement it; use ``imagenet_c_impulse_noise`` instead. The authors' code needs ImageMagick for
@@ -21,6 +21,9 @@ them. With independent random numbers for the two views, the elastic transform a
 
 The names with ``sensor_`` add a gray pattern of 0.5, 1, 2 or 5 gray levels: the standard deviation of noise, or the
 amplitude of a wave. Each view draws its own noise or phase. They are simulated, not measured on a camera.
+
+The names with ``rig_`` simulate a rig whose right camera has lost its calibration. :func:`corrupt_pair` applies them
+only to the right view. Their magnitudes are in pixels of the given image, in degrees, in percent or in stops.
 """
 
 from typing import TYPE_CHECKING

@@ -68,7 +68,7 @@ def corrupt_pair(
     generator: torch.Generator | None = None,
     shared_draws: bool = False,
 ) -> tuple[Tensor, Tensor]:
-    """Corrupt both views of one stereo pair or of a batch of pairs.
+    """Corrupt one stereo pair or a batch of pairs: both views, unless the corruption is ``right_only``.
 
     Args:
         left: 3×H×W or N×3×H×W float in [0, 1].
@@ -105,7 +105,10 @@ def corrupt_pair(
     left_images = _images(left, name)
     right_images = _images(right, name)
 
-    if shared_draws:
+    if find_corruption(name).right_only:
+        corrupted_left = left_images.clone()
+        corrupted_right = corrupt(right_images, name, severity, generator=generator)
+    elif shared_draws:
         # Corrupt the left views with a copy of the generator, so that the right views get the same random numbers.
         generator_copy = None
         if generator is not None:

@@ -10,7 +10,8 @@ from typing import Any
 
 import numpy as np
 
-from supcore.corruptions import effects, sensor
+from supcore._rig_faults import RIG_NAMES, is_rig, rig_magnitudes
+from supcore.corruptions import _rig, effects, sensor
 from supcore.errors import SupError
 from supcore.imports import find_entry
 
@@ -26,6 +27,7 @@ class Corruption:
         random: whether the function draws random numbers.
         description: a one-line description.
         default_severity: the paper's severity for corruptions from the authors' code, otherwise the middle severity.
+        right_only: whether the corruption is a fault of the right camera, and leaves the left view of a pair unchanged.
     """
 
     function: Callable[..., np.ndarray]
@@ -33,6 +35,7 @@ class Corruption:
     random: bool
     description: str
     default_severity: int = 1
+    right_only: bool = False
 
 
 def _entry(function: Callable[..., np.ndarray], description: str, *severities: Any, default: int = 1) -> Corruption:
@@ -133,7 +136,11 @@ _LEVELS = (0.5, 1, 2, 5)
 
 
 def strength_text(name: str, severity: int | None = None) -> str:
-    """Format the gray levels of one or all severities of a sensor corruption in parentheses; empty for other names."""
+    """Format the magnitudes of one or all severities in parentheses, if the corruption has a physical unit."""
+    if is_rig(name):
+        fault, magnitudes = rig_magnitudes(name)
+        shown = magnitudes if severity is None else [magnitudes[severity - 1]]
+        return f" ({fault.in_words([abs(magnitude) for magnitude in shown])})"
     if not name.startswith("sensor_") or ":" in name:
         return ""
     levels = ", ".join(map(str, _LEVELS)) if severity is None else str(_LEVELS[severity - 1])
@@ -165,10 +172,19 @@ def _sensor_waves() -> tuple[str, ...]:
     return tuple(names)
 
 
+def _rig_fault(name: str) -> Corruption:
+    """Build a fault of the right camera from its name, which may end with a magnitude."""
+    fault, magnitudes = rig_magnitudes(name)
+    severities = tuple((magnitude,) for magnitude in magnitudes)
+    description = fault.description(magnitudes[0])
+    return Corruption(getattr(_rig, fault.name), severities, False, description, (len(severities) + 1) // 2, True)
+
+
 CORRUPTIONS: dict[str, Corruption] = {
     **_RELEASE,
     **{f"imagenet_c_{name}": entry for name, entry in _IMAGENET_C.items()},
     **_SENSOR,
+    **{name: _rig_fault(name) for name in RIG_NAMES},
     # Add new corruptions here, not to `_RELEASE` or `_IMAGENET_C`, which reproduce published benchmarks.
 }
 
@@ -179,11 +195,12 @@ GROUPS = {
     "common": tuple(f"imagenet_c_{name}" for name in _IMAGENET_C),
     "sensor": tuple(_SENSOR),
     "sensor_waves": _sensor_waves(),
+    "rig": RIG_NAMES,
 }
 
 
 def chosen_corruptions(wanted: str | Sequence[str]) -> tuple[str, ...]:
-    """Return the corruption names in the group ``wanted``, or validate and return a list of names.
+    """Return the corruption names in the group ``wanted``, or in a list of corruptions and groups, each once.
 
     Raises:
         SupError: there is no group or no corruption of this name.
@@ -193,13 +210,17 @@ def chosen_corruptions(wanted: str | Sequence[str]) -> tuple[str, ...]:
         (9, 15)
         >>> chosen_corruptions(["jpeg", "imagenet_c_fog"])
         ('jpeg', 'imagenet_c_fog')
+        >>> len(chosen_corruptions(["published", "jpeg", "rig"]))
+        18
     """
     if isinstance(wanted, str) and wanted not in GROUPS:
         raise SupError(f"unknown group of corruptions {wanted!r}; use {', '.join(GROUPS)}, or a list of corruptions")
-    names = GROUPS[wanted] if isinstance(wanted, str) else tuple(wanted)
+    names: list[str] = []
+    for entry in [wanted] if isinstance(wanted, str) else wanted:
+        names += GROUPS.get(entry, [entry])
     for name in names:
         find_corruption(name)
-    return names
+    return tuple(dict.fromkeys(names))
 
 
 def find_corruption(name: str) -> Corruption:
@@ -208,7 +229,8 @@ def find_corruption(name: str) -> Corruption:
     Args:
         name: a key of :data:`CORRUPTIONS`; ``gaussian_k9_s2.5`` for a Gaussian blur with a 9×9 kernel and sigma 2.5;
             ``sensor_ripple_y8_x32`` for a wave with periods of 8 px down and 32 px across, where a period of 0 means
-            constant in that direction; or the import path of a :class:`Corruption`, ``package.module:NAME``.
+            constant in that direction; ``rig_offset_down_0.75`` for a fault of the right camera with a magnitude of
+            0.75 in its unit; or the import path of a :class:`Corruption`, ``package.module:NAME``.
 
     Raises:
         SupError: the name does not specify a valid corruption.
@@ -221,6 +243,8 @@ def find_corruption(name: str) -> Corruption:
         return _named_gaussian(name)
     if is_wave(name):
         return _named_wave(name)
+    if is_rig(name):
+        return _rig_fault(name)
     return find_entry(name, CORRUPTIONS, Corruption)
 
 

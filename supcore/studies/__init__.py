@@ -26,6 +26,7 @@ STUDIES = {
     "ranking": "supcore.studies.ranking:Ranking",
     "corruptions": "supcore.studies.corruptions:Corruptions",
     "corruption_scores": "supcore.studies.corruption_scores:CorruptionScores",
+    "rig_tolerance": "supcore.studies._rig_tolerance:RigTolerance",
     "classes": "supcore.studies.classes:Classes",
     "geometry": "supcore.studies.geometry:Geometry",
     "features": "supcore.studies.features:Features",

@@ -187,7 +187,7 @@ def _fitted(part: _Part, caption_height: int) -> list[str]:
 
 def _compact_bodies(whole: _Part) -> list[list[str]]:
     """Return the tabulars of a table that fits one column at its natural size, because long names are wrapped."""
-    head = [[whole.titles[0]], *(re.split("(?<=-)", name) for name in whole.columns)]
+    head = [[whole.titles[0]], *(re.split(r"(?<=-)| (?=\()", name) for name in whole.columns)]
     name_width = float(_COMPACT_WIDTH)
     for number, heading in enumerate(head[1:]):
         widths = list(map(_text_width, heading))

@@ -9,6 +9,7 @@ import numpy as np
 import pandas as pd
 
 from supcore import reporting
+from supcore._rig_faults import is_rig, rig_label
 from supcore.errors import SupError
 from supcore.evaluation.columns import ATTACK, CLEAN, NO_CORRUPTION, SETTING
 from supcore.evaluation.labels import attack_title, attack_words, label, ordered
@@ -104,12 +105,15 @@ def _average_severities(table: pd.DataFrame) -> pd.DataFrame:
 def named_corruptions(table: pd.DataFrame) -> pd.DataFrame:
     """Replace corruption names with display names, appending the severity if a corruption has several.
 
-    The rows without a corruption come first.
+    Faults of the rig are labeled with their magnitude instead of their severity. Uncorrupted rows come first.
     """
     has_several = table.groupby("corruption")["severity"].transform("nunique") > 1
     severity = (" " + table["severity"].astype(str)).where(has_several, "")
     is_uncorrupted = table["corruption"] == NO_CORRUPTION
     names = (table["corruption"].map(label) + severity).mask(is_uncorrupted, "no corruption")
+    for row, name, level in table[["corruption", "severity"]].itertuples():
+        if is_rig(name) and int(level) > 0:  # severity 0 marks a mean over severities
+            names[row] = rig_label(name, int(level))
     named = table.assign(corruption=names)
     return pd.concat([named[is_uncorrupted], named[~is_uncorrupted]])
 

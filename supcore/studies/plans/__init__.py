@@ -14,6 +14,7 @@ from supcore.studies.plans.geometry import GeometryPlan
 from supcore.studies.plans.offsets import OffsetsPlan
 from supcore.studies.plans.per_image import PerImagePlan
 from supcore.studies.plans.ranking import RankingPlan
+from supcore.studies.plans.rig_tolerance import RigTolerancePlan
 from supcore.studies.plans.robust_design import RobustDesignPlan
 from supcore.studies.plans.sampling_efficiency import SamplingEfficiencyPlan
 from supcore.studies.plans.stripes import StripesPlan
@@ -26,6 +27,7 @@ PLANS: dict[str, type[StudyPlan]] = {
     "ranking": RankingPlan,
     "corruptions": CorruptionsPlan,
     "corruption_scores": CorruptionScoresPlan,
+    "rig_tolerance": RigTolerancePlan,
     "classes": ClassesPlan,
     "geometry": GeometryPlan,
     "features": FeaturesPlan,

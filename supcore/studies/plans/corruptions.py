@@ -1,7 +1,9 @@
 """The settings, jobs and figures of the study of image corruptions."""
 
 from collections.abc import Iterable
+from typing import Any
 
+from supcore._rig_faults import is_rig
 from supcore.checking.options import check_names
 from supcore.errors import SupError
 from supcore.evaluation.columns import NO_CORRUPTION, PaperCell
@@ -12,6 +14,7 @@ from supcore.workflow.planning.plan import Plan
 # supcore.corruptions is imported where it is needed: it loads SciPy, and most runs have no study of corruptions.
 
 # `registry` is a custom schema keyword: the value must be a name in the specified registry of the library.
+_NAME = {"registry": "corruptions and groups"}
 _SEVERITIES = {"type": "array", "uniqueItems": True, "items": {"type": "integer", "minimum": 1}}
 
 
@@ -21,25 +24,26 @@ class CorruptionsPlan(StudyPlan):
     keys = {
         **COMMON_KEYS,
         "corruptions": {
-            "description": "Name of a group of corruptions, or a list of corruption names. The groups are `published` "
-            "(the nine in the paper), `release` (the ten in the paper's code), `common` (the fifteen of"
-            " ImageNet-C), `sensor` (five sensor faults) and `sensor_waves` (sensor interference at 29 "
-            "frequencies). Some names can include parameters: `gaussian_k9_s2.5` is a Gaussian blur "
-            "with a 9×9 kernel and sigma 2.5, and `sensor_ripple_y8_x32` is a wave with a vertical "
-            "period of 8 px and a horizontal period of 32 px",
+            "description": "Name of a group of corruptions, or a list of corruptions and groups. The groups are "
+            "`published` (the nine in the paper), `release` (the ten in the paper's code), `common` (the fifteen of "
+            "ImageNet-C), `sensor` (five sensor faults), `sensor_waves` (sensor interference at 29 frequencies) and "
+            "`rig` (five faults of the right camera). Some names can include parameters: `gaussian_k9_s2.5` is a "
+            "Gaussian blur with a 9×9 kernel and sigma 2.5, `sensor_ripple_y8_x32` is a wave with a vertical period "
+            "of 8 px and a horizontal period of 32 px, and `rig_offset_down_0.75` shifts the right image down by "
+            "0.75 px",
             "oneOf": [
                 {"type": "string", "registry": "corruption groups"},
-                {"type": "array", "minItems": 1, "uniqueItems": True, "items": {"registry": "corruptions"}},
+                {"type": "array", "minItems": 1, "uniqueItems": True, "items": _NAME},
             ],
         },
         "severities": {
-            "description": "List of severity levels, numbered from 1, or a mapping from corruption names to such "
-            "lists. Levels that a corruption does not define are skipped. `[]` selects each "
-            "corruption's default severity, which is the paper's severity for the corruptions that the "
-            "paper uses",
+            "description": "List of severity levels, numbered from 1, or a mapping from names of corruptions or groups "
+            "to such lists. Levels that a corruption does not define are skipped. `[]` selects all levels of the `rig` "
+            "faults, and the default severity of every other corruption, which is the paper's severity for the "
+            "corruptions that the paper uses",
             "oneOf": [
                 _SEVERITIES,
-                {"type": "object", "propertyNames": {"registry": "corruptions"}, "additionalProperties": _SEVERITIES},
+                {"type": "object", "propertyNames": _NAME, "additionalProperties": _SEVERITIES},
             ],
             "default": [],
         },
@@ -53,6 +57,13 @@ class CorruptionsPlan(StudyPlan):
             "description": "Number of random draws over which the errors of each image are averaged. The default is 1",
             "type": "integer",
             "minimum": 1,
+        },
+        "tolerance": {
+            "description": "Largest increase of D1, in percentage points, at which a network still tolerates a `rig` "
+            "fault. The default is 1",
+            "type": "number",
+            "minimum": 0,
+            "maximum": 100,
         },
         "baseline": {
             "description": "Baseline network by whose errors the mean corruption error (mCE) is normalized. The "
@@ -73,16 +84,34 @@ class CorruptionsPlan(StudyPlan):
         from supcore.corruptions import chosen_corruptions, find_corruption
 
         chosen = [(NO_CORRUPTION, 0)]
-        given = self.settings["severities"]
         for name in chosen_corruptions(self.settings["corruptions"]):
             corruption = find_corruption(name)
-            severities = given.get(name, []) if isinstance(given, dict) else given
-            if not severities:
+            severities = self._given_severities(name)
+            if not severities and is_rig(name):
+                severities = list(range(1, len(corruption.severities) + 1))
+            elif not severities:
                 severities = [corruption.default_severity]
             for severity in severities:
                 if 1 <= severity <= len(corruption.severities):
                     chosen.append((name, severity))
         return chosen
+
+    def _given_severities(self, name: str) -> list[int]:
+        """Return the severities that the settings list for a corruption, or else for a group that contains it."""
+        from supcore.corruptions import GROUPS
+
+        given = self.settings["severities"]
+        if not isinstance(given, dict):
+            return list(given)
+        groups = [group for group in sorted(given) if name in GROUPS.get(group, ())]
+        for key in (name, *groups):
+            if key in given:
+                return list(given[key])
+        return []
+
+    def job_settings(self, network: str) -> dict[str, Any]:
+        """Return the settings without ``tolerance``, so that changing the threshold repeats no evaluation."""
+        return {key: value for key, value in self.settings.items() if key != "tolerance"}
 
     def check(self, plan: Plan) -> None:
         """Check that the corruptions exist, and that the baseline is evaluated on every dataset."""

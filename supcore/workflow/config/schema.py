@@ -13,6 +13,7 @@ from typing import Any, get_args
 
 from jsonschema import ValidationError, validators  # type: ignore[import-untyped]
 
+from supcore._rig_faults import is_rig
 from supcore.checking.schema_violations import SchemaValidator, first_violation
 from supcore.earlier.adapters import adapted_by
 from supcore.errors import SupError, known_names
@@ -245,6 +246,7 @@ REGISTRIES = {
     "layouts on disk": ["supcore.data.layouts:LAYOUTS"],
     "scenes": ["supcore.data.synthetic:SCENES"],
     "corruptions": ["supcore.corruptions.registry:CORRUPTIONS"],
+    "corruptions and groups": ["supcore.corruptions.registry:CORRUPTIONS", "supcore.corruptions.registry:GROUPS"],
     "corruption groups": ["supcore.corruptions.registry:GROUPS"],
     "step rules": ["supcore.attack.options:StepRule"],
     "selections": ["supcore.attack.options:Selection"],
@@ -273,7 +275,7 @@ def _is_further_corruption(name: str) -> bool:
     """Return whether a name may denote an unregistered corruption. The study validates the name later."""
     from supcore.corruptions.registry import is_gaussian, is_wave
 
-    return is_import_path(name) or is_gaussian(name) or is_wave(name)
+    return is_import_path(name) or is_gaussian(name) or is_wave(name) or is_rig(name)
 
 
 # The registries that also accept unlisted names, each with a function that recognizes these names.
@@ -282,6 +284,7 @@ _OPEN: dict[str, Callable[[str], bool]] = {
     "layouts": is_import_path,
     "layouts on disk": is_import_path,
     "corruptions": _is_further_corruption,
+    "corruptions and groups": _is_further_corruption,
 }
 
 
