@@ -30,6 +30,7 @@ nav:
       - The demo: tutorial/demo.md
       - Your network in the paper's table: how-to/compare.md
       - Your own network: how-to/own-network.md
+      - In your own script: how-to/own-script.md
       - Test and defend a network: how-to/defense.md
       - Other data and networks:
           - Your own pairs: how-to/own-pairs.md

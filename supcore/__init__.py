@@ -13,9 +13,18 @@ if TYPE_CHECKING:
     from supcore.data import read_pair
     from supcore.networks import load_pretrained
     from supcore.networks.acceleration import accelerate
+    from supcore.networks.own.builders import from_module
     from supcore.perturbation import StereoPerturbation
 
-__all__ = ["StereoPerturbation", "UniversalAttack", "accelerate", "load_pretrained", "make_sup", "read_pair"]
+__all__ = [
+    "StereoPerturbation",
+    "UniversalAttack",
+    "accelerate",
+    "from_module",
+    "load_pretrained",
+    "make_sup",
+    "read_pair",
+]
 
 # Let idle OpenMP threads sleep; this must be set before PyTorch is imported. By default they busy-wait, which makes a
 # prediction fifty times slower when two processes with two threads each share two cores.

@@ -50,6 +50,8 @@ class StereoPerturbation:
     # Set only for a worst-case perturbation saved by the benchmark: the header of its compact file, or an empty mapping
     # if the file is not compact.
     _proof_header: Mapping[str, Any] | None = None
+    # The header entries that `save` writes, such as the hashes of the pairs that the SUP was optimized on.
+    _header: Mapping[str, Any] = {}
 
     def __init__(self, size: Size, image_size: tuple[int, int], epsilon: float) -> None:
         self.image_size = _two_sides("image_size", image_size)
@@ -82,8 +84,8 @@ class StereoPerturbation:
         """
         noise = cls(size, image_size, epsilon)
         for name in ("left", "right"):
-            signs = torch.randint(0, 2, (3, *noise.size), generator=generator) * 2 - 1
-            setattr(noise, name, noise.epsilon * signs.to(torch.float32))
+            signs = torch.randint(0, 2, (3, *noise.size), generator=generator, device=generator.device) * 2 - 1
+            setattr(noise, name, noise.epsilon * signs.to(noise.left.device, torch.float32))
         return noise
 
     def __call__(self, left: Tensor, right: Tensor) -> tuple[Tensor, Tensor]:
@@ -197,7 +199,8 @@ class StereoPerturbation:
 
         Args:
             path: a ``.safetensors`` file, or a ``.pth`` file in the format of the authors' code.
-            metadata: entries for the header of a ``.safetensors`` file. A ``.pth`` file has no header.
+            metadata: additional entries for the header of a ``.safetensors`` file, which also lists the pairs that the
+                SUP was optimized on. A ``.pth`` file has no header.
         """
         is_ours = Path(path).suffix == ".safetensors"
         if not is_ours and Path(path).suffix != ".pth":
@@ -207,7 +210,7 @@ class StereoPerturbation:
         tiles = {view: getattr(self, view).detach().cpu() for view in ("left", "right")}
         header = {name: getattr(self, name) for name in ("epsilon", "image_size", "train_step")}
         if is_ours:
-            write_tensors(path, tiles, {**header, **(metadata or {})})
+            write_tensors(path, tiles, {**header, **self._header, **(metadata or {})})
             return
         views = {f"perturb{number}_state_dict": {"weights": tile} for number, tile in enumerate(tiles.values())}
         buffer = io.BytesIO()  # if torch.save cannot write to a file, it raises a RuntimeError instead of an OSError
@@ -251,6 +254,9 @@ class StereoPerturbation:
             raise SupError(f"{path}: {error}") from error
         sup.train_step = train_step
         sup._proof_header = proof_header
+        stored = read_tensors(path, only_header=True)[1] if is_ours else {}
+        if isinstance(stored.get("seen_pairs"), list):  # a copy, or a SUP that starts from this one, has seen them too
+            sup._header = {"seen_pairs": stored["seen_pairs"]}
         return sup
 
     @classmethod

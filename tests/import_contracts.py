@@ -9,9 +9,9 @@ from importlinter import Contract, ContractCheck, output
 # Also in rules, which are no Python, and with the names of an import in parentheses.
 IMPORT = re.compile(r"^ *(?:from (supcore[\w.]*) import (\([^)]*\)|.*)|import (supcore[\w.]*))", re.MULTILINE)
 FOLDERS = ("supcore", "rules", "workflow_scripts", "examples", "docs/extensions")
-# Every layer loads networks through the first package, and jobs make tables through the second. None of their names is
-# promised to users.
-SHARED = ("supcore.networks._spec.", "supcore.studies._reports.")
+# Every layer loads networks through the first package, and jobs make tables through the second. The third converts the
+# pairs that users pass to functions. None of their names is promised to users.
+SHARED = ("supcore.networks._spec.", "supcore.studies._reports.", "supcore.data._given_pairs.")
 
 
 class _WithLines(Contract):

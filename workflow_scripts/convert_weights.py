@@ -11,7 +11,7 @@ from supcore.networks._spec.header import earlier_open_ranges
 from supcore.networks._spec.loader import load
 from supcore.networks._spec.origin import WeightsOrigin, origin_of, record_origin
 from supcore.networks._spec.resolution import configured_spec
-from supcore.networks._spec.weights import VERIFIED
+from supcore.networks._spec.weights import VERIFICATION, VERIFIED
 from supcore.networks.loading.pretrained import verify_hash
 from supcore.running.device import seed_everything
 from supcore.workflow.jobs.device import probing_device
@@ -34,7 +34,7 @@ with job(snakemake) as running:
     spec = configured_spec(params.network, snakemake.config, wildcards.network, wildcards.weights)
     network = load(replace(spec, weights=replace(spec.weights, path=checkpoint)), device)
     architecture = spec.architecture.name
-    running.settings[VERIFIED] = True
+    running.settings[VERIFIED] = VERIFICATION
 
     # Store the options in the metadata file, so that planning still works if the checkpoint is deleted.
     origin = origin_of(network)

@@ -16,5 +16,6 @@ with job(snakemake) as running:
     if sup.size != expected_size:
         raise SupError(f"{file}: contains tiles of {sup.size}, not {expected_size}; request that size")
 
+    sup._header = {}  # the overlap check reads the seen pairs from the original file
     sup.save(snakemake.output.sup, {"source": wildcards.source, "weights": wildcards.weights})
     running.log.info("%s: step %s", file, sup.train_step)

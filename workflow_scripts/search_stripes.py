@@ -10,10 +10,9 @@ from supcore.attack.stripe.stripe_run import (
     search_scene_stripes,
     search_stripes,
     searched_pairs,
-    stripes_header,
     stripes_history,
 )
-from supcore.attack.sup.seen_pairs import searched_pairs_header
+from supcore.attack.sup.seen_pairs import finish_sup
 from supcore.files import atomic_path
 from supcore.perturbation import StereoPerturbation
 from supcore.running.progress import StepProgress
@@ -52,10 +51,9 @@ with job(snakemake) as running:
         pattern, error, trials = search.run_with_checkpoint(params.checkpoint, identity)
         sup.left, sup.right = draw_pattern(pattern, sup.size, sup.epsilon)
         sup.train_step = 0
-        found = {"pattern": pattern, "predictions": trials}
+        finish_sup(sup, {"pattern": pattern, "predictions": trials}, (pairs, indices))
         history = [{"step": trials, "d1_clean": error}]
     elif predictions == "scene":
-        indices = searched_pairs(len(pairs))
         progress = StepProgress(SCENE_PREDICTIONS, name, running.log.info, unit="prediction")
         sup, found = search_scene_stripes(
             networks,
@@ -81,7 +79,6 @@ with job(snakemake) as running:
             progress=progress,
             crop_size=crop_size,
         )
-        found = stripes_header(finished_search)
         history = stripes_history(finished_search)
 
     # Save the SUP and the search history.
@@ -91,8 +88,6 @@ with job(snakemake) as running:
     else:
         error = history[-1]["d1_clean"]
         running.log.info("result: D1 %.1f %% against the clean prediction of the searched pairs", error)
-    header = {"source": source, "weights": snakemake.wildcards.weights}
-    header |= found | searched_pairs_header([pairs.samples[index] for index in indices])
-    sup.to("cpu").save(snakemake.output.sup, header)
+    sup.to("cpu").save(snakemake.output.sup, {"source": source, "weights": snakemake.wildcards.weights})
     with atomic_path(snakemake.output.history) as temporary:
         pd.DataFrame(history).to_csv(temporary, index=False, float_format="%.8g")

@@ -6,7 +6,6 @@ import pandas as pd
 
 from supcore.attack.options import Goal, SupOptions
 from supcore.attack.sup.optimization import choice_note, optimize_sup
-from supcore.attack.sup.seen_pairs import seen_pairs
 from supcore.attack.sup.snapshots import save_snapshots
 from supcore.files import atomic_path, sha256
 from supcore.perturbation import StereoPerturbation
@@ -89,6 +88,7 @@ with job(snakemake) as running:
         start = StereoPerturbation.load(files.start)
         sup.left = start.left
         sup.right = start.right
+        sup._header = start._header  # the new SUP has also seen the pairs of this one
         earlier_steps = start.train_step or 0
         identity["start"] = sha256(files.start)
 
@@ -134,7 +134,6 @@ with job(snakemake) as running:
     header = {"source": source, "weights": snakemake.wildcards.weights}
     if target:
         header["target"] = target
-    header |= seen_pairs(training.samples, options, files.start or None, validation.samples) | result.header
     sup.to("cpu").save(snakemake.output.sup, header)
     save_snapshots(snakemake.output.snapshots, result.snapshots)
     with atomic_path(snakemake.output.history) as temporary:

@@ -3,7 +3,7 @@
 from supcore.networks import save_weights
 from supcore.networks._spec.loader import load
 from supcore.networks._spec.resolution import configured_spec
-from supcore.networks._spec.weights import VERIFIED
+from supcore.networks._spec.weights import VERIFICATION, VERIFIED
 from supcore.running.device import seed_everything
 from supcore.running.seeding import derived_seed
 from supcore.workflow.jobs.device import probing_device
@@ -15,7 +15,7 @@ with job(snakemake) as running:
     wildcards = snakemake.wildcards
     seed_everything(derived_seed(params.seed, wildcards.network, wildcards.weights))
     network = load(configured_spec(params.network, snakemake.config, wildcards.network, wildcards.weights), device)
-    running.settings[VERIFIED] = True  # a user's code may load weights itself
+    running.settings[VERIFIED] = VERIFICATION  # a user's code may load weights itself
     save_weights(network, snakemake.output.weights)
     count = sum(parameter.numel() for parameter in network.parameters())
     running.log.info("%s: %d parameters", params.network["architecture"], count)

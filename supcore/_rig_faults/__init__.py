@@ -71,8 +71,8 @@ RIG_NAMES = tuple(_BY_NAME)
 
 
 def is_rig(name: str) -> bool:
-    """Return whether a corruption's name denotes a fault of the rig, and not a user's module that begins with rig."""
-    return name.startswith("rig_") and ":" not in name
+    """Return whether a corruption's name begins like a fault of the rig, and is not an import path."""
+    return ":" not in name and any(name.startswith(f"rig_{fault.name}") for fault in FAULTS)
 
 
 def rig_magnitudes(name: str) -> tuple[Fault, list[float]]:

@@ -11,6 +11,7 @@ from torch import Tensor, nn
 from supcore.errors import NoGradientError, NotFiniteError, SupError
 from supcore.networks import StereoNetwork, StereoOutput, masked_smooth_l1
 from supcore.networks._spec.architecture import Architecture
+from supcore.networks._spec.bare_modules import check_network
 from supcore.networks.fast.saved_tensors import MemorySavingBackward
 from supcore.networks.modes import evaluation_mode
 
@@ -33,13 +34,14 @@ def as_networks(network: StereoNetwork | Sequence[StereoNetwork]) -> tuple[Stere
     for each in networks:
         if not isinstance(each, StereoNetwork):
             kind = type(each).__name__
-            raise SupError(f"{kind} is not a StereoNetwork; load it with load_pretrained('file.py:build', weights)")
+            raise SupError(f"{kind} is not a StereoNetwork; wrap a module with supcore.from_module(module)")
         check_gradients(each)
     return networks
 
 
 def check_gradients(network: StereoNetwork) -> None:
     """Raise a SupError if a network is marked ``target_only``, or was created in ``torch.inference_mode()``."""
+    check_network(network)
     if network.target_only:
         raise NoGradientError(f"{describe(network)}: has no gradients (target_only); {_WITHOUT_GRADIENT}")
     if any(tensor.is_inference() for tensor in (*network.parameters(), *network.buffers())):

@@ -1,12 +1,14 @@
 """Random crops of stereo pairs. A small tile can be optimized on crops, which is faster than on whole images."""
 
 from collections.abc import Sequence
+from numbers import Integral
 
 import torch
 from torch import Tensor
 
 from supcore.errors import SupError
 from supcore.networks import StereoNetwork
+from supcore.networks._spec.bare_modules import check_network
 from supcore.networks.base import stated
 
 Sides = tuple[int, int]
@@ -56,6 +58,8 @@ def usable_crop_size(crop_size: Sides | None, networks: Sequence[StereoNetwork])
     """
     if crop_size is not None:
         _check_crop_size(crop_size)
+    for network in networks:
+        check_network(network)
     if any(stated(network, "fixed_image_size") is not None for network in networks):
         return None
     return crop_size
@@ -65,11 +69,11 @@ def _places(last: int, count: int, generator: torch.Generator | None) -> list[in
     """Sample offsets from 0 to ``last``. If ``last`` is 0, the generator does not advance, as without cropping."""
     if last == 0:
         return [0] * count
-    return torch.randint(last + 1, (count,), generator=generator).tolist()
+    return torch.randint(last + 1, (count,), generator=generator, device="cpu").tolist()
 
 
 def _check_crop_size(crop_size: object) -> None:
     """Raise a SupError unless ``crop_size`` is a pair of positive integers."""
     sides = crop_size if isinstance(crop_size, tuple | list) else ()
-    if len(sides) != 2 or not all(isinstance(side, int) and side > 0 for side in sides):
+    if len(sides) != 2 or not all(isinstance(side, Integral) and side > 0 for side in sides):
         raise SupError(f"crop_size must be (height, width) in pixels, got {crop_size!r}")

@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, fields, replace
 from typing import TYPE_CHECKING, Literal, get_args
+
+from supcore._numbers import make_fields_plain
 
 if TYPE_CHECKING:
     from torch import Tensor
 
 StepRule = Literal["spectral", "clip", "sign", "clipped_sign", "normalized", "two_stage", "multistart"]
-RULES_WITHOUT_ALPHA = ("spectral", "two_stage", "multistart")  # optimizers without a step size
 Selection = Literal["last", "best"]
 Norm = Literal["linf", "l2"]
 
@@ -35,6 +36,7 @@ class Goal:
     scale: float = 1.0
 
     def __post_init__(self) -> None:
+        make_fields_plain(self)
         if not (math.isfinite(self.shift) and math.isfinite(self.scale) and self.scale > 0):
             raise ValueError(f"shift must be finite and scale positive, got {self.shift} and {self.scale}")
         if (self.shift == 0) == (self.scale == 1):
@@ -117,13 +119,20 @@ class SupOptions:
     crop_size: tuple[int, int] | None = None
     second_start: bool = False
 
+    def __post_init__(self) -> None:
+        make_fields_plain(self)
+
+    @property
+    def _optimizer(self) -> Optimizer:
+        """The record of the optimizer. An unknown name has the default record, and is rejected by the attack."""
+        step_rule, _ = step_settings(self.alpha, self.step_rule, self.momentum)
+        return OPTIMIZERS.get(step_rule, Optimizer(step_rule))
+
     def length(self, count: int) -> int:
         """Return the number of optimization steps for ``count`` training pairs."""
         if self.steps is not None:
             return self.steps
-        if self.step_rule == "multistart":
-            return MULTISTART_STEPS
-        return math.ceil(count / self.batch)
+        return self._optimizer.steps or math.ceil(count / self.batch)
 
     def stage(self, step: int) -> str:
         """Return a log label for the ``multistart`` round that contains a step; empty for other optimizers.
@@ -132,9 +141,10 @@ class SupOptions:
             >>> SupOptions(step_rule="multistart").stage(1)
             'round 1 of 5 (screening)'
         """
-        if self.step_rule != "multistart":
+        optimizer = self._optimizer
+        if optimizer.rounds is None:
             return ""
-        rounds = multistart_rounds(self.steps or MULTISTART_STEPS)
+        rounds = optimizer.rounds(self.length(0))
         for number, (name, (starts, length)) in enumerate(rounds.items(), start=1):
             step -= starts * length
             if step <= 0:
@@ -144,7 +154,7 @@ class SupOptions:
     @property
     def selects_on_validation(self) -> bool:
         """Whether the validation pairs are used to select among initializations, and must therefore be held out."""
-        return self.second_start or self.step_rule == "multistart"
+        return self.second_start or self._optimizer.selects_on_validation
 
 
 MULTISTART_STEPS = 144
@@ -189,6 +199,81 @@ def multistart_batches(steps: int) -> int:
     """Return the number of distinct batches that the initializations of ``multistart`` share, for a step budget."""
     lengths = [length for _, length in multistart_rounds(steps).values()]
     return min(sum(lengths), 2 * max(lengths))
+
+
+@dataclass(frozen=True)
+class Optimizer:
+    """What the commands, the workflow and the tables need to know about a SUP optimizer.
+
+    Attributes:
+        words: the name of the optimizer in the protocol of a table.
+        uses_alpha: whether the optimizer has a step size.
+        steps: the default number of steps; None selects one pass over the training pairs.
+        command_steps: the default number of steps of ``supcore attack``.
+        command_interval: the largest number of steps between two validations in ``supcore attack``.
+        prefers_tall_tile: whether the default tile of ``supcore attack`` is as tall as the images.
+        selects_on_validation: whether the optimizer always keeps the SUP that is strongest on the validation pairs. The
+            option ``selection`` is then ignored, and these pairs must be held out.
+        rounds: divides a budget of steps among several initializations, see :func:`multistart_rounds`. None means that
+            there is one initialization.
+        batches: returns the number of distinct batches for a budget of steps. None means one batch per step.
+        explanation: a sentence for the protocol, if the budget allows several initializations.
+        entry_point: how to run an optimizer that is not a step rule of :class:`~supcore.attack.UniversalAttack`.
+    """
+
+    words: str
+    uses_alpha: bool = True
+    steps: int | None = None
+    command_steps: int = 20
+    command_interval: int = 10
+    prefers_tall_tile: bool = False
+    selects_on_validation: bool = False
+    rounds: Callable[[int], dict[str, tuple[int, int]]] | None = None
+    batches: Callable[[int], int] | None = None
+    explanation: str = ""
+    entry_point: str = ""
+
+    def schedule(self, steps: int) -> list[tuple[int, int]]:
+        """Return the number of initializations and the steps of each of them, for every round."""
+        return list(self.rounds(steps).values()) if self.rounds else [(1, steps)]
+
+    def batch_count(self, steps: int) -> int:
+        """Return the number of distinct batches that this number of steps uses."""
+        return self.batches(steps) if self.batches else steps
+
+
+OPTIMIZERS: dict[str, Optimizer] = {
+    "spectral": Optimizer("spectral", uses_alpha=False),
+    "clip": Optimizer("clipped-gradient"),
+    "sign": Optimizer("sign-gradient"),
+    "clipped_sign": Optimizer("clipped-sign"),
+    "normalized": Optimizer("normalized-gradient"),
+    "two_stage": Optimizer(
+        "two-stage",
+        uses_alpha=False,
+        command_steps=40,
+        prefers_tall_tile=True,
+        entry_point="needs the number of steps; use supcore.attack.TwoStageAttack",
+    ),
+    "multistart": Optimizer(
+        "multistart",
+        uses_alpha=False,
+        steps=MULTISTART_STEPS,
+        command_steps=MULTISTART_STEPS,
+        command_interval=50,  # each initialization is also validated after every round
+        selects_on_validation=True,
+        rounds=multistart_rounds,
+        batches=multistart_batches,
+        explanation=(
+            "The multistart optimizer divides its steps among several initializations, most of which are restricted "
+            "to a band of frequencies, and refines the strongest of them."
+        ),
+        entry_point="needs validation pairs; use supcore.make_sup",
+    ),
+}
+"""The SUP optimizers, by the value of ``step_rule``."""
+
+RULES_WITHOUT_ALPHA = tuple(name for name, optimizer in OPTIMIZERS.items() if not optimizer.uses_alpha)
 
 
 # The number of pairs on which stripe patterns are evaluated. More pairs would leave time for fewer patterns.
@@ -249,6 +334,7 @@ class PerImageOptions:
     stripes: bool = False
 
     def __post_init__(self) -> None:
+        make_fields_plain(self)
         if self.steps < 1 or self.restarts < 1 or self.draws < 1:
             raise ValueError(
                 f"steps, restarts and draws must be positive, got {self.steps}, {self.restarts} and {self.draws}"

@@ -205,7 +205,7 @@ def gradient(network: StereoNetwork, left: Tensor, right: Tensor, counted: Tenso
     gradients = []
     with frozen(network, pixels=left[0, 0].numel()), forked_random_state(left.device):
         for index, (one_left, one_right) in enumerate(zip(left.split(1), right.split(1), strict=True)):
-            seed_everything(0)
+            seed_everything(0, left.device)
             views = torch.stack((one_left, one_right), dim=1).requires_grad_()
             random_options = network.random_options(torch.Generator().manual_seed(0))
             try:

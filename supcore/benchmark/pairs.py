@@ -8,6 +8,7 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 from supcore.attack.predictions import spread as spread
+from supcore.data._given_pairs import cropped_pair
 from supcore.data.dataset import StereoDataset, StereoPair, load_pair, pairs_digest
 from supcore.data.manifest import StereoSample
 from supcore.data.synthetic import write_scenes
@@ -103,26 +104,36 @@ def divided(pairs: StereoDataset | Sequence[StereoPair], dataset: str = "own pai
             "perturbations are optimized and evaluated on different pairs"
         )
     middle = count // 2
-    return selected(dataset, _part(pairs, range(middle)), _part(pairs, range(middle, count)))
+    # Select the indices first, so that a large dataset is not read completely.
+    attacked = _part(pairs, spread(range(middle), SPLITS["sups"]))
+    return selected(dataset, attacked, _part(pairs, spread(range(middle, count), SPLITS["test"])))
 
 
 def selected(
     dataset: str, attacked: StereoDataset | Sequence[StereoPair], tested: StereoDataset | Sequence[StereoPair]
 ) -> BenchmarkPairs:
-    """Select up to 40 evenly spaced training pairs and up to 16 evenly spaced test pairs."""
+    """Select up to 40 evenly spaced training pairs and up to 16 evenly spaced test pairs.
+
+    Pairs of different sizes are cropped at the right and bottom edges to the smallest size.
+    """
     parts = [
         _part(attacked, spread(range(len(attacked)), SPLITS["sups"])),
         _part(tested, spread(range(len(tested)), SPLITS["test"])),
     ]
     identity = hashlib.sha256("".join(map(digest_of, parts)).encode()).hexdigest()[:16]
     attacked_pairs, tested_pairs = ([part[index] for index in range(len(part))] for part in parts)
+    all_pairs = [*attacked_pairs, *tested_pairs]
+    if len({pair.left.shape for pair in all_pairs}) > 1:
+        size = (min(pair.left.shape[1] for pair in all_pairs), min(pair.left.shape[2] for pair in all_pairs))
+        attacked_pairs = [cropped_pair(pair, size) for pair in attacked_pairs]
+        tested_pairs = [cropped_pair(pair, size) for pair in tested_pairs]
     attacked_samples, tested_samples = (getattr(part, "samples", ()) for part in parts)
     return BenchmarkPairs(dataset, attacked_pairs, tested_pairs, identity, (), attacked_samples, tested_samples)
 
 
 def _part(pairs: StereoDataset | Sequence[StereoPair], indices: Sequence[int]) -> StereoDataset | list[StereoPair]:
     """Return the pairs at ``indices``. The subset of a ``StereoDataset`` is not loaded yet."""
-    if isinstance(pairs, StereoDataset):
+    if isinstance(pairs, StereoDataset) and len(pairs.samples) == len(pairs):
         return StereoDataset([pairs.samples[index] for index in indices], pairs.image_size)
     return [pairs[index] for index in indices]
 

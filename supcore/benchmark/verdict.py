@@ -9,7 +9,11 @@ from pathlib import Path
 from typing import Any
 
 import pandas as pd
+import torch
+from torch.utils.data import Dataset
 
+from supcore._numbers import plain
+from supcore._process.default_device import cpu_as_default
 from supcore.attack.attacked_networks import frozen
 from supcore.attack.batches import Batches
 from supcore.benchmark import checks
@@ -34,7 +38,8 @@ from supcore.benchmark.universal import UniversalAttacks
 from supcore.benchmark.version import PROTOCOLS
 from supcore.benchmark.version import VERSION as VERSION
 from supcore.checking.doubts import Doubt, noting_doubts, report
-from supcore.data.dataset import StereoDataset, StereoPair, stack_pairs
+from supcore.data._given_pairs import GivenPairs, doubt_truth, given_pairs
+from supcore.data.dataset import stack_pairs
 from supcore.earlier.benchmark_2 import Version2
 from supcore.errors import NotFiniteError, SupError
 from supcore.evaluation.disparity_range import check_range
@@ -42,6 +47,7 @@ from supcore.evaluation.guessed_range import choose_range, cost_of_guess
 from supcore.evaluation.predictions import judge_matcher
 from supcore.networks import StereoNetwork
 from supcore.networks._spec.architecture import Architecture
+from supcore.networks._spec.bare_modules import check_network
 from supcore.networks._spec.origin import WeightsOrigin, origin_of
 from supcore.networks.base import precision_of, stated
 from supcore.running.device import forked_random_state, seed_everything
@@ -54,10 +60,12 @@ CHECKED_PAIRS = 4
 Verdict = Row
 
 
+@cpu_as_default()
 def benchmark(
     network: StereoNetwork,
-    pairs: StereoDataset | Sequence[StereoPair] | BenchmarkPairs | None = None,
+    pairs: Sequence[Any] | Dataset[Any] | BenchmarkPairs | None = None,
     *,
+    read: Callable[[Any], Sequence[Any]] | None = None,
     name: str = "",
     weights: str | None = None,
     progress: Callable[[str], object] = lambda stage: None,
@@ -76,8 +84,9 @@ def benchmark(
 
     Args:
         network: the network to test. Its weights and batch-norm statistics do not change.
-        pairs: your own pairs, all of the same size. Perturbations are optimized on the first half and evaluated on the
-            second half. The default is the demo's street scenes.
+        pairs: a list or a dataset of your own pairs, as for :func:`~supcore.make_sup`. Perturbations are optimized on
+            the first half and evaluated on the second half. The default is the demo's street scenes.
+        read: maps each item to ``(left, right)`` or ``(left, right, disparity)``, if the items have another form.
         name: the name of the network in the result; by default, the name of its architecture or class.
         weights: the name of its weights in the result.
         progress: called with the name of each stage when it begins.
@@ -127,11 +136,11 @@ def benchmark(
         - ``tested_by``: the attacks, in words;
         - ``checks``: the values that the warnings are based on, see :func:`supcore.benchmark.checks.warnings_of`.
     """
+    check_network(network)
+    seed, protocol, effort = plain((seed, protocol, effort))
     _check_settings(protocol, effort, pool)
     given = given_entries(pool)
-    chosen = street_scenes() if pairs is None else pairs
-    if not isinstance(chosen, BenchmarkPairs):
-        chosen = divided(chosen)
+    chosen = _chosen_pairs(pairs, read)
     choose_range(network, chosen.tested)
     identity = network_identity(network)
     verdict = _description(network, identity, name, weights)
@@ -141,7 +150,7 @@ def benchmark(
         network._foreign.was_repeated = True  # skip the repeatability test, which the checks below include
         check_range(network, chosen.tested)
         judge_matcher(network, chosen.tested)
-        seed_everything(0)  # for networks that use the global random number generator
+        seed_everything(0, network.device)  # for networks that use the global random number generator
         progress("checks")
         numbers, seconds, batches = _check(network, chosen)
         has_gradient = numbers.get("largest_gradient", 0.0) > 0
@@ -152,7 +161,7 @@ def benchmark(
         run.batches = batches
         # Reseed only now, so that the preceding checks do not depend on the user's seed.
         if seed != 0:
-            seed_everything(run.seed_of(0))
+            seed_everything(run.seed_of(0), network.device)
         attacks: UniversalAttacks | Version2
         if protocol == 2:
             attacks = Version2(network, chosen, has_gradient, run)
@@ -194,6 +203,20 @@ def benchmark(
     verdict["conditions"] = {"benchmark": PROTOCOLS[protocol], "pairs": chosen.identity}
     verdict["seed"] = seed
     return verdict
+
+
+def _chosen_pairs(pairs: Any, read: Callable[[Any], Sequence[Any]] | None) -> BenchmarkPairs:
+    """Convert the argument ``pairs`` of :func:`benchmark`, and split it into training and test pairs."""
+    if pairs is None:
+        return street_scenes()
+    if isinstance(pairs, BenchmarkPairs):
+        return pairs
+    dataset = given_pairs(pairs, read)
+    with forked_random_state(torch.device("cpu"), 0):  # a subclass of StereoDataset may draw random numbers
+        chosen = divided(dataset)
+    if isinstance(dataset, GivenPairs):
+        doubt_truth(chosen.tested)
+    return chosen
 
 
 def _check_settings(protocol: int, effort: float, pool: Sequence[str | Path]) -> None:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, get_args
 import click
 from click.core import ParameterSource
 
-from supcore.attack.options import MULTISTART_STEPS, RULES_WITHOUT_ALPHA, SEARCHED_PAIRS, Goal, StepRule, SupOptions
+from supcore.attack.options import OPTIMIZERS, RULES_WITHOUT_ALPHA, SEARCHED_PAIRS, Goal, StepRule, SupOptions
 from supcore.cli.common.chosen_pairs import take_pair_options
 from supcore.cli.common.doubts import doubts_option, recorded_doubts
 from supcore.cli.common.options import (
@@ -36,7 +36,13 @@ if TYPE_CHECKING:  # these modules import PyTorch, which would slow down --help
 
 # The default number of network predictions in a stripe search.
 STRIPE_PREDICTIONS = 400
-TWO_STAGE_STEPS = 40
+TWO_STAGE_STEPS = OPTIMIZERS["two_stage"].command_steps
+_DEFAULT_STEPS = OPTIMIZERS["spectral"].command_steps
+_OTHER_STEPS = [
+    f"with --step-rule {name}, {optimizer.command_steps}"
+    for name, optimizer in OPTIMIZERS.items()
+    if optimizer.command_steps != _DEFAULT_STEPS
+]
 # The parameter names of the options that apply only to gradient-based attacks.
 GRADIENT_OPTIONS = ("steps", "step_rule", "alpha", "batch", "shift", "scale", "second_start")
 
@@ -80,9 +86,9 @@ GRADIENT_OPTIONS = ("steps", "step_rule", "alpha", "batch", "shift", "scale", "s
 @click.option(
     "--steps",
     type=click.IntRange(1),
-    default=20,
-    help="Number of optimization steps. [default: 20; with --step-rule two_stage, 40; with multistart, "
-    f"{MULTISTART_STEPS} for all starts together]",
+    default=_DEFAULT_STEPS,
+    help="Number of optimization steps, for all initializations together. "
+    f"[default: {_DEFAULT_STEPS}; {'; '.join(_OTHER_STEPS)}]",
 )
 @click.option(
     "--step-rule",
@@ -94,7 +100,7 @@ GRADIENT_OPTIONS = ("steps", "step_rule", "alpha", "batch", "shift", "scale", "s
 @click.option(
     "--alpha",
     type=click.FloatRange(0, min_open=True),
-    help="Step size of the optimizer. Not accepted by spectral, two_stage and multistart. [default: epsilon / 5]",
+    help=f"Step size of the optimizer. Not accepted by {', '.join(RULES_WITHOUT_ALPHA)}. [default: epsilon / 5]",
 )
 @click.option(
     "--second-start",
@@ -194,12 +200,10 @@ def attack(
         choose_range(model, pairs)
         doubt_guess(model, pairs, JUDGED_PAIRS)
 
-    if step_rule == "multistart" and not is_given("steps"):
-        steps = MULTISTART_STEPS
-    # `two_stage` needs additional steps for its second stage, and benefits most from a tall tile.
-    if step_rule == "two_stage" and not is_given("steps"):
-        steps = TWO_STAGE_STEPS
-    if step_rule == "two_stage" and not is_given("tile"):
+    optimizer = OPTIMIZERS[step_rule or "spectral"]
+    if step_rule is not None and not is_given("steps"):
+        steps = optimizer.command_steps
+    if optimizer.prefers_tall_tile and not is_given("tile"):
         tile = (image_size[0], tile[1])
 
     # Initialize the SUP to zero, and collect the metadata for its file header.
@@ -230,8 +234,8 @@ def attack(
         batch=batch,
         steps=steps,
         seed=seed,
-        # `multistart` needs fewer checkpoints, since it also validates each initialization after every round.
-        checkpoint_every=50 if step_rule == "multistart" else max(1, min(steps, 10)),
+        # An optimizer with several rounds also validates at the end of each round, however few steps it has.
+        checkpoint_every=optimizer.command_interval if optimizer.rounds else min(steps, optimizer.command_interval),
         target=goal,
         crop_size=crop_size,
         second_start=second_start,
@@ -283,7 +287,6 @@ def attack_by_gradients(
     """Optimize the SUP with gradients, and save it to ``output``."""
     from supcore.attack.predictions import spread
     from supcore.attack.sup.optimization import choice_note, optimize_sup
-    from supcore.attack.sup.seen_pairs import seen_pairs
     from supcore.data.dataset import StereoDataset
     from supcore.running.progress import StepProgress
 
@@ -310,10 +313,8 @@ def attack_by_gradients(
     if result.header:
         log_line(choice_note(result.header))
 
-    header |= {"pairs": len(pairs)} | result.header
-    header |= seen_pairs(pairs.samples, options, validation=validated)
     header |= recorded_doubts()
-    header |= {"seed": options.seed, "step_rule": options.step_rule}
+    header |= {"pairs": len(pairs), "seed": options.seed, "step_rule": options.step_rule}
     if options.alpha is not None:
         header["alpha"] = options.alpha
     sup.cpu().save(output, header)
@@ -343,8 +344,7 @@ def attack_by_stripes(
     crop_size: tuple[int, int] | None = None,
 ) -> None:
     """Search for the strongest stripe pattern, and save it to ``output`` as a SUP."""
-    from supcore.attack.stripe.stripe_run import search_stripes, searched_pairs, stripes_header
-    from supcore.attack.sup.seen_pairs import searched_pairs_header
+    from supcore.attack.stripe.stripe_run import search_stripes, searched_pairs
     from supcore.running.progress import StepProgress
 
     searched = [pairs.samples[index] for index in searched_pairs(len(pairs))]
@@ -356,8 +356,7 @@ def attack_by_stripes(
         search = search_stripes(
             models, sup, pairs, predictions, seed, checkpoint=checkpoint, progress=progress, crop_size=crop_size
         )
-    header |= {"pairs": len(pairs), "seed": seed}
-    header |= stripes_header(search) | searched_pairs_header(searched) | recorded_doubts()
+    header |= {"pairs": len(pairs), "seed": seed} | recorded_doubts()
     sup.cpu().save(output, header)
     checkpoint.unlink(missing_ok=True)
     log_line(

@@ -188,10 +188,24 @@ def _completed(sample: StereoSample, views: Sequence[np.ndarray], image_size: tu
     _check_size(sample.segmentation, classes, stored_size)
 
     size = image_size or stored_size
-    left = resize_image(_crop(left, sample, image_size), size)
-    right = resize_image(_crop(right, sample, image_size), size)
-    disparity = resize_disparity(_crop(disparity, sample, image_size), size)
-    classes = _resize(_crop(classes, sample, image_size), size)
+    left, right, disparity, classes = (_crop(array, sample, image_size) for array in (left, right, disparity, classes))
+    return _pair_at(size, left, right, disparity, classes)
+
+
+def _resized_pair(pair: StereoPair, size: tuple[int, int]) -> StereoPair:
+    """Resize a pair in memory to (H, W), exactly as a pair from files is resized."""
+    left, right = (view.permute(1, 2, 0).contiguous().numpy() for view in (pair.left, pair.right))
+    return _pair_at(size, left, right, pair.disparity[0].numpy(), pair.classes[0].numpy())
+
+
+def _pair_at(
+    size: tuple[int, int], left: np.ndarray, right: np.ndarray, disparity: np.ndarray, classes: np.ndarray
+) -> StereoPair:
+    """Build a pair of (H, W) from two uint8 views with channels last, a disparity map and a class map."""
+    left = resize_image(left, size)
+    right = resize_image(right, size)
+    disparity = resize_disparity(disparity, size)
+    classes = _resize(classes, size)
     return StereoPair(
         left=torch.from_numpy(left.transpose(2, 0, 1).copy()),
         right=torch.from_numpy(right.transpose(2, 0, 1).copy()),

@@ -41,6 +41,7 @@ NARROWEST = 32  # px; a narrower image is a small crop, whose disparities may ex
 # A ground-truth scale error below the factor WRONG_UNIT may come from resized images; otherwise the unit is wrong.
 OTHER_UNIT = "the ground truth fits the images only if it is"
 WRONG_UNIT = 15
+_FOR_DEPTH = "pass --focal-length and --baseline (focal_length and baseline in a configuration)"
 
 Finding = TypeVar("Finding")
 # A function that reads the views of a pair and its disparities in pixels, which are 0 where unknown.
@@ -70,8 +71,16 @@ def warn_of_doubts(samples: Sequence[StereoSample], read: Read) -> None:
     if finding:
         doubts.append(Doubt(f"{chosen[0].left}: {finding}"))
     if with_truth:
-        doubts += _doubts_about_truth(with_truth[0][0], [pair for _, pair in with_truth])
+        first, _ = with_truth[0]
+        doubts += _doubts_about_truth(first.disparity, [pair for _, pair in with_truth], _remedy(first), _FOR_DEPTH)
     report(*doubts)
+
+
+def _doubt_truth_in_memory(pairs: Sequence[tuple[Image, Image, Map]]) -> None:
+    """Report the failed checks of ground truth that a user has passed as arrays, together with its two views."""
+    if pairs:
+        remedy = "convert it to pixels at the size of the images, for example in the argument read"
+        report(*_doubts_about_truth("pairs", pairs, remedy, "pass focal length × baseline / depth"))
 
 
 def doubt_gray_levels(samples: Sequence[StereoSample]) -> None:
@@ -153,14 +162,21 @@ def _aligned(left: Image, right: Image, matches: Matches) -> tuple[Image, Image]
     return (right, left) if matches.are_swapped else (left, right)
 
 
-def _doubts_about_truth(sample: StereoSample, pairs: Sequence[tuple[Image, Image, Map]]) -> list[Doubt]:
-    """Check the ground truth of some pairs, and return the failed checks. Messages cite the file of ``sample``."""
-    file = sample.disparity
+def _doubts_about_truth(
+    file: str, pairs: Sequence[tuple[Image, Image, Map]], remedy: str, for_depth: str
+) -> list[Doubt]:
+    """Check the ground truth of some pairs, and return the failed checks.
+
+    Args:
+        file: the name of the ground truth in messages.
+        pairs: the views and the disparities, in pixels.
+        remedy: the advice for a wrong scale.
+        for_depth: the advice if the maps contain depth.
+    """
     known = [(left, right, truth) for left, right, truth in pairs if truth.any()]
     if not known:
         return [Doubt(f"{file}: has no valid pixel of ground truth, like the other maps that were checked")]
 
-    remedy = _remedy(sample)
     fits = [fit for fit in (fit_of(*pair) for pair in known) if fit is not None]
     factor = _number_of_most([fit.better_factor for fit in fits])
     if factor is not None:
@@ -169,16 +185,15 @@ def _doubts_about_truth(sample: StereoSample, pairs: Sequence[tuple[Image, Image
 
     doubts = []
     if _of_most([not fit.fits for fit in fits]):
-        doubts.append(
-            Doubt(f"{file}: the ground truth does not take the left view to the right view{_cause(fits, remedy)}")
-        )
+        cause = _cause(fits, remedy, for_depth)
+        doubts.append(Doubt(f"{file}: the ground truth does not take the left view to the right view{cause}"))
     impossible = _of_most([_impossible_range(truth) for _, _, truth in known])
     if impossible:
         doubts.append(Doubt(f"{file}: {impossible}; {remedy}", is_strong=True))
     return doubts
 
 
-def _cause(fits: Sequence[Fit], remedy: str) -> str:
+def _cause(fits: Sequence[Fit], remedy: str, for_depth: str) -> str:
     """Return the end of the warning for ground truth that no scale factor fixes: the likely cause and the remedy."""
     if _of_most([fit.is_of_right_view for fit in fits]):
         return (
@@ -189,7 +204,7 @@ def _cause(fits: Sequence[Fit], remedy: str) -> str:
     if product is not None:
         return (
             f", but {number_text(product)} divided by it does, as if depth and disparity were confused; for depth, "
-            "pass --focal-length and --baseline (focal_length and baseline in a configuration)"
+            f"{for_depth}"
         )
     return f"; check that it is the disparity of these left views, and {remedy}"
 

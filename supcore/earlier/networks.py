@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from supcore.earlier.names import todays_network
+from supcore.networks._spec.bare_modules import check_name
 from supcore.networks._spec.origin import WeightsOrigin
 from supcore.networks.registry import ZOO, find_network, own_options
 
@@ -16,6 +17,7 @@ if TYPE_CHECKING:
 
 def build_earlier_network(todays: Callable[..., "StereoNetwork"], name: str, **options: Any) -> "StereoNetwork":
     """Adapts :func:`supcore.networks.build_network`."""
+    check_name(name)
     name, _, options = todays_network(name, "", options)
     return todays(name, **options)
 
@@ -24,6 +26,7 @@ def load_earlier_network(
     todays: Callable[..., "StereoNetwork"], name: str, weights: str | Path | None = None, **options: Any
 ) -> "StereoNetwork":
     """Adapts :func:`supcore.networks.load_pretrained`."""
+    check_name(name)
     name, weights, options = todays_network(name, weights, options)
     return todays(name, weights, **options)
 

@@ -62,7 +62,7 @@ def range_warning(network: StereoNetwork, pairs: StereoDataset | Sequence[Stereo
     limit = disparity_limit(network)
     if limit == math.inf:
         return None
-    if isinstance(pairs, StereoDataset) and not any(sample.disparity for sample in pairs.samples):
+    if isinstance(pairs, StereoDataset) and pairs.samples and not any(sample.disparity for sample in pairs.samples):
         return None
 
     # Compute the fraction of each pair's ground truth that exceeds the range.

@@ -1,7 +1,8 @@
 """Temporarily switch networks to evaluation mode."""
 
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
+from typing import Any, cast
 
 from torch import nn
 
@@ -18,12 +19,16 @@ def evaluation_mode(*networks: nn.Module) -> Iterator[None]:
     if not any(modes.values()):  # switching modes would cost 10 % of a step for the smallest networks
         yield
         return
-    try:
-        for network in networks:
-            network.eval()
-        yield
-    finally:
-        for network in networks:
-            network.train(modes[network])  # a subclass may override train() with side effects
-        for module, was_training in modes.items():
-            module.training = was_training
+    with ExitStack() as stack:
+        for module in modes:
+            if hasattr(type(module), "_around_evaluation"):  # the wrapper of a module that its user keeps training
+                stack.enter_context(cast(Any, module)._around_evaluation())
+        try:
+            for network in networks:
+                network.eval()
+            yield
+        finally:
+            for network in networks:
+                network.train(modes[network])  # a subclass may override train() with side effects
+            for module, was_training in modes.items():
+                module.training = was_training

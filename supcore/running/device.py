@@ -98,16 +98,29 @@ def forked_random_state(device: torch.device, seed: int | None = None) -> Iterat
     try:
         with torch.random.fork_rng(devices=[device] if device.type == "cuda" else []):
             if seed is not None:
-                seed_everything(seed)
+                seed_everything(seed, device)
             yield
     finally:
         random.setstate(of_python)
         np.random.set_state(of_numpy)  # noqa: NPY002
 
 
-def seed_everything(seed: int) -> None:
-    """Seed the global random number generators of PyTorch, NumPy and Python, which a user's code may use."""
-    torch.manual_seed(seed % 2**64)
+def seed_everything(seed: int, device: torch.device | None = None) -> None:
+    """Seed the global random number generators of PyTorch, NumPy and Python, which a user's code may use.
+
+    Args:
+        seed: the seed.
+        device: if given, PyTorch is seeded only on the CPU and on this device, which :func:`forked_random_state`
+            restores. By default, all devices are seeded.
+    """
+    seed = int(seed)
+    if device is None:
+        torch.manual_seed(seed % 2**64)
+    else:
+        torch.default_generator.manual_seed(seed % 2**64)
+    if device is not None and device.type == "cuda":
+        with torch.cuda.device(device):
+            torch.cuda.manual_seed(seed % 2**64)
     random.seed(seed)
     np.random.seed(seed % 2**32)  # noqa: NPY002
 

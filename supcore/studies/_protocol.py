@@ -9,6 +9,7 @@ from typing import Any
 
 import pandas as pd
 
+from supcore.attack.options import OPTIMIZERS
 from supcore.evaluation.columns import CLEAN, NOISE
 from supcore.evaluation.labels import attacked_by, label, ordered
 from supcore.reporting.tabular.selection import by_best_reference, groups, with_attacked_targets
@@ -17,11 +18,7 @@ from supcore.sup_names import epsilon_text
 
 _Facts = Mapping[str, Any]
 
-_MULTISTART = (
-    "The multistart optimizer divides its steps among several initializations, most of which are restricted to a band "
-    "of frequencies, and refines the strongest of them."
-)
-_FEWEST_STARTS = 3  # a budget with fewer initializations does not fit this description
+_FEWEST_STARTS = 3  # a budget with fewer initializations does not fit an optimizer's explanation
 
 
 def protocol(table: pd.DataFrame, settings: _Facts, tall: Collection[str] = ()) -> str:
@@ -161,8 +158,8 @@ def _methods(perturbed: pd.DataFrame, settings: _Facts) -> list[str]:
         if subjects.count(subject) > 1:
             which = f" ({_names(sources)})" if is_search else f" from {_names(sources)}"
         sentences.append(f"{subject}{which} {text}")
-        if method.get("starts", 0) >= _FEWEST_STARTS and _MULTISTART not in sentences:
-            sentences.append(_MULTISTART)
+        if method.get("starts", 0) >= _FEWEST_STARTS and OPTIMIZERS[method["step_rule"]].explanation not in sentences:
+            sentences.append(OPTIMIZERS[method["step_rule"]].explanation)
         if "dataset" in method:  # a published SUP has no seed
             seeds = seeds_in_words(perturbed[perturbed["source"].isin(sources)])
             sentences.append(f"{'The search uses' if is_search else 'These SUPs use'} {seeds}.")
@@ -222,7 +219,7 @@ def _method(method: _Facts, datasets: Collection[str]) -> str:
         return f"are found for each network without gradients, by {method['method']} on {pairs}."
     text = f"are optimized by {method['method']}, on {pairs}."
     validation = f"{method['validation']['frames']} of {label(method['validation']['dataset'])}"
-    if method["step_rule"] == "multistart":
+    if OPTIMIZERS[method["step_rule"]].selects_on_validation:
         text += f" The result is selected on {validation}."
         validation = "these pairs"
     elif method["selection"] == "best":

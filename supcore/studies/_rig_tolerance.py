@@ -50,9 +50,8 @@ class RigTolerance(RigTolerancePlan, DerivedStudy):
         table = reporting.by_best_reference(pd.concat([tables[name] for name in self.reads], ignore_index=True))
         is_selected = (table["corruption"] == NO_CORRUPTION) | table["corruption"].map(is_rig)
         rows = table[is_selected & (table["n_images"] > 0)].assign(fault="", magnitude=0.0)
-        for row, name, severity in rows.loc[
-            rows["corruption"] != NO_CORRUPTION, ["corruption", "severity"]
-        ].itertuples():
+        with_fault = rows.loc[rows["corruption"] != NO_CORRUPTION, ["corruption", "severity"]]
+        for row, name, severity in with_fault.itertuples():
             fault, magnitudes = rig_magnitudes(name)
             rows.loc[row, ["fault", "magnitude"]] = [fault.name, magnitudes[int(severity) - 1]]
         return rows.drop_duplicates([*_CONDITION, "fault", "magnitude"])
@@ -131,8 +130,8 @@ def _tolerated(fault: Fault, increases: pd.Series[float], tolerance: float) -> t
         tolerance: the largest increase that is tolerated.
 
     Returns:
-        The magnitude, and ``none``, ``all`` or an empty mark. ``one direction`` is added to the mark if the fault has two
-        directions, but no magnitude was tested in both.
+        The magnitude, and ``none``, ``all`` or an empty mark. ``one direction`` is added to the mark if the fault has
+        two directions, but no magnitude was tested in both.
     """
     signed = set(increases.index)
     in_both = {magnitude for magnitude in signed if magnitude > 0 and -magnitude in signed}

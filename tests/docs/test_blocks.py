@@ -9,6 +9,7 @@ import pytest
 import torch
 import yaml
 
+from examples.foreign_network import BlockMatcher
 from supcore.download.registry import load_registry
 from supcore.evaluation import labels
 from supcore.networks import build_network, load_pretrained, save_weights
@@ -73,19 +74,28 @@ def network_of_ones_own():
     save_weights(build_network("my_package.my_module:MyNetwork", max_disparity=192), "weights.safetensors")
 
 
-# Files that a page's reader has.
+def model_and_dataset():
+    images = torch.rand(5, 3, 64, 64, generator=torch.Generator().manual_seed(0))
+    dataset = [{"left": left, "right": left.roll(-4, 2), "disparity": torch.full((64, 64), 4)} for left in images]
+    with torch.random.fork_rng(devices=[]):
+        torch.manual_seed(0)
+        model = BlockMatcher(20)
+    model.filters.weight.data *= 5  # sharpens the matching
+    return {"model": model, "dataset": dataset}
+
+
+# Files that a page's reader has. A function may also return variables.
 FILES = {
     "docs/explanation/metrics.md": results_of_the_demo,
     "docs/reference/api/results.md": results_of_the_demo,
     "docs/how-to/own-network.md": network_of_ones_own,
+    "docs/how-to/own-script.md": model_and_dataset,
 }
 
 
 @pytest.mark.parametrize("page", PAGES)
 def test_blocks_of_a_page_work(page):
-    names = {}
-    if page in FILES:
-        FILES[page]()
+    names = FILES.get(page, dict)() or {}
     for block in BLOCKS:
         if block.page == page and not block.skipped:
             try:

@@ -19,11 +19,13 @@ from supcore.attack.stripe.plain_stripes import draw_pattern, strongest_pattern
 from supcore.attack.stripe.stripe_patterns import Attempt, strongest
 from supcore.attack.stripe.stripe_search import StripeSearch, try_patterns
 from supcore.attack.stripe.stripes import Stripes
+from supcore.attack.sup.seen_pairs import finish_sup
 from supcore.data.dataset import StereoDataset
 from supcore.errors import SupError
 from supcore.evaluation.predictions import judge_matcher
 from supcore.metrics import d1_error, target_success
 from supcore.networks import StereoNetwork
+from supcore.networks._spec.bare_modules import check_network
 from supcore.networks.repetition import doubt_repetition
 from supcore.perturbation import StereoPerturbation
 from supcore.running.resume import load_checkpoint, network_identity, save_checkpoint
@@ -84,6 +86,7 @@ def search_stripes(
             if progress:
                 note = f"D1 vs clean prediction {attempt.d1:.1f} %" if attempt is search.best else ""
                 progress(min(search.predictions, predictions), note)
+    finish_sup(perturbation, stripes_header(search), (pairs, chosen))
     return search
 
 
@@ -112,7 +115,7 @@ def search_scene_stripes(
         progress: called with the number of patterns that have been evaluated on a pair so far.
 
     Returns:
-        A SUP that covers the whole image, and the entries ``scene_stripes`` and ``predictions`` for its file header.
+        A SUP that covers the whole image, and the entries ``scene_stripes`` and ``predictions`` of its file header.
 
     Raises:
         SupError: there are no pairs.
@@ -137,7 +140,9 @@ def search_scene_stripes(
         tiles, description = strongest_stripes(scenes, state["profile"], seed)
     sup.left, sup.right = tiles
     sup.train_step = 0
-    return sup, {"scene_stripes": description, "predictions": len(state["errors"])}
+    entries = {"scene_stripes": description, "predictions": len(state["errors"])}
+    finish_sup(sup, entries, (pairs, searched_pairs(len(pairs))))
+    return sup, entries
 
 
 def _check_any_pair(pairs: Sized) -> None:
@@ -155,6 +160,8 @@ def _begin_search(
 ) -> dict[str, Any]:
     """Check the pairs and the networks, and return the description of the job for its checkpoint."""
     _check_any_pair(pairs)
+    for network in networks:
+        check_network(network)
     job = {
         "stripes": seed,
         "networks": [network_identity(network) for network in networks],

@@ -10,7 +10,7 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from supcore.attack.options import SupOptions, multistart_batches
+from supcore.attack.options import SupOptions
 from supcore.attack.sup.optimization_state import OptimizationState, Row
 from supcore.attack.sup.two_stages import TwoStageAttack
 from supcore.attack.sup.universal import UniversalAttack
@@ -151,14 +151,14 @@ def _checked_validator(
 ) -> SupValidator:
     """Create the validator, and raise a SupError if its pairs cannot select a SUP as the options require."""
     remedy = "choose another split in sups.validation"
-    is_multistart = options.step_rule == "multistart"
+    always_selects = options._optimizer.selects_on_validation
     if options.selects_on_validation and not len(validation):
-        setting = "multistart" if is_multistart else "second_start"
+        setting = options.step_rule if always_selects else "second_start"
         raise SupError(f"{setting} needs validation pairs to select the result; {remedy}")
 
     with evaluation_mode(*networks):
         validator = SupValidator(networks, validation, options.target, options.batch)
-    needs_ground_truth = options.selection == "best" and options.target is None and not is_multistart
+    needs_ground_truth = options.selection == "best" and options.target is None and not always_selects
     if needs_ground_truth and not validator.has_ground_truth:
         raise SupError(f"selection 'best' needs validation pairs with ground truth; {remedy}")
     if options.target is not None and not validator.has_target:
@@ -173,9 +173,7 @@ def ordered_batches(count: int, options: SupOptions) -> list[list[int]]:
 
     There is one batch for each step, except with ``multistart``, whose initializations share their batches.
     """
-    steps = options.length(count)
-    if options.step_rule == "multistart":
-        steps = multistart_batches(steps)
+    steps = options._optimizer.batch_count(options.length(count))
     steps_per_pass = math.ceil(count / options.batch)
     batches: list[list[int]] = []
     for number in range(math.ceil(steps / steps_per_pass)):

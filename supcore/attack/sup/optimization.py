@@ -17,6 +17,7 @@ from supcore.attack.sup._run import ordered_batches as ordered_batches
 from supcore.attack.sup._run import take_step as take_step
 from supcore.attack.sup._second_start import start_from_stripes
 from supcore.attack.sup.optimization_state import Row
+from supcore.attack.sup.seen_pairs import _drawn_pairs, finish_sup
 from supcore.attack.sup.two_stages import TwoStageAttack
 from supcore.data.dataset import StereoDataset
 from supcore.errors import NoGradientError
@@ -61,7 +62,7 @@ def optimize_sup(
     progress: Callable[[int, Row], None] | None = None,
     finished: tuple[StereoPerturbation, SupResult] | None = None,
 ) -> SupResult:
-    """Optimize ``perturbation`` in place and set its ``train_step``.
+    """Optimize ``perturbation`` in place. Its ``train_step`` and the pairs that it has seen are saved with it.
 
     Each step's batch and noise depend only on the seed and the step, so a run that resumes from ``checkpoint`` produces
     exactly the same result as an uninterrupted run. A run resumes only if the options, the networks, the contents of
@@ -120,6 +121,11 @@ def optimize_sup(
     if options.selects_on_validation:
         scores = {name: round(candidate.score, 3) for name, candidate in candidates.items()}
         header = {"start": selected, "candidates": scores, "chosen_by": run.state.score_column} | stripes_header
+
+    used = [(training, _drawn_pairs(len(training), options))]
+    if options.selects_on_validation:
+        used.insert(0, (validation, list(range(len(validation)))))
+    finish_sup(perturbation, header, *used)
 
     for attacked in run.networks:
         if attacked._foreign.search_options and len(validation):

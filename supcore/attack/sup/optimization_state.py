@@ -41,7 +41,7 @@ class OptimizationState:
         self.job = _settings(self.perturbation, options) | dict(job)
         self.snapshot_steps = snapshot_steps
         # With `multistart`, snapshots store the best tiles so far, because the latest tiles may be much weaker.
-        self._snapshots_best = options.step_rule == "multistart"
+        self._snapshots_best = options._optimizer.selects_on_validation
         self.history: list[Row] = []
         self.snapshots: dict[int, Tensor] = {}
         self.best: dict[str, Any] = {"score": -1.0}
@@ -119,7 +119,7 @@ def _settings(sup: StereoPerturbation, options: SupOptions) -> dict[str, Any]:
     settings = asdict(options)
     settings["step_rule"], settings["momentum"] = step_settings(options.alpha, options.step_rule, options.momentum)
     del settings["workers"]  # the number of workers does not affect the result
-    if options.step_rule == "multistart":
+    if options._optimizer.selects_on_validation:
         settings["selection"] = "best"
     if not options.second_start:
         del settings["second_start"]

@@ -7,6 +7,7 @@ their files are copied or renamed.
 import logging
 from collections.abc import Mapping, Sequence
 from hashlib import sha256
+from itertools import chain
 from pathlib import Path
 from typing import Any
 
@@ -15,16 +16,46 @@ from torch import nn
 
 from supcore.attack.options import SupOptions
 from supcore.attack.predictions import spread
-from supcore.attack.sup.optimization import ordered_batches
+from supcore.attack.sup._run import ordered_batches
+from supcore.data._given_pairs import original_of
+from supcore.data.dataset import StereoDataset
 from supcore.data.image_io import comparable_pixels
 from supcore.data.manifest import StereoSample
 from supcore.files.tensors import is_safetensors, read_tensors
 from supcore.networks._spec.origin import origin_of
+from supcore.perturbation import StereoPerturbation
 
 logger = logging.getLogger(__name__)
 
 HEADER = "seen_pairs"  # the name of the entry with the hashes, in the header of a SUP's file
 MOST = 1000  # the maximum number of hashes in a file; 1000 hashes occupy 16 KB
+
+
+def finish_sup(sup: StereoPerturbation, entries: Mapping[str, Any], *used: tuple[StereoDataset, Sequence[int]]) -> None:
+    """Record in a SUP how it was made, so that every file that :meth:`StereoPerturbation.save` writes contains this.
+
+    Args:
+        sup: the finished SUP. The pairs that it had seen before its optimization remain listed, and come first.
+        entries: the header entries that describe the result.
+        used: each dataset that was used to optimize or select the SUP, with the indices of the used pairs.
+    """
+    hashes = recorded_hashes(sup._header)
+    for pairs, indices in used:
+        hashes += [_hash_in(pairs, index) for index in indices[:MOST]]
+    sup._header = {**entries, HEADER: list(dict.fromkeys(hashes))[:MOST]}
+
+
+def _hash_in(pairs: StereoDataset, index: int) -> str:
+    """Return the hash of a dataset's pair, before it is resized or cropped if the dataset provides that version."""
+    original = original_of(pairs, index)
+    if isinstance(original, StereoSample):
+        return pair_hash(original)
+    return pixel_hash(original.left.permute(1, 2, 0).numpy())
+
+
+def _drawn_pairs(count: int, options: SupOptions) -> list[int]:
+    """List the indices of the training pairs that an optimization uses, each once and in the order of their use."""
+    return list(dict.fromkeys(chain.from_iterable(ordered_batches(count, options))))
 
 
 def seen_pairs(
@@ -41,12 +72,7 @@ def seen_pairs(
         start: the file of the SUP that the optimization started from. The pairs of that SUP come first.
         validation: the validation pairs. They are included if they were used to select among initializations.
     """
-    drawn: list[int] = []
-    for batch in ordered_batches(len(samples), options):
-        drawn += batch
-    # List each pair once, in the order in which the optimization first uses it.
-    first_drawn = list(dict.fromkeys(drawn))[:MOST]
-    hashes = [pair_hash(samples[index]) for index in first_drawn]
+    hashes = [pair_hash(samples[index]) for index in _drawn_pairs(len(samples), options)[:MOST]]
     if options.selects_on_validation:
         hashes = [*map(pair_hash, validation[:MOST]), *hashes]
     if start:

@@ -8,7 +8,7 @@ from torch import Tensor
 
 from supcore.attack.attacked_networks import as_networks, frozen, gradients_of, own_loss, with_gradients
 from supcore.attack.crops import RandomCrops, usable_crop_size
-from supcore.attack.options import Goal, StepRule, step_settings
+from supcore.attack.options import OPTIMIZERS, Goal, StepRule, step_settings
 from supcore.attack.sup.step_rules import STEP_RULES, Rule, divide_by_l1_norm
 from supcore.checking.inputs import PairCheck, check_maps
 from supcore.earlier.adapters import adapted_by
@@ -101,10 +101,8 @@ class UniversalAttack:
         crop_size: tuple[int, int] | None = None,
     ) -> None:
         step_rule, momentum = step_settings(alpha, step_rule, momentum)
-        if step_rule == "two_stage":
-            raise ValueError("step_rule 'two_stage' needs the number of steps; use supcore.attack.TwoStageAttack")
-        if step_rule == "multistart":
-            raise ValueError("step_rule 'multistart' needs validation pairs; use supcore.make_sup")
+        if step_rule in OPTIMIZERS and OPTIMIZERS[step_rule].entry_point:
+            raise ValueError(f"step_rule {step_rule!r} {OPTIMIZERS[step_rule].entry_point}")
         if step_rule not in STEP_RULES:
             raise ValueError(f"step_rule must be one of {', '.join(STEP_RULES)}, got {step_rule!r}")
         if alpha is None and step_rule != "spectral":
@@ -123,7 +121,7 @@ class UniversalAttack:
         self.goal = goal
         if crop_size is not None:
             self.crop_size = usable_crop_size(crop_size, self.networks)
-        self.velocity = torch.zeros(2, 3, *perturbation.size)
+        self.velocity = torch.zeros(2, 3, *perturbation.size, device=perturbation.left.device)
         self.clipped_fraction = 0.0
         self._check_pair = PairCheck()
         if step_rule == "spectral":

@@ -20,6 +20,7 @@ DEMO = "demo"
 DEMO_FOLDER = "resources/demo_weights"
 # Metadata key that marks converted weights as having loaded correctly. It is not part of the fingerprint.
 VERIFIED = "verified"
+VERIFICATION = 2  # the value of that setting; version 0.11.0 stored True, and could discard a module's own load
 
 
 class Source(Enum):

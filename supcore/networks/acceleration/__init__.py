@@ -9,6 +9,7 @@ from collections.abc import Iterator
 
 from torch import nn
 
+from supcore.networks._spec.bare_modules import check_network
 from supcore.networks.acceleration.batch_norm import CONVOLUTIONS, fold_batch_norm
 from supcore.networks.acceleration.foreign_kernels import ForeignKernels
 from supcore.networks.acceleration.instance_norm import InstanceNorm2d
@@ -37,6 +38,7 @@ def accelerate(network: StereoNetwork) -> StereoNetwork:
     Returns:
         The same network.
     """
+    check_network(network)
     if network.architecture in NETWORKS:
         _fold(network)
     if network.device.type != "cpu":

@@ -16,6 +16,7 @@ from supcore.networks.base import StereoNetwork
 from supcore.networks.loading._entries import Unreadable
 from supcore.networks.loading._verification import Attempt
 from supcore.networks.loading.state_dicts import _below, _metadata_below, _SavedState
+from supcore.networks.own.module_network import ModuleNetwork
 
 _MOST_WRAPPERS = 4  # maximum number of wrapper prefixes in a file's names, as in `module._orig_mod.model.`
 # The loading code of these classes accepts nothing beyond matching names and shapes, so it does not count as a hook.
@@ -53,7 +54,9 @@ def hook_attempts(network: nn.Module, saved: _SavedState, prefix: str) -> Iterat
                 metadata = getattr(module.state_dict(), "_metadata", None)
             entries = {own_prefix + name: value for name, value in state.items()}
             unused = [name for name in saved.weights if not name.startswith(file_prefix)]
-            yield Attempt(partial(_load_module, module, own_prefix, metadata), entries, own_prefix, unused=unused)
+            yield Attempt(
+                partial(_load_module, module, own_prefix, metadata), entries, own_prefix, unused=unused, is_own=True
+            )
 
 
 def with_metadata(state: Mapping[str, Any], metadata: Mapping[str, Any] | None) -> dict[str, Any]:
@@ -76,10 +79,12 @@ def _inner_modules(network: nn.Module, prefix: str) -> Iterator[tuple[str, nn.Mo
     names = list(network.state_dict())
     for name, module in network.named_modules():
         own_prefix = f"{name}." if name else ""
+        if isinstance(module, ModuleNetwork):  # loading supcore's wrapper would bypass the module's own method
+            continue
         if prefix:
             if name == prefix.removesuffix("."):
                 yield own_prefix, module
-        elif all(entry.startswith(own_prefix) for entry in names):
+        elif all(entry.startswith(own_prefix) for entry in names) and (names or name in ("", "net")):
             yield own_prefix, module
 
 

@@ -1,13 +1,17 @@
 """Load a state dict, and verify from the network's values which of its entries were loaded.
 
-A successful call of ``load_state_dict`` is no proof, because hooks and overrides can skip any entry. An entry that
-equals the file's entry of the same name was loaded. Any other entry was either converted by a hook or not loaded. To
-distinguish these cases, the load is repeated with modified file values and with modified initial values.
+A call of ``load_state_dict`` *fails* if it raises an error, leaves a weight at its random initial value, or ignores a
+file entry that has the name and shape of one of the network's tensors. The first call that does not fail determines the
+network's state.
+
+An entry that equals the file's entry of the same name was loaded. Any other entry was either converted by a hook or not
+loaded. To distinguish these cases, trial loads use modified file values and modified initial values. The network's
+complete state is restored after the trials.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from itertools import chain
+from functools import cached_property
 from pathlib import Path
 from typing import Any, TypeGuard
 
@@ -15,8 +19,12 @@ import torch
 from torch import Tensor, nn
 
 from supcore.errors import SupError, sanitized
+from supcore.networks._snapshot import Snapshot
+from supcore.networks.foreign import Foreign
 from supcore.networks.loading._conversions import BATCH_COUNTER, cast
 from supcore.networks.loading._entries import has_shape, is_extra_state, memory_of
+from supcore.networks.own.builders import build_own
+from supcore.networks.own.surroundings import building_on
 from supcore.running.device import forked_random_state
 
 _UNKNOWN_NAME = "entry_that_no_module_has"
@@ -32,7 +40,7 @@ class Attempt:
         prefix: the prefix of the receiving module; empty if the network itself receives the entries.
         absent: the network's entries that the file is known to lack.
         unused: the file's entries that are known to be left out.
-        is_last_resort: whether the attempt is made only if all earlier attempts fail.
+        is_own: whether this is a plain call of the module's own ``load_state_dict``, with the names in the file.
     """
 
     load: Callable[[Mapping[str, Any]], object]
@@ -40,7 +48,7 @@ class Attempt:
     prefix: str = ""
     absent: Sequence[str] = ()
     unused: Sequence[str] = ()
-    is_last_resort: bool = False
+    is_own: bool = False
 
 
 @dataclass
@@ -50,24 +58,21 @@ class Outcome:
     Attributes:
         attempt: the attempt.
         unloaded: the network's entries that did not receive their values from the file.
-        defaults: the unloaded entries that a hook has explicitly set to their initial values.
+        random: the unloaded parameters whose values may be random.
         converted: the network's entries that hooks have renamed or computed.
         unused: the file's entries that had no effect.
+        side_entries: the file's additional entries, if they affect a part of the network outside its state dict.
     """
 
     attempt: Attempt
     unloaded: list[str] = field(default_factory=list)
-    defaults: list[str] = field(default_factory=list)
+    random: list[str] = field(default_factory=list)
     converted: list[str] = field(default_factory=list)
     unused: list[str] = field(default_factory=list)
-
-    @property
-    def gaps(self) -> tuple[int, int]:
-        """The numbers of unloaded and of unused entries. The attempt with the smallest tuple is the best."""
-        return len(self.unloaded), len(self.unused)
+    side_entries: dict[str, Any] = field(default_factory=dict)
 
 
-class Snapshot:
+class Initial:
     """The state of a network before a load.
 
     Attributes:
@@ -77,75 +82,78 @@ class Snapshot:
 
     def __init__(self, network: nn.Module) -> None:
         self.network = network
-        copies: dict[object, Tensor] = {}
+        self._snapshot = Snapshot(network)
+        # Reuse the snapshot's copies. Hooks can make the state dict differ from the parameters and buffers.
+        copies = {memory_of(tensor): copy for tensor, copy in self._snapshot._tensors if memory_of(tensor)}
+        self.values: dict[str, Tensor] = {}
+        for name, value in network.state_dict().items():
+            if _is_dense(value):
+                copy = copies.get(memory_of(value))
+                self.values[name] = value.detach().to("cpu", copy=True) if copy is None else copy
 
-        def copy_of(tensor: Tensor) -> Tensor:
-            memory = memory_of(tensor) or object()
-            if memory not in copies:
-                copies[memory] = tensor.detach().to("cpu", copy=True)
-            return copies[memory]
-
-        # Hooks can make the state dict differ from the parameters and buffers.
-        state = network.state_dict()
-        tensors = list(chain(network.parameters(), network.buffers()))
-        self.values = {name: copy_of(value) for name, value in state.items() if _is_dense(value)}
-        self._dense = [(tensor, copy_of(tensor)) for tensor in tensors if _is_dense(tensor)]
-        self._lazy = [(tensor, type(tensor), tensor.data) for tensor in tensors if not has_shape(tensor)]
-        self._attributes: list[tuple[dict[str, Any], dict[str, Any]]] = []
-        for layer in network.modules():
-            for attributes in (vars(layer), layer._parameters, layer._buffers, layer._modules):
-                if isinstance(attributes, dict):  # TorchScript has containers of its own
-                    self._attributes.append((attributes, dict(attributes)))
-
-    @torch.no_grad()
     def restore(self) -> None:
-        """Restore the attributes of every layer, and the values of all parameters and buffers."""
-        for attributes, initial in self._attributes:
-            attributes.clear()
-            attributes.update(initial)
-        for tensor, kind, data in self._lazy:  # make the tensors of lazy modules uninitialized again
-            tensor.data = data
-            tensor.__class__ = kind
-        for tensor, value in self._dense:
-            if tensor.shape != value.shape or tensor.dtype != value.dtype:
-                tensor.data = value.to(tensor.device, copy=True)
-            elif not _are_equal(tensor, value):
-                tensor.copy_(value)
+        """Return the network to this state."""
+        self._snapshot.restore()
+
+    def may_be_random(self, name: str, elements: Tensor | None = None) -> bool:
+        """Return whether the initial values of a parameter, or the elements in a boolean mask, may be random."""
+        if name not in self.values:  # the parameter of a lazy module
+            return True
+        values = self.values[name]
+        if elements is None or elements.shape != values.shape:
+            elements = torch.ones_like(values, dtype=torch.bool)
+        if self._rebuilt is None:  # without a builder, only constants are known not to be random
+            distinct = values[elements].unique().tolist()
+            is_constant = len(distinct) == 1 and (int(elements.sum()) > 1 or distinct[0] in (0, 1))
+            return bool(distinct) and not is_constant
+        rebuilt = self._rebuilt.get(name)
+        is_comparable = _is_dense(rebuilt) and rebuilt.shape == values.shape
+        return not (is_comparable and values[elements].allclose(rebuilt.cpu()[elements], atol=1e-6))
+
+    @cached_property
+    def _rebuilt(self) -> Mapping[str, Any] | None:
+        """The state dict of a user's network that is built a second time; None if its builder is unknown."""
+        network: Any = self.network
+        order = getattr(network, "_foreign", Foreign()).order
+        if order is None:
+            return None
+        device = network.device
+        with forked_random_state(device, torch.initial_seed() + 1), building_on(device, awaits_weights=True):
+            return build_own(network.architecture, order.options).state_dict()
 
 
-def load_best(path: str | Path, before: Snapshot, attempts: Iterable[Attempt]) -> Outcome:
-    """Load a file with the attempt that leaves the fewest entries unloaded or unused. Ties go to the first attempt.
+def load_first(
+    path: str | Path, before: Initial, attempts: Iterable[Attempt], is_complete: Callable[[Outcome], bool]
+) -> Outcome:
+    """Load a file with the first attempt that does not fail, or else with the one that leaves the fewest gaps.
 
     Args:
         path: the file, for messages.
-        before: a snapshot of the network in its current state.
+        before: the network in its current state.
         attempts: at least one attempt, in order of preference.
+        is_complete: returns whether an outcome, whose state the network has, lacks nothing that the file provides.
 
     Raises:
-        SupError: no attempt loads any entry. The first attempt's error is raised.
+        SupError: no attempt loads any entry. The error of the first attempt that matches names is raised.
     """
-    best = None
+    failed = []
     errors = []
     for attempt in attempts:
-        if attempt.is_last_resort and best is not None:
-            break
-        verification = _Verification(path, before, attempt)
         try:
-            outcome = verification.outcome()
+            outcome = _Verification(path, before, attempt).outcome()
         except SupError as error:
-            errors.append(error)
-            before.restore()
-            continue
-        if outcome.gaps == (0, 0) and not verification.has_run_trials:
-            return outcome
+            errors.append((attempt.is_own, error))
+        else:
+            if not outcome.random and is_complete(outcome):
+                return outcome
+            failed.append(outcome)
         before.restore()
-        if best is None or outcome.gaps < best.gaps:
-            best = outcome
-        if best.gaps == (0, 0):
-            break
-    if best is None:
-        raise errors[0]
-    _run(path, best.attempt, best.attempt.entries)
+    if not failed:
+        _, first_error = min(errors, key=lambda each: each[0])
+        raise first_error
+    best = min(failed, key=lambda each: (len(each.unloaded), len(each.unused), each.attempt.is_own))
+    with forked_random_state(_device_of(before.network)):
+        _run(path, best.attempt, best.attempt.entries)
     return best
 
 
@@ -170,32 +178,40 @@ def _run(path: str | Path, attempt: Attempt, entries: Mapping[str, Any]) -> None
         raise SupError(f"{path}: the network's load_state_dict failed ({reason}); check its options") from error
 
 
+def _device_of(network: nn.Module) -> torch.device:
+    return next((parameter.device for parameter in network.parameters()), torch.device("cpu"))
+
+
 class _Verification:
-    """Runs one attempt, and determines its outcome.
+    """Runs one attempt, and determines its outcome."""
 
-    Attributes:
-        has_run_trials: whether additional trial loads have overwritten the attempt's result in the network.
-    """
-
-    def __init__(self, path: str | Path, before: Snapshot, attempt: Attempt) -> None:
+    def __init__(self, path: str | Path, before: Initial, attempt: Attempt) -> None:
         self._path = path
         self._before = before
         self._network = before.network
         self._attempt = attempt
-        self._device = next((each.device for each in self._network.parameters()), torch.device("cpu"))
+        self._device = _device_of(self._network)
         self._differing: dict[str, Tensor] = {}  # entries whose value after loading differs from the file's
-        self.has_run_trials = False
+        self._defaults: set[str] = set()  # unloaded entries that a hook has explicitly set to their initial values
+        self._loaded: Snapshot | None = None  # the result of the attempt, once a trial has overwritten it
 
     def outcome(self) -> Outcome:
-        """Run the attempt, and compare the network with the file.
+        """Run the attempt, and compare the network with the file. The network keeps the state of this one call.
 
         Raises:
-            SupError: the attempt fails, or loads none of the network's entries.
+            SupError: the attempt raises an error, or loads none of the network's entries.
         """
-        attempt = self._attempt
         with forked_random_state(self._device):
-            _run(self._path, attempt, attempt.entries)
+            _run(self._path, self._attempt, self._attempt.entries)
+        outcome = self._compare()
+        if self._loaded is not None:
+            self._loaded.restore()
+        return outcome
+
+    def _compare(self) -> Outcome:
+        attempt = self._attempt
         state = self._network.state_dict()
+        parameters = dict(self._network.named_parameters(remove_duplicate=False))
         outcome = Outcome(attempt, unused=list(attempt.unused))
 
         # Compare each entry of the network with the file's entry of the same name.
@@ -209,23 +225,32 @@ class _Verification:
 
         # Determine whether the differing entries were converted by a hook or were not loaded.
         if self._differing:
-            unloaded.update(self._trace_differing(outcome))
+            unloaded.update(self._trace_differing(outcome, parameters))
         outcome.unloaded = [name for name in names if name in unloaded]
         if names and outcome.unloaded == names:
             raise SupError(
                 f"{self._path}: the network's load_state_dict loads none of its entries; check that method, its hooks "
                 "and the network's options"
             )
+        outcome.random = [name for name in outcome.unloaded if name in parameters and self._is_random(name)]
 
         optional = tuple(getattr(self._network, "optional_weights", ()))
-        further = [name for name, value in attempt.entries.items() if has_shape(value) and name not in state]
+        further = [name for name in attempt.entries if name not in state]
         further = [name for name in further if not (name.startswith(optional) or _is_unverified(name))]
         if further:
-            outcome.unused += self._ignored(further, outcome.converted)
+            self._trace_further(further, outcome)
         return outcome
 
-    def _trace_differing(self, outcome: Outcome) -> list[str]:
-        """Return the differing entries that were not loaded, and fill in ``converted`` and ``defaults``."""
+    def _is_random(self, name: str) -> bool:
+        """Return whether an unloaded parameter may have a random value."""
+        if name in self._defaults and getattr(self._network, "_foreign", Foreign()).order is None:
+            return False
+        initial = self._before.values.get(name)
+        is_drawn_again = name in self._differing and not _are_equal(self._differing[name], initial)
+        return is_drawn_again or self._before.may_be_random(name)
+
+    def _trace_differing(self, outcome: Outcome, parameters: Mapping[str, Tensor]) -> list[str]:
+        """Return the differing entries that were not loaded, and list the others in ``outcome.converted``."""
         # Hooks may branch on integers, such as a version, so these are varied only if the network may have copied them.
         integer_shapes = {value.shape for value in self._differing.values() if not value.is_floating_point()}
         other_file = dict(self._attempt.entries)
@@ -233,48 +258,58 @@ class _Verification:
             if has_shape(value) and (value.is_floating_point() or value.shape in integer_shapes):
                 other_file[name] = _varied(value)
         initial = self._before.values
-        with_other_file = self._trial(other_file) or initial
-        with_other_start = self._trial(self._attempt.entries, varies_start=True) or self._differing
+        with_other_file = self._differing_values() if self._trial(other_file) else initial
+        has_other_start = self._trial(self._attempt.entries, varies_start=True)
+        with_other_start = self._differing_values() if has_other_start else self._differing
 
         unloaded = []
         for name, value in self._differing.items():
             follows_file = ~_equal_elements(value, with_other_file.get(name))
-            follows_start = ~_equal_elements(value, with_other_start.get(name))
-            if (follows_start & ~follows_file).any():
-                unloaded.append(name)
+            stays = ~_equal_elements(value, with_other_start.get(name)) & ~follows_file
+            if stays.any():
+                # A hook may fill a part of a tensor, such as three channels of a kernel whose fourth is zero.
+                is_filled = follows_file.any() and not (name in parameters and self._before.may_be_random(name, stays))
+                (outcome.converted if is_filled else unloaded).append(name)
             elif follows_file.any() or not _are_equal(value, initial.get(name)) or not value.numel():
                 outcome.converted.append(name)
             else:
                 unloaded.append(name)
-                outcome.defaults.append(name)
+                self._defaults.add(name)
         return unloaded
 
-    def _ignored(self, further: Sequence[str], converted: Sequence[str]) -> list[str]:
-        """Return the entries in ``further``, which only the file contains, that have no effect on the network."""
+    def _trace_further(self, further: Sequence[str], outcome: Outcome) -> None:
+        """Determine the effect of the entries that only the file contains, and record it in ``outcome``."""
         entries = self._attempt.entries
-        if self._trial({**entries, self._attempt.prefix + _UNKNOWN_NAME: torch.zeros(1)}) is None:
-            return []  # the load rejects unknown names, so a hook must have handled the additional entries
+        # Renamed entries are recognized by their values.
+        results = [self._differing[name] for name in outcome.converted]
+        others = [name for name in further if not any(holds(value, entries[name]) for value in results)]
+        if not others:
+            return
+        is_lenient = self._trial({**entries, self._attempt.prefix + _UNKNOWN_NAME: torch.zeros(1)})
 
-        # Renamed entries are recognized by their values. The others have no effect if the result is equal without them.
-        results = {name: self._differing[name] for name in converted}
-        others = []
-        for name in further:
-            same_shape = (value for value in results.values() if value.shape == entries[name].shape)
-            if not any(holds(value, entries[name]) for value in same_shape):
-                others.append(name)
-        without = self._trial({name: entries[name] for name in entries if name not in others}, varies_start=True)
-        if without is None or not all(_are_equal(value, without.get(name)) for name, value in results.items()):
-            return []
-        return others
+        # Load the file with and without the other entries, from the same initial values.
+        snapshots = []
+        in_state_dict: set[int] = set()
+        for trial_entries in (entries, {name: entries[name] for name in entries if name not in others}):
+            if self._trial(trial_entries, varies_start=True):
+                snapshots.append(Snapshot(self._network))
+                in_state_dict.update(map(id, self._network.state_dict(keep_vars=True).values()))
+        if len(snapshots) < 2:  # the load requires these entries
+            outcome.side_entries = {name: entries[name] for name in others if not outcome.converted}
+        elif not snapshots[0].equals(snapshots[1], frozenset(in_state_dict)):
+            outcome.side_entries = {name: entries[name] for name in others}
+        elif is_lenient and snapshots[0].equals(snapshots[1]):  # a strict load has dropped the entries on purpose
+            outcome.unused += [name for name in others if has_shape(entries[name])]
 
-    def _trial(self, entries: Mapping[str, Any], *, varies_start: bool = False) -> dict[str, Tensor] | None:
-        """Repeat the load, and return the new values of the differing entries; None if the load fails.
+    def _trial(self, entries: Mapping[str, Any], *, varies_start: bool = False) -> bool:
+        """Repeat the load from the initial state, and return whether it raised no error.
 
         Args:
             entries: the entries to load instead of the attempt's entries.
             varies_start: whether to change the initial values of the differing entries, and the random seed.
         """
-        self.has_run_trials = True
+        if self._loaded is None:
+            self._loaded = Snapshot(self._network)
         self._before.restore()
         try:
             with forked_random_state(self._device, torch.initial_seed() + 1 if varies_start else None):
@@ -283,7 +318,10 @@ class _Verification:
                         value.detach().copy_(_varied(value))
                 self._attempt.load(entries)
         except Exception:  # the user's hooks may raise any exception for unexpected values
-            return None
+            return False
+        return True
+
+    def _differing_values(self) -> dict[str, Tensor]:
         return {name: value.detach().to("cpu", copy=True) for name, value in self._differing_entries().items()}
 
     def _differing_entries(self) -> dict[str, Tensor]:

@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from dataclasses import fields
 from typing import Any
 
+from supcore._numbers import plain
 from supcore.checking.options import check_options
 from supcore.earlier.adapters import adapted_by
 from supcore.errors import SupError
@@ -44,6 +45,7 @@ def build_network(name: str, **options: Any) -> Any:
         >>> network.options.deformable_layers
         (3, 4)
     """
+    options = plain(options)
     if is_own(name):
         from supcore.networks.own.builders import build_own
 

@@ -26,18 +26,18 @@ from supcore.networks.loading._entries import Unreadable, has_shape, is_extra_st
 from supcore.networks.loading._learned_ranges import note_learned_range
 from supcore.networks.loading._load_hooks import has_load_hooks, hook_attempts, with_metadata
 from supcore.networks.loading._plain_entries import header_for
-from supcore.networks.loading._verification import Attempt, Outcome, Snapshot, holds, load_best
+from supcore.networks.loading._verification import Attempt, Initial, Outcome, holds, load_first
 from supcore.networks.loading.differences import BASE
 from supcore.networks.loading.state_dicts import _read_saved_state, _SavedState, _without_data_parallel
 from supcore.networks.loading.state_dicts import read_state_dict as read_state_dict
-from supcore.networks.own.builders import build_own
 from supcore.networks.own.module_network import ModuleNetwork
-from supcore.networks.own.surroundings import building_on
 from supcore.networks.registry import is_own
-from supcore.running.device import forked_random_state
 from supcore.running.fingerprint import fingerprint_of
 
 _PYTORCH_WRAPPERS = re.compile(r"(?<![^.])(module|_orig_mod)\.")
+# The attribute of a network with the file entries that its own `load_state_dict` has stored outside its state dict.
+# They are saved again, because loading the saved file would otherwise give another network.
+_SIDE_ENTRIES = "_side_entries"
 
 
 def save_weights(network: nn.Module, path: str | Path, metadata: Mapping[str, Any] | None = None) -> None:
@@ -71,6 +71,7 @@ def save_weights(network: nn.Module, path: str | Path, metadata: Mapping[str, An
     header.update(origin_of(network).inherited_header())
     header.update(metadata or {})
     state = network.state_dict() if foreign.order is None else foreign.order.state_to_save(network)
+    state = state | vars(network).get(_SIDE_ENTRIES, {})
     part = f"{foreign.saved_part}." if foreign.saved_part else ""
     state = {name.removeprefix(part): value for name, value in state.items() if name.startswith(part)}
     tensors = {name: value for name, value in state.items() if isinstance(value, Tensor)}
@@ -100,8 +101,10 @@ def load_weights(
     the differences. Such a network receives its weights in the mode that it was built in, and its ``eval()`` is called
     afterwards.
 
-    The result is verified. An entry that the network's hooks or its own ``load_state_dict`` skip is reported like an
-    entry that the file lacks. If loading fails, the network keeps its previous weights.
+    If the network has load hooks or overrides ``load_state_dict``, it has the state that one call of its own method
+    produces, unless that call raises an error, leaves a weight at its random initial value, or ignores a file entry
+    that has the name and shape of one of its tensors. Only then are the entries matched by name. If loading fails, the
+    network keeps its previous state.
 
     This function does not change the network's options. If the file was saved with other options, or contains
     pretrained weights that need others, a warning lists those that you did not pass to ``build_network``.
@@ -157,9 +160,10 @@ def _load(network: nn.Module, path: str | Path, key: str | None, prefix: str) ->
     optional = tuple(getattr(network, "optional_weights", ()))
     ignored = [name for name in weights if name not in expected and name.startswith(optional)]
     by_name = partial(_attempt_by_name, path, network, saved, stored, weights, ignored)
-    before = Snapshot(network)
+    is_complete = partial(_is_complete, network, weights, "architecture" in header)
+    before = Initial(network)
     try:
-        outcome = load_best(path, before, _attempts(network, by_name, saved, prefix))
+        outcome = load_first(path, before, _attempts(network, by_name, saved, prefix), is_complete)
         _check_values(path, before, outcome)
         _report_gaps(path, before, outcome)
     except SupError:
@@ -172,20 +176,45 @@ def _load(network: nn.Module, path: str | Path, key: str | None, prefix: str) ->
         network._follow_names([_PYTORCH_WRAPPERS.sub("", name) for name in stored | other_names])
     record_origin(network, WeightsOrigin.from_header(header))
     note_learned_range(network, header)
+    if outcome.side_entries or _SIDE_ENTRIES in vars(network):
+        vars(network)[_SIDE_ENTRIES] = outcome.side_entries
     return ignored
 
 
 def _attempts(
     network: nn.Module, by_name: Callable[..., Attempt], saved: _SavedState, prefix: str
 ) -> Iterator[Attempt]:
-    """Yield the ways to load a file, best first. A later attempt is used only if it matches more entries."""
-    yield by_name()
+    """Yield the ways to load a file, beginning with the module's own. Each is used only if all earlier ones fail."""
     if not has_load_hooks(network):
+        yield by_name()
         return
+    # A network that declares how pretrained weights are converted expects the converted entries in its own method.
+    converts = getattr(type(network), "convert_released_weights", StereoNetwork.convert_released_weights)
+    is_declared = converts is not StereoNetwork.convert_released_weights or getattr(network, "renamed_weights", None)
+    if is_declared:
+        yield by_name()
     yield from hook_attempts(network, saved, prefix)
+    if not is_declared:
+        yield by_name()
     # An overridden `load_state_dict` may expect the authors' names, which differ from those that `save_weights` writes.
     if saved.is_current:
         yield by_name(skips_override=True)
+
+
+def _is_complete(network: nn.Module, weights: Mapping[str, Any], is_final: bool, outcome: Outcome) -> bool:
+    """Return whether a load has used every file entry that has the name and shape of one of the network's tensors.
+
+    Args:
+        network: the network, after the load.
+        weights: the weights in the file, under the network's names.
+        is_final: whether :func:`save_weights` has written the file. Its values were already converted when they were
+            first loaded, so a load that changes them is incomplete, too.
+        outcome: the result of the load.
+    """
+    state = network.state_dict()
+    fitting = {name for name in weights if name in state and _has_shape_of(weights[name], state[name])}
+    changed = outcome.converted if is_final else []
+    return fitting.isdisjoint([*outcome.unloaded, *changed])
 
 
 def _attempt_by_name(
@@ -247,7 +276,7 @@ def _attempt_by_name(
         load_state_dict = partial(nn.Module.load_state_dict, network) if skips_override else network.load_state_dict
         load_state_dict(with_metadata(state, metadata))
 
-    return Attempt(load, loaded, absent=left_as_built, unused=further, is_last_resort=skips_override)
+    return Attempt(load, loaded, absent=left_as_built, unused=further)
 
 
 def _metadata_for(expected: Mapping[str, Any], saved: _SavedState, loaded: Mapping[str, Any]) -> dict[str, Any] | None:
@@ -450,7 +479,7 @@ def _has_shape_of(value: Any, expected: Any) -> bool:
     return is_old_scalar or value.shape == expected.shape
 
 
-def _check_values(path: str | Path, before: Snapshot, outcome: Outcome) -> None:
+def _check_values(path: str | Path, before: Initial, outcome: Outcome) -> None:
     """Check the types and the values of the entries that a network has just received."""
     network = before.network
     entries = outcome.attempt.entries
@@ -491,12 +520,12 @@ def _doubt_repeated_conversion(path: str | Path, network: nn.Module, outcome: Ou
         report(Doubt(f"{text}, {_in_short(changed)}; let the hooks convert only the weights of earlier versions"))
 
 
-def _report_gaps(path: str | Path, before: Snapshot, outcome: Outcome) -> None:
+def _report_gaps(path: str | Path, before: Initial, outcome: Outcome) -> None:
     """Report the network's entries that were not loaded, and the file's entries that were not used."""
     network = before.network
     entries = outcome.attempt.entries
     state = network.state_dict()
-    random = _random_parameters(before, outcome)
+    random = outcome.random
     if random:
         # A partial load is allowed only for a user's network, and only if the file otherwise fits.
         unloaded = {name: state[name] for name in outcome.unloaded}
@@ -516,7 +545,8 @@ def _report_gaps(path: str | Path, before: Snapshot, outcome: Outcome) -> None:
         report(Doubt(f"{text}: {_in_short(outcome.unloaded)}"))
 
     if outcome.unused:
-        text = f"{path}: the network does not use {len(outcome.unused)} of its entries, {_in_short(outcome.unused)}"
+        unused = [_PYTORCH_WRAPPERS.sub("", name) for name in outcome.unused]
+        text = f"{path}: the network does not use {len(unused)} of its entries, {_in_short(unused)}"
         report(Doubt(f"{text}; if they matter, check its options"))
 
     extra_states = [name for name in state if is_extra_state(name) and name not in entries]
@@ -527,22 +557,3 @@ def _report_gaps(path: str | Path, before: Snapshot, outcome: Outcome) -> None:
             f"{_in_short(extra_states)}"
         )
         report(Doubt(f"{text}; if they matter, save a state dict in which they are tensors or plain values"))
-
-
-def _random_parameters(before: Snapshot, outcome: Outcome) -> list[str]:
-    """Return the unloaded parameters that may be random. A user's network is built a second time to identify them."""
-    network: Any = before.network
-    parameters = dict(network.named_parameters(remove_duplicate=False))
-    names = [name for name in outcome.unloaded if name in parameters]
-    order = getattr(network, "_foreign", Foreign()).order
-    if order is None or not names:
-        return [name for name in names if name not in outcome.defaults]
-
-    with forked_random_state(network.device), building_on(network.device, awaits_weights=True):
-        rebuilt = Snapshot(build_own(network.architecture, order.options)).values
-    random = []
-    for name in names:
-        is_comparable = name in before.values and name in rebuilt and before.values[name].shape == rebuilt[name].shape
-        if not (is_comparable and before.values[name].allclose(rebuilt[name], atol=1e-6)):
-            random.append(name)
-    return random

@@ -6,6 +6,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from supcore._numbers import plain
 from supcore.earlier.adapters import adapted_by
 from supcore.errors import SupError
 from supcore.files import is_sha256, read_json, sha256
@@ -59,6 +60,7 @@ def load_pretrained(
     """
     from supcore.networks._spec.loader import load  # imported late, because it imports PyTorch
 
+    options = plain(options)
     find_network(name)  # reject an unknown name before anything is downloaded
     architecture = Architecture(name)
     releases = Releases(registry or shipped_file(REGISTRY))

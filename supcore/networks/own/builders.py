@@ -2,15 +2,17 @@
 
 import inspect
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from functools import partial
+from pathlib import Path
 from types import ModuleType
 from typing import Any, TypeVar
 
 import numpy as np
 from torch import Tensor, nn
 
+from supcore._numbers import plain
 from supcore._process.torch_settings import restoring_torch_settings
 from supcore.checking.options import check_options
 from supcore.errors import SupError
@@ -19,6 +21,7 @@ from supcore.imports.own_code import files_of_layers, own_code_hash
 from supcore.imports.own_sources import located, own_sources
 from supcore.networks.base import StereoNetwork
 from supcore.networks.own._authors_order import AuthorsOrder
+from supcore.networks.own._shared_module import SharedModule, sources_of_classes
 from supcore.networks.own.declared_options import MODULE_OPTIONS, ModuleOptions, forward_arguments
 from supcore.networks.own.module_network import ModuleNetwork
 from supcore.networks.own.module_probe import check_declarations
@@ -50,13 +53,7 @@ def build_own(name: str, options: Mapping[str, Any]) -> StereoNetwork:
                 )
             else:
                 network = _around_module(name, repository, builder, options)
-        # Hash the code now, because the files may be edited while the network runs.
-        vars(network)["_code_hash"] = own_code_hash(network)
-        files = own_sources(name) | files_of_layers(network)
-        moves = rb"cuda|get_device|\.cpu\(\)" + (rb"|\.to\(|type_as|device=" if _has_constants(network) else b"")
-        names_cuda = any(re.search(moves, file.read_bytes()) for file in files) or "cuda" in str(options)
-        needs_tracing = any(_TRACED_OPERATORS.search(file.read_bytes()) for file in files)
-        network._foreign.surroundings = Surroundings(name, repository, names_cuda, needs_tracing)
+        _surround(network, name, repository, options, own_sources(name) | files_of_layers(network))
         return network
 
     # Move the network outside the `Surroundings` context, which would mark its unregistered tensors as on the GPU.
@@ -66,6 +63,67 @@ def build_own(name: str, options: Mapping[str, Any]) -> StereoNetwork:
         network._foreign.order.evaluate(network)
     vars(network)["_opened_hashes"] = sorted(opened_files(name).values())
     return network
+
+
+def from_module(module: nn.Module, **options: Any) -> StereoNetwork:
+    """Wrap a module that is already in memory as a network that supcore can attack and evaluate.
+
+    The network shares the module's weights and runs on the module's device, even if either changes later. It calls the
+    module in evaluation mode. After every prediction, attack or evaluation, the module has its former values, training
+    mode and ``requires_grad`` flags, so it can be attacked between two epochs of its training.
+
+    The module's conventions, such as its input range, are auto-detected on first use, which requires trained weights.
+
+    Args:
+        module: accepts a batch of left images and a batch of right images, and returns disparities.
+        **options: the options of ``load_pretrained("mine.py:build")``: conventions such as ``values``, ``output`` and
+            ``factor``, and additional arguments of the module's ``forward``.
+
+    Raises:
+        SupError: ``module`` is not a module, or an option is unknown or invalid.
+
+    Examples:
+        >>> import torch
+        >>> class Difference(torch.nn.Module):
+        ...     def forward(self, left, right):
+        ...         return 1 + (left - right).abs().mean(dim=1)
+        >>> module = Difference().train()
+        >>> network = from_module(module, values="0..1", output=0, factor=1, padding_unit=1)
+        >>> network.predict(*torch.rand(2, 1, 3, 32, 64)).shape, module.training
+        (torch.Size([1, 1, 32, 64]), True)
+    """
+    if not isinstance(module, nn.Module):
+        raise SupError(
+            f"from_module: got a {type(module).__name__}; pass a torch.nn.Module, or load a network by its name with "
+            "load_pretrained"
+        )
+    while isinstance(module, nn.DataParallel | nn.parallel.DistributedDataParallel):
+        module = module.module
+    kind = type(getattr(module, "_orig_mod", module))
+    name = f"{kind.__module__}:{kind.__name__}"
+    repository = Repository._at(None, kind.__module__)
+    network = _around_module(name, repository, lambda: module, plain(options), SharedModule)
+    network.training = False
+    _surround(network, name, repository, options, files_of_layers(network), sources_of_classes(network))
+    return network
+
+
+def _surround(
+    network: StereoNetwork,
+    name: str,
+    repository: Repository,
+    options: Mapping[str, Any],
+    files: Iterable[Path],
+    more_code: Iterable[bytes] = (),
+) -> None:
+    """Set up the environment in which a network runs, according to what its source code uses."""
+    # Hash the code now, because the files may be edited while the network runs.
+    vars(network)["_code_hash"] = own_code_hash(network)
+    code = [*(file.read_bytes() for file in files), *more_code]
+    moves = rb"cuda|get_device|\.cpu\(\)" + (rb"|\.to\(|type_as|device=" if _has_constants(network) else b"")
+    names_cuda = any(re.search(moves, text) for text in code) or "cuda" in str(options)
+    needs_tracing = any(map(_TRACED_OPERATORS.search, code))
+    network._foreign.surroundings = Surroundings(name, repository, names_cuda, needs_tracing)
 
 
 def own_class_and_options(name: str) -> tuple[type, list[str]]:
@@ -134,7 +192,11 @@ def _at_home(repository: Repository, builder: Callable[..., Any], /, *values: An
 
 
 def _around_module(
-    name: str, repository: Repository, builder: Callable[..., Any], options: Mapping[str, Any]
+    name: str,
+    repository: Repository,
+    builder: Callable[..., Any],
+    options: Mapping[str, Any],
+    wrapper: type[ModuleNetwork] = ModuleNetwork,
 ) -> ModuleNetwork:
     """Call the builder and wrap its module. The remaining options are conventions or ``forward`` arguments."""
     _, arguments = _divided(name, options)
@@ -164,7 +226,7 @@ def _around_module(
         stated.pop("reference_width", None)
     given = {key: value for key, value in options.items() if value is not None or key not in MODULE_OPTIONS}
     settings, _ = _divided(name, stated | given)
-    network = ModuleNetwork(module, replace(settings, arguments=arguments))
+    network = wrapper(module, replace(settings, arguments=arguments))
 
     # A builder with **kwargs may ignore arguments that are meant for `forward`, so pass them to `forward` as well.
     _, for_forward = _divided(name, stated)

@@ -13,6 +13,7 @@ from pathlib import Path
 
 import torch
 
+from supcore._process.default_device import callers_default
 from supcore._process.torch_settings import restoring_torch_settings
 from supcore.errors import SupError, lack_of_memory, sanitized
 from supcore.imports.opened_files import noting_opened_files
@@ -81,7 +82,7 @@ class Surroundings:
             with eagerly, self.repository.entered(), warnings.catch_warnings(record=True) as caught, on_device:
                 # Gradient checkpointing would issue this warning in every prediction.
                 warnings.filterwarnings("ignore", "None of the inputs have requires_grad")
-                with noting_opened_files(self.name), restoring_torch_settings() as restored:
+                with callers_default(), noting_opened_files(self.name), restoring_torch_settings() as restored:
                     yield
             if restored:
                 _warn_once(

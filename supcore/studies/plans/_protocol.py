@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from supcore.attack.options import SCENE_PREDICTIONS, multistart_rounds
+from supcore.attack.options import SCENE_PREDICTIONS
 from supcore.data.layouts import find_layout
 from supcore.networks.registry import NETWORKS
 from supcore.studies.plans._frames import frames_in_words, share_frames, split_frames
@@ -16,15 +16,6 @@ from supcore.sup_names import tile_size
 from supcore.workflow.planning.plan import Plan
 from supcore.workflow.planning.recipes import origins
 from supcore.workflow.planning.sources import Source
-
-_OPTIMIZERS = {
-    "spectral": "spectral",
-    "clip": "clipped-gradient",
-    "sign": "sign-gradient",
-    "clipped_sign": "clipped-sign",
-    "normalized": "normalized-gradient",
-    "two_stage": "two-stage",
-}
 
 # The paper's image size, and its test frames for the dataset layouts that it evaluates only in part.
 _PAPER_SIZE = [256, 640]
@@ -150,8 +141,8 @@ def describe_source(plan: Plan, source: Source) -> dict[str, Any]:
     facts["method"] = _describe_optimization(source)
     facts["validation"] = {"dataset": pairs["dataset"], "frames": frames_in_words(plan, **pairs)}
     facts["step_rule"] = source.attack["step_rule"]
-    if facts["step_rule"] == "multistart":
-        facts["starts"], _ = multistart_rounds(source.attack["steps"])["screening"]
+    if source._optimizer.rounds:
+        facts["starts"], _ = source._optimizer.schedule(source.attack["steps"])[0]
     facts["selection"] = source.selection
     facts["second_start"] = source.second_start
     return facts
@@ -177,12 +168,11 @@ def _describe_optimization(source: Source) -> str:
     """Describe the optimizer and the steps of a gradient-based source."""
     first_epsilon, *other_epsilons = source.settings["epsilons"]
     options = source.options(first_epsilon)
-    rule = options["step_rule"]
     steps = options.get("steps")
     text = "one epoch" if steps is None else f"{steps} step{'s' if steps > 1 else ''}"
-    if rule == "multistart":
+    if source._optimizer.rounds:
         text = f"a total of {text}"
-    text += f" of the {_OPTIMIZERS.get(rule, rule)} optimizer"
+    text += f" of the {source._optimizer.words} optimizer"
     if "batch" in options:
         text += f" with batch size {options['batch']}"
     if source.goal:

@@ -61,7 +61,7 @@ class TransferPlan(StudyPlan):
             "searches": {source.name: list(source.networks) for source in sources if source.made_by == "stripes"},
             "merged": _merged_searches(sources),
             "tall": {source.name: list(source.networks) for source in sources if source._is_for_ranking},
-            "multistarts": [source.networks[0] for source in optimized if source.attack["step_rule"] == "multistart"],
+            "multistarts": [source.networks[0] for source in optimized if source._optimizer.rounds],
             "stand_ins": stand_ins(plan),
         }
         settings |= cls._evaluation(plan) | describe_networks(plan)

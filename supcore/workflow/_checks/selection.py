@@ -51,12 +51,12 @@ def selection_conflicts(plan: Plan) -> dict[str, Conflict]:
         return conflicts
     for name in plan.sources:
         source = plan.source(name)
-        if not source.second_start and not source._is_multistart:
+        if not source.second_start and not source._always_selects:
             continue
         reported = _reporting_split(plan, **source.validation)
         if reported:
             own = f".sources.{name}" if "validation" in plan.own_keys[name] else ""
-            setting = "second_start" if source.second_start else "multistart"
+            setting = "second_start" if source.second_start else source.attack["step_rule"]
             conflicts[name] = Conflict(f"sups{own}.validation", reported, setting)
     return conflicts
 

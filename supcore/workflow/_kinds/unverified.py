@@ -1,4 +1,6 @@
-"""Find the weights that version 0.10.0 stored without verifying that a user's network had loaded them.
+"""Find the weights of users' networks that version 0.10.0 or 0.11.0 may have loaded incorrectly.
+
+Version 0.10.0 did not verify the load. Version 0.11.0 could discard the load of a module that has its own loading code.
 
 Such weights are converted again if their original files still exist. Only their recorded fingerprint is changed, not
 the current one, so downstream results remain valid if the new conversion gives the same weights.
@@ -13,7 +15,7 @@ from supcore._store.result import Result
 from supcore.files import read_json
 from supcore.imports.own_sources import own_sources
 from supcore.networks._spec.architecture import Architecture
-from supcore.networks._spec.weights import VERIFIED
+from supcore.networks._spec.weights import VERIFICATION, VERIFIED
 from supcore.workflow._kinds.networks import networks_of
 
 _AFFECTED_VERSIONS = ("0.10.", "0.11.0.dev")
@@ -49,7 +51,7 @@ def unverified_warning(result: Result, *, is_last: bool) -> str | None:
     if is_last:
         note(subject, record.outputs)
     return (
-        f"{result.name}: is kept, but version 0.10.0 may have left some of these weights random if the network has "
+        f"{result.name}: is kept, but an earlier version may have loaded these weights incorrectly if the network has "
         f"its own load_state_dict or load hooks; to check them, restore {missing[0]}"
     )
 
@@ -61,9 +63,12 @@ def _is_unverified(result: Result, record: Record, record_file: Path) -> bool:
         return False
     try:
         provenance = read_json(record_file)
-        if provenance["settings"].get(VERIFIED) or not provenance["versions"]["supcore"].startswith(_AFFECTED_VERSIONS):
-            return False
+        verification = provenance["settings"].get(VERIFIED)
+        is_of_affected_version = provenance["versions"]["supcore"].startswith(_AFFECTED_VERSIONS)
     except (OSError, ValueError, LookupError, TypeError, AttributeError):
+        return False
+    is_affected = verification != VERIFICATION and has_load_hooks(result) if verification else is_of_affected_version
+    if not is_affected:
         return False
     has_checkpoint = bool(result.kind.source) or "checkpoint" in result.inputs
     return has_checkpoint or _source_matches(result, _CALLS_OF_LOADER)

@@ -72,7 +72,7 @@ class Weights(_Work):
     def reworded(self, result: Result, change: Change) -> Change:
         if change.setting == VERIFIED:
             # With `is_damage`, the job is expected to reproduce the same bytes, so downstream jobs are not scheduled.
-            words = "the weights from version 0.10.0 were not verified"
+            words = "the weights from an earlier version were not verified"
             return replace(change, words=words, is_damage=not has_load_hooks(result))
         if self.source and change.setting == self.source:
             return replace(change, words=str(result.places["places"]["file"]))

@@ -59,22 +59,23 @@ def overridden_settings(plan: Plan, files: Sequence[str | Path], typed: Mapping[
                 f"Warning: {_text(key)} in {names[position]} has no effect{extent}, because {_text(overriding[0])} in "
                 f"{place} overrides it; {_remedy(key, overriding[0])}"
             )
-    for key, reason in _ignored_by_multistart(plan):
+    for key, reason in _ignored_by_optimizer(plan):
         position = origins.get(key)
         if position is not None and is_users[position]:
             warnings.append(
-                f"Warning: {_text(key)} in {names[position]} has no effect, because the optimizer multistart {reason}; "
+                f"Warning: {_text(key)} in {names[position]} has no effect, because the optimizer {reason}; "
                 "remove the key"
             )
     return list(dict.fromkeys(warnings))
 
 
-def _ignored_by_multistart(plan: Plan) -> Iterator[tuple[Keys, str]]:
-    """Yield (key, reason) for each setting that ``multistart`` ignores and that no other source uses."""
+def _ignored_by_optimizer(plan: Plan) -> Iterator[tuple[Keys, str]]:
+    """Yield (key, reason) for each setting that only optimizers with their own selection receive, and ignore."""
     reasons = dict.fromkeys(STEP_SIZE_KEYS, "uses no step size")
     reasons["selection"] = "always keeps the SUP that is strongest on the validation pairs"
     for name, reason in reasons.items():
         is_ignored: dict[Keys, bool] = {}
+        step_rules: dict[Keys, str] = {}
         for source in map(plan.source, plan.sources_made_by("gradients")):
             value = source.settings.get(name)
             if value is None or value == "best":
@@ -85,8 +86,10 @@ def _ignored_by_multistart(plan: Plan) -> Iterator[tuple[Keys, str]]:
                 if entry not in plan.config["sups"]["sources"]:
                     entry = entry.replace(source.networks[0], EACH_NETWORK, 1)
                 key = ("sups", "sources", entry, name)
-            is_ignored[key] = is_ignored.get(key, True) and source._is_multistart
-        yield from ((key, reason) for key, ignored in is_ignored.items() if ignored)
+            ignores = source._always_selects and (name == "selection" or not source._optimizer.uses_alpha)
+            is_ignored[key] = is_ignored.get(key, True) and ignores
+            step_rules[key] = source.attack["step_rule"]
+        yield from ((key, f"{step_rules[key]} {reason}") for key, ignored in is_ignored.items() if ignored)
 
 
 def _overrides(plan: Plan) -> Iterator[tuple[Keys, list[Keys], str]]:

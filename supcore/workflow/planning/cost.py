@@ -12,8 +12,6 @@ from supcore.attack.options import (
     REFINING_STEPS,
     SCENE_PREDICTIONS,
     SEARCHED_PAIRS,
-    multistart_batches,
-    multistart_rounds,
 )
 from supcore.data.indexing import index_pairs
 from supcore.data.layouts import find_layout
@@ -60,11 +58,10 @@ class _SupWork:
 def _sup_work(source: Source, epsilon: float, training_pairs: int) -> _SupWork:
     """Count the work for the source's SUP with this epsilon, excluding the stripe search of ``second_start``."""
     steps = source.options(epsilon)["steps"] or math.ceil(training_pairs / source.settings["batch"])
-    rounds = list(multistart_rounds(steps).values()) if source._is_multistart else [(1, steps)]
-    batches = multistart_batches(steps) if source._is_multistart else steps
+    batches = source._optimizer.batch_count(steps)
     clean_predictions = 0 if source.store_clean else batches
     validations = 1
-    for starts, length in rounds:
+    for starts, length in source._optimizer.schedule(steps):
         validations += starts * math.ceil(length / source.settings["checkpoint_every"])
     if not source.second_start:
         return _SupWork(steps, clean_predictions, validations)

@@ -18,7 +18,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, Literal
 
-from supcore.attack.options import MULTISTART_STEPS, RULES_WITHOUT_ALPHA, step_settings
+from supcore.attack.options import OPTIMIZERS, Optimizer, step_settings
 from supcore.earlier.adapters import renamed_arguments
 from supcore.earlier.calls import earlier_call, lists_networks
 from supcore.errors import SupError
@@ -285,8 +285,8 @@ class Source:
             momentum=self.settings.get("momentum"),
         )
         settings = {**self.settings, "step_rule": step_rule, "momentum": momentum}
-        if step_rule == "multistart":
-            settings["steps"] = settings.get("steps") or MULTISTART_STEPS
+        if OPTIMIZERS[step_rule].steps:
+            settings["steps"] = settings.get("steps") or OPTIMIZERS[step_rule].steps
         options: dict[str, Any] = {}
         for key in ("batch", "steps", "step_rule", "momentum", "checkpoint_every"):
             if key in settings:
@@ -301,7 +301,7 @@ class Source:
         The order of precedence is ``network_alpha``, ``epsilon_alpha``, ``alpha_of_epsilon``, ``alpha``.
         """
         step_rule = self.attack["step_rule"]
-        if step_rule in RULES_WITHOUT_ALPHA:
+        if not self._optimizer.uses_alpha:
             return None
 
         by_network = self.settings.get("network_alpha", {})
@@ -344,13 +344,19 @@ class Source:
     @property
     def selection(self) -> str:
         """The checkpoint to keep: the ``best`` by validation D1 (as in the paper), or the ``last``."""
-        if self._is_multistart:
+        if self._always_selects:
             return "best"
         return str(self.settings.get("selection", self.default_selection))
 
     @property
-    def _is_multistart(self) -> bool:
-        return self.made_by == "gradients" and self.settings.get("step_rule") == "multistart"
+    def _optimizer(self) -> Optimizer:
+        """The record of the optimizer for gradient-based SUPs."""
+        return OPTIMIZERS[self.attack["step_rule"]]
+
+    @property
+    def _always_selects(self) -> bool:
+        """Whether the source's optimizer selects on the validation pairs, whatever ``selection`` is."""
+        return self.made_by == "gradients" and self._optimizer.selects_on_validation
 
     @property
     def second_start(self) -> bool:

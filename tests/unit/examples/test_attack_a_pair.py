@@ -18,8 +18,9 @@ def test_the_notebook_runs_and_the_sup_beats_noise(tmp_path, monkeypatch):
     for number, cell in enumerate(NOTEBOOK["cells"]):
         if cell["cell_type"] == "code":
             exec(compile("".join(cell["source"]), f"cell {number}", "exec"), names)
-    assert names["errors"]["SUP"] > 5 * names["errors"]["noise"]
-    assert names["losses"][-1] > names["losses"][0]
+    changed = names["errors"].query("reference == 'clean'").groupby("source")["d1"].mean()
+    assert changed["sup"] > 3 * changed["noise"]
+    assert (tmp_path / "sup.safetensors").is_file()
 
 
 def test_what_it_imports_exists():

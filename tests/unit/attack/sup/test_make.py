@@ -1,10 +1,16 @@
 """``make_sup``: the forms of pairs that it accepts, which pairs it holds out, and its errors."""
 
+import random
+
+import numpy as np
 import pytest
 import torch
+from PIL import Image
+from safetensors import safe_open
 
-from supcore import make_sup
+from supcore import StereoPerturbation, make_sup
 from supcore.errors import SupError
+from supcore.evaluation import evaluate_pairs
 from tests.toy_network import Toy
 from tests.unit.attack.sup.test_second_start import Interrupted
 
@@ -30,6 +36,10 @@ def test_all_forms_of_the_same_pairs_give_the_same_sup(toy_network, pairs):
             [pair.disparity[0] for pair in loaded],
         ),
     ]
+    arrays = [(*(view.permute(1, 2, 0).numpy() for view in (pair.left, pair.right)), pair.disparity) for pair in loaded]
+    forms += [arrays, [(Image.fromarray(left), Image.fromarray(right), truth.numpy()) for left, right, truth in arrays]]
+    named = [dict(enumerate(item)) for item in arrays]
+    assert make_sup(toy_network, named, 0.05, read=lambda item: list(item.values()), **SMALL).left.equal(expected.left)
     for form in forms:
         assert make_sup(toy_network, form, 0.05, **SMALL).left.equal(expected.left)
     assert not make_sup(toy_network, pairs, 0.05, seed=1, **SMALL).left.equal(expected.left)
@@ -76,10 +86,14 @@ def test_an_interrupted_call_resumes_from_its_checkpoint(pairs, tmp_path, monkey
         ([], {}, "pairs: is empty"),
         ("left.png", {}, "pairs: got a str"),
         (iter([(IMAGE, IMAGE)]), {}, "pairs: got a list_iterator"),
-        ((IMAGE, IMAGE), {}, r"pairs\[0\]: is not a tuple .* such as \[\(left, right\)"),
-        ([(IMAGE, IMAGE), (255 * IMAGE, IMAGE)], {}, r"pairs\[1\]: values of left must be in \[0, 1\]"),
+        ((IMAGE, IMAGE), {}, r"pairs\[0\]: is not a tuple .* Tensor 1×3×32×64 float32; .* read"),
+        ([(IMAGE, IMAGE), (255 * IMAGE, IMAGE)], {}, r"pairs\[1\]: .* values of left must be in \[0, 1\]"),
+        ([{"a": IMAGE, "b": "c"}], {}, r"{'a': Tensor 1×3×32×64 float32, 'b': str}; .* read"),
+        ([{"a": IMAGE}], {"read": lambda item: item["b"]}, r"read raised KeyError.*{'a': Tensor"),
+        ([(IMAGE.long(), IMAGE)], {}, "left must be uint8, or floating point"),
+        ([(IMAGE, IMAGE, -IMAGE[0, 0])], {}, "change the sign"),
         ([(IMAGE.repeat(2, 1, 1, 1),) * 2], {}, "batch of 2 pairs"),
-        ([(IMAGE, IMAGE, IMAGE)], {}, "the disparity must be a tensor of 32x64"),
+        ([(IMAGE, IMAGE, IMAGE)], {}, "the disparity must be a map of 32x64"),
         ([("missing.png", "missing.png")], {}, "missing.png"),
         ([(IMAGE, IMAGE)], {"size": (64, 64)}, "does not fit"),
         ([(IMAGE, IMAGE)], {"steps": 0}, "steps must be a positive integer"),
@@ -89,3 +103,49 @@ def test_an_interrupted_call_resumes_from_its_checkpoint(pairs, tmp_path, monkey
 def test_invalid_arguments_are_named(toy_network, pairs, options, message):
     with pytest.raises(SupError, match=message):
         make_sup(toy_network, pairs, **SMALL | options)
+
+
+class RandomCrops:
+    def __init__(self, length):
+        self.length, self.reads = length, []
+
+    def __len__(self):
+        return self.length
+
+    def __getitem__(self, index):
+        self.reads.append(index)
+        image = torch.rand(3, 32, 64) * random.random() * np.random.rand()  # noqa: NPY002
+        return image, image.roll(-2, 2)
+
+
+def test_a_long_random_dataset_is_read_sparingly_and_leaves_the_random_state_alone(toy_network):
+    def states():
+        return torch.get_rng_state().tolist(), random.getstate(), np.random.get_state()[1].tolist()  # noqa: NPY002
+
+    dataset, before = RandomCrops(10_000), states()
+    first = make_sup(toy_network, dataset, **SMALL)
+    assert len(dataset.reads) == len(set(dataset.reads)) <= 8 + 14
+    evaluate_pairs(toy_network, first, RandomCrops(2))
+    assert states() == before
+    torch.rand(1)
+    assert make_sup(toy_network, dataset, **SMALL).left.equal(first.left)
+
+
+def test_numpy_numbers_and_another_default_device_change_nothing(toy_network, pairs):
+    expected = make_sup(toy_network, pairs, 0.5, crop_size=(32, 48), **SMALL)
+    numbers = {"size": np.array([16, 16]), "crop_size": np.array([32, 48]), "steps": np.int64(14), "seed": np.int32(0)}
+    with torch.device("meta"):
+        sup = make_sup(toy_network, pairs, np.float32(0.5), progress=False, **numbers)
+        errors = evaluate_pairs(toy_network, sup, pairs, seed=np.int64(0))
+    assert sup.left.equal(expected.left)
+    assert errors.equals(evaluate_pairs(toy_network, expected, pairs))
+
+
+def test_the_saved_file_lists_its_pairs_whether_they_were_files_or_tensors(toy_network, pairs, tmp_path):
+    headers = []
+    for form in (pairs, [pairs[index].views() for index in range(2)]):
+        make_sup(toy_network, form, **SMALL | {"steps": 1}).save(tmp_path / "first.safetensors")
+        StereoPerturbation.load(tmp_path / "first.safetensors").save(tmp_path / "second.safetensors")
+        with safe_open(tmp_path / "second.safetensors", "pt") as file:
+            headers.append(str(file.metadata()))
+    assert all("seen_pairs" in header for header in headers)

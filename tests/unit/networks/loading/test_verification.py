@@ -286,3 +286,27 @@ def test_a_hook_that_converts_saved_weights_a_second_time_is_reported(tmp_path):
     save_weights(network, tmp_path / "w.safetensors")
     (doubt,) = reports_of(network, tmp_path / "w.safetensors")
     assert "its load hooks change 1 entries again, net.head.weight" in doubt
+
+
+class WithGain(Plain):
+    """Reads one entry into a buffer that its state dict lacks, and counts its loads."""
+
+    def __init__(self):
+        super().__init__()
+        self.register_buffer("gain", torch.ones(1), persistent=False)
+        self.loads = []
+
+    def load_state_dict(self, state, strict=True):
+        self.loads.append(len(state))
+        self.gain *= state.get("gain", 1)
+        return super().load_state_dict(state, strict=False)
+
+
+def test_a_module_has_the_state_of_one_call_of_its_own_method_and_keeps_it_when_saved(tmp_path):
+    state = trained() | {"gain": torch.tensor([3.0])}
+    network = load_pretrained(
+        f"{__name__}:WithGain", write(tmp_path / "w.pth", state), values="0..1", output=0, factor=1, padding_unit=1
+    )
+    assert (network.net.gain.item(), network.net.loads) == (3, [len(state)])
+    save_weights(network, tmp_path / "saved.safetensors")
+    assert load_pretrained(f"{__name__}:WithGain", tmp_path / "saved.safetensors").net.gain.item() == 3

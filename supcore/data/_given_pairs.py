@@ -1,0 +1,228 @@
+"""Convert the stereo pairs that users pass to ``make_sup``, ``evaluate_pairs`` and ``benchmark`` into datasets."""
+
+import os
+from collections.abc import Callable, Mapping, Sequence
+from hashlib import sha256
+from pathlib import Path
+from typing import Any
+
+import torch
+
+from supcore.checking.inputs import InputError
+from supcore.data._items import READ_ADVICE, described, pair_of
+from supcore.data.dataset import StereoDataset, StereoPair, _resized_pair, load_pair, stored_pair
+from supcore.data.manifest import StereoSample
+from supcore.data.plausibility import CHECKED_PAIRS, _doubt_truth_in_memory, warn_of_doubts
+from supcore.errors import SupError
+from supcore.running.device import forked_random_state
+from supcore.running.seeding import derived_seed
+
+Read = Callable[[Any], Sequence[Any]]
+
+_REMEDY = "pass a list such as [(left, right), ...] with images or their paths, or a dataset"
+_KEPT_BYTES = 2**30  # training items beyond this size are read again for every step
+
+
+def given_pairs(
+    items: Any, read: Read | None = None, image_size: tuple[int, int] | None = None, seed: int = 0
+) -> StereoDataset:
+    """Return a user's list or dataset as a ``StereoDataset``. No item of a dataset is read yet.
+
+    Args:
+        items: the list or dataset.
+        read: maps an item to ``(left, right)`` or ``(left, right, disparity)``.
+        image_size: (H, W) to resize the pairs to; None keeps their size.
+        seed: the seed of the random numbers that a dataset draws, for example for crops.
+
+    Raises:
+        InputError: ``items`` is not a list or a dataset, or is empty.
+    """
+    if read is not None and not callable(read):
+        raise InputError(f"read: must be a function that maps an item to a stereo pair, got {described(read)}")
+    is_indexed = hasattr(items, "__len__") and hasattr(items, "__getitem__")
+    if not is_indexed or isinstance(items, str | Mapping):
+        remedy = "pass its attribute dataset" if hasattr(items, "dataset") else _REMEDY
+        raise InputError(f"pairs: got a {type(items).__name__}; {remedy}")
+    if not len(items):
+        raise InputError(f"pairs: is empty; {_REMEDY}")
+
+    # Files keep their names and occlusion masks.
+    if read is None and isinstance(items, StereoDataset) and image_size in (None, items.image_size):
+        return items
+    if read is None and type(items) is StereoDataset:
+        return StereoDataset(items.samples, image_size)
+    if read is None and isinstance(items, list | tuple) and all(map(_files_of, items)):
+        samples = [sample for sample in map(_files_of, items) if sample]
+        if not isinstance(items[0], StereoSample):  # `find_pairs` has checked its own results
+            warn_of_doubts(samples, stored_pair)
+        return StereoDataset(samples, image_size)
+    return GivenPairs(items, read, image_size, seed)
+
+
+class GivenPairs(StereoDataset):
+    """A user's list or dataset, whose items are converted on demand. See :func:`given_pairs` for the arguments."""
+
+    def __init__(self, items: Any, read: Read | None, image_size: tuple[int, int] | None, seed: int) -> None:
+        super().__init__([], image_size)
+        self._items = items
+        self._read = read
+        self._seed = seed
+
+    def __len__(self) -> int:
+        return len(self._items)
+
+    def __getitem__(self, index: int) -> StereoPair:
+        original = self.original(index)
+        if isinstance(original, StereoSample):
+            return load_pair(original, self.image_size)
+        return original if self.image_size is None else _resized_pair(original, self.image_size)
+
+    def visible(self, index: int) -> None:
+        """Return None, because items in memory have no occlusion masks."""
+
+    def original(self, index: int) -> StereoSample | StereoPair:
+        """Read an item, and return its files or its images at their own size."""
+        # With a fixed seed, a dataset's random crop is the same on every access, and the user's random state is kept.
+        with forked_random_state(torch.device("cpu"), derived_seed(self._seed, "item", index)):
+            item = self._items[index]
+            parts = item if self._read is None else self._parts(item, index)
+        if isinstance(parts, StereoPair):
+            return parts
+        try:
+            return _files_of(parts) or pair_of(parts)
+        except InputError as error:
+            received = described(item)
+            if self._read is not None:
+                received += f", for which read returned {described(parts)}"
+            raise InputError(f"pairs[{index}]: {error}; the item is {received}; {READ_ADVICE}") from None
+
+    def _parts(self, item: Any, index: int) -> Any:
+        assert self._read is not None
+        try:
+            return self._read(item)
+        except SupError:
+            raise
+        except Exception as error:  # a user's function may raise any exception
+            raise InputError(
+                f"pairs[{index}]: read raised {type(error).__name__}({str(error)[:100]}); the item is "
+                f"{described(item)}; {READ_ADVICE}"
+            ) from error
+
+
+class ChosenPairs(StereoDataset):
+    """The pairs of a dataset that an optimization uses, cropped to ``image_size``. See :func:`chosen_pairs`."""
+
+    def __init__(
+        self,
+        pairs: StereoDataset,
+        indices: Sequence[int],
+        kept: Mapping[int, tuple[StereoSample | StereoPair, StereoPair]],
+        image_size: tuple[int, int],
+        digest: str,
+    ) -> None:
+        super().__init__([], image_size)
+        self._pairs = pairs
+        self._indices = indices
+        self._kept = kept
+        self._digest = digest
+
+    def __len__(self) -> int:
+        return len(self._indices)
+
+    def __getitem__(self, index: int) -> StereoPair:
+        assert self.image_size is not None
+        return cropped_pair(self._both(index)[1], self.image_size)
+
+    def original(self, index: int) -> StereoSample | StereoPair:
+        """Return the files of a pair, or its images before they are cropped."""
+        return self._both(index)[0]
+
+    def _both(self, index: int) -> tuple[StereoSample | StereoPair, StereoPair]:
+        return self._kept.get(self._indices[index]) or _read_once(self._pairs, self._indices[index])
+
+    def visible(self, index: int) -> None:
+        """Return None, because the selection of a SUP uses no occlusion masks."""
+
+    def identity(self) -> dict[str, Any]:
+        """Return the size, the number and a hash of the pairs, which identify them in a checkpoint."""
+        return {"image_size": list(self.image_size or ()), "pairs": len(self), "contents": self._digest}
+
+
+def chosen_pairs(pairs: StereoDataset, validation: Sequence[int], training: Sequence[int]) -> list[ChosenPairs]:
+    """Read the pairs of an optimization, and return the validation and training datasets, both with the smallest size.
+
+    Each validation pair is read exactly once, so its perturbed and clean predictions always belong to the same images.
+    """
+    kept: dict[int, tuple[StereoSample | StereoPair, StereoPair]] = {}
+    kept_bytes = 0
+    sizes = []
+    digests = []
+    for indices in (validation, training):
+        digest = sha256()
+        for index in indices:
+            original, pair = kept.get(index) or _read_once(pairs, index)
+            if index not in kept and (indices is validation or kept_bytes < _KEPT_BYTES):
+                kept[index] = original, pair
+                kept_bytes += sum(tensor.nbytes for tensor in vars(pair).values())
+            sizes.append(pair.left.shape[1:])
+            for tensor in (pair.left, pair.right, pair.disparity):
+                digest.update(tensor.numpy().tobytes())
+        digests.append(digest.hexdigest())
+    if isinstance(pairs, GivenPairs):
+        doubt_truth([pair for _, pair in kept.values()])
+    image_size = (min(height for height, _ in sizes), min(width for _, width in sizes))
+    subsets = zip((validation, training), digests, strict=True)
+    return [ChosenPairs(pairs, indices, kept, image_size, digest) for indices, digest in subsets]
+
+
+def _read_once(pairs: StereoDataset, index: int) -> tuple[StereoSample | StereoPair, StereoPair]:
+    """Return the :func:`original_of` a pair and the pair itself, with one access to the user's item."""
+    if not isinstance(pairs, GivenPairs):
+        pair = pairs[index]
+        return _file_in(pairs, index) or pair, pair
+    original = pairs.original(index)
+    return original, load_pair(original) if isinstance(original, StereoSample) else original
+
+
+def original_of(pairs: StereoDataset, index: int) -> StereoSample | StereoPair:
+    """Return the files of a dataset's pair or, if it has none, its images."""
+    if isinstance(pairs, GivenPairs | ChosenPairs):
+        return pairs.original(index)
+    return _file_in(pairs, index) or pairs[index]
+
+
+def _file_in(pairs: StereoDataset, index: int) -> StereoSample | None:
+    """Return the files of a pair. A user's subclass of ``StereoDataset`` may have none."""
+    samples = getattr(pairs, "samples", ())
+    has_file = len(samples) == len(pairs) and isinstance(samples[index], StereoSample)
+    return samples[index] if has_file and Path(samples[index].left).is_file() else None
+
+
+def cropped_pair(pair: StereoPair, size: tuple[int, int]) -> StereoPair:
+    """Crop a pair to (H, W) at its right and bottom edges, which leaves its disparities unchanged."""
+    height, width = size
+    return StereoPair(*(tensor[:, :height, :width] for tensor in vars(pair).values()))
+
+
+def doubt_truth(pairs: StereoDataset | Sequence[StereoPair]) -> None:
+    """Report if the ground truth of a few evenly spaced pairs cannot be the disparity of their images."""
+    count = min(len(pairs), CHECKED_PAIRS)
+    arrays = []
+    for number in range(count):
+        pair = pairs[(2 * number + 1) * len(pairs) // (2 * count)]
+        if pair.disparity.any():
+            views = (view.permute(1, 2, 0).contiguous().numpy() for view in (pair.left, pair.right))
+            arrays.append((next(views), next(views), pair.disparity[0].numpy()))
+    _doubt_truth_in_memory(arrays)
+
+
+def _files_of(item: Any) -> StereoSample | None:
+    """Return the files of an item that is a ``StereoSample`` or a tuple of paths, and None for any other item."""
+    if isinstance(item, StereoSample):
+        return item
+    if not isinstance(item, tuple | list) or len(item) not in (2, 3):
+        return None
+    paths = item[:2] if item[-1] is None and len(item) == 3 else item
+    if all(isinstance(path, str | os.PathLike) for path in paths):
+        return StereoSample(*map(os.fspath, paths))
+    return None
