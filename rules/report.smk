@@ -125,6 +125,12 @@ rule landing_page:
         heatmap="<results>/figures/transfer_heatmap_ground_truth.png",
         paper="<results>/figures/paper_summary.png",
         resists=expand("<results>/figures/{name}.png", name=RESISTING),
+        # The errors under rig faults, and one figure per dataset.
+        reads=expand("<results>/tables/{name}.csv", name=TOLERANCE_READS),
+        rig=expand(
+            "<results>/figures/{name}.png",
+            name=STUDIES.figures.get("rig_tolerance", []),
+        ),
         stamp=stamp(),
     output:
         page=report(
@@ -150,6 +156,8 @@ rule landing_page:
         published=PUBLISHED,
         resists=list(RESISTING.values()),
         transfer=settings_of("transfer")[0],
+        tolerance=settings_of(*TOLERANCE),
+        study_reads=settings_of(*TOLERANCE_READS),
         tables=[f"tables/{name}.csv" for name in [*TABLES, "overlap"]]
         + [f"tables/{name}.tex" for name in STUDIES.by_name],
         figures=[f"figures/{name}.png" for name in LINKED_FIGURES],

@@ -3,6 +3,7 @@
 from os.path import relpath
 from pathlib import Path
 
+from supcore.evaluation.columns import CLEAN
 from supcore.evaluation.labels import print_run
 from supcore.files import write_text
 from supcore.leaderboard.ranking import leaderboard
@@ -13,11 +14,12 @@ from supcore.reporting.tabular.stored_tables import read_csv, read_records
 from supcore.reproduction.claims import CLAIM_COLUMNS, DETAIL_COLUMNS, FURTHER_COLUMNS
 from supcore.reproduction.comparison import COLUMNS
 from supcore.running.provenance import code_version
+from supcore.studies._reports import make_report
 from supcore.studies._reports.recorded import settings_of_table
 from supcore.studies.ranking import Ranking
 from supcore.studies.transfer import Transfer
 from supcore.workflow.jobs.job import job
-from supcore.workflow.jobs.tables import published_numbers
+from supcore.workflow.jobs.tables import published_numbers, read_tables
 
 with job(snakemake):
     files = snakemake.input
@@ -55,6 +57,13 @@ with job(snakemake):
     name, settings = params.transfer
     settings = {**settings, "recorded": settings_of_table(files.transfer).get("recorded", {})}
     study = Transfer(name, settings)
+    published = published_numbers(snakemake)
+
+    tolerances = []
+    for tolerance in (make_report(*each) for each in params.tolerance):
+        errors = tolerance.shown(transfer, read_tables(snakemake), published)
+        tolerances += map(study._with_evaluation, tolerance.matrices(errors[errors["source"] == CLEAN]))
+
     page = landing_page(
         leaderboard(transfer, dict(params.attacked), stripes=settings["searches"]),
         read_csv(files.comparison, COLUMNS),
@@ -66,7 +75,9 @@ with job(snakemake):
         failed_attacks=study.failed_attacks(transfer),
         _rankings=Ranking("ranking", settings)._overview(transfer),
         _protocol=study._protocol(transfer),
-        _matrices=list(study._overview(study.shown(transfer, {}, published_numbers(snakemake)))),
+        _matrices=list(study._overview(study.shown(transfer, {}, published))),
+        _tolerances=tolerances,
+        _rig_figures=files.rig,
         _caveat=params.caveat,
         _is_optimized=bool(files.histories),
         tables=params.tables,

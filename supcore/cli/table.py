@@ -1,5 +1,6 @@
 """``supcore table``: format the results of a run as tables for a paper."""
 
+from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -14,6 +15,7 @@ from supcore.files.package_files import shipped_file
 if TYPE_CHECKING:
     import pandas as pd
 
+    from supcore.reporting import Matrix
     from supcore.studies import Study
 
 
@@ -84,7 +86,7 @@ def print_tables(
     from supcore.reporting.tabular.selection import only_named
 
     # Select the requested rows. Always keep the clean and noise controls, which are needed to interpret SUP errors.
-    study, rows, note = _read_study(file)
+    study, rows, complete = _read_study(file)
     if networks:
         rows = only_named(rows, "target", networks)
     if sources:
@@ -100,7 +102,7 @@ def print_tables(
     print_names(own_names)
 
     # Build the tables as matrices of formatted text.
-    matrices = [matrix.with_note(note) for matrix in study.all_matrices(rows) if label is None or label in matrix.label]
+    matrices = [complete(matrix) for matrix in study.all_matrices(rows) if label is None or label in matrix.label]
     if not matrices:
         raise SupError(f"--label {label}: matches no table of {file}; use --list to see the labels")
     if listed:
@@ -125,8 +127,8 @@ def print_tables(
         say_written(f"Wrote {counted(len(matrices), 'table')} to {output}")
 
 
-def _read_study(file: Path) -> "tuple[Study, pd.DataFrame, str]":
-    """Return the study that produced a CSV table, the rows to print, and a note for the captions.
+def _read_study(file: Path) -> "tuple[Study, pd.DataFrame, Callable[[Matrix], Matrix]]":
+    """Return the study that produced a CSV table, the rows to print, and a function that adds the run's notes.
 
     The study's settings and the run's display names are read from the metadata file next to the table. Other tables
     that the study needs are read from the same folder.
@@ -136,9 +138,12 @@ def _read_study(file: Path) -> "tuple[Study, pd.DataFrame, str]":
     from supcore.reproduction.published import load_published
     from supcore.running.provenance import read_provenance
     from supcore.studies import STUDIES, make_study
+    from supcore.studies.ranking import Ranking
+    from supcore.studies.transfer import Transfer
     from supcore.workflow.jobs.tables import read_table
 
     settings = {}
+    params = {}
     note = ""
     provenance = file.with_suffix(".json")
     if provenance.is_file():
@@ -158,7 +163,14 @@ def _read_study(file: Path) -> "tuple[Study, pd.DataFrame, str]":
         )
     study = make_study(file.stem, settings)
     other_tables = {}
+    other_settings = dict(params.get("study_reads", ()))
     for name in study.reads:
-        other_tables[name] = read_table(make_study(name, {}), file.with_name(f"{name}.csv"))
+        other_tables[name] = read_table(make_study(name, other_settings.get(name, {})), file.with_name(f"{name}.csv"))
     published = load_published(shipped_file("resources/published"))
-    return study, study.shown(read_table(study, file), other_tables, published), note
+
+    def complete(matrix: "Matrix") -> "Matrix":
+        if not isinstance(study, Transfer | Ranking):
+            matrix = Transfer("transfer", params.get("evaluation", {}))._with_evaluation(matrix)
+        return matrix.with_note(note)
+
+    return study, study.shown(read_table(study, file), other_tables, published), complete

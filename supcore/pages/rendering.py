@@ -212,6 +212,8 @@ def landing_page(
     experiment: str | None = None,
     _rankings: "Sequence[Matrix]" = (),
     _matrices: "Sequence[Matrix]" = (),
+    _tolerances: "Sequence[Matrix]" = (),
+    _rig_figures: Sequence[str | Path] = (),
     _protocol: str = "",
     _caveat: str = "",
     _is_optimized: bool = False,
@@ -236,6 +238,8 @@ def landing_page(
         experiment: the name of the experiment, if the run is one. Experiments have no report and may have no scene.
         _rankings: the ranking on each dataset, shown at the top of the page; by default computed from ``rows``.
         _matrices: the transfer table of each dataset.
+        _tolerances: the table of tolerated rig faults on each dataset.
+        _rig_figures: PNG files of the errors under rig faults.
         _protocol: a paragraph that describes how the errors were measured.
         _caveat: a warning about the weights, for the top of the page.
         _is_optimized: whether any SUP of the run is optimized with gradients, and thus can have a convergence curve.
@@ -259,6 +263,8 @@ def landing_page(
         miniatures=miniature_notes(rows),
         caveat=_caveat,
         matrices=_matrices,
+        tolerances=_tolerances,
+        rig_figures=[picture(path) for path in _rig_figures],
         is_optimized=_is_optimized,
         featured=featured,
         scenes=scenes,

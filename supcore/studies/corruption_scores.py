@@ -167,4 +167,5 @@ def score_matrices(scores: pd.DataFrame, baseline: str | None = None) -> Iterato
             corner="network \\ score",
             cells=numbers.map(lambda score: "-" if pd.isna(score) else f"{score:.2f}"),
             bold=pd.DataFrame(False, index=numbers.index, columns=numbers.columns),
+            _dataset=dataset,
         )
