@@ -211,7 +211,7 @@ properties:
               description: >-
                 Search for the strongest stripe pattern instead of optimizing with gradients. The value is the
                 approximate number of forward passes for the search, such as 400. The value `quick` instead selects
-                a search of about 60 forward passes among plain stripes, both slanted and horizontal. The value
+                a short search among plain stripes, both slanted and horizontal. The value
                 `scene` selects a search of at most 300 forward passes for stripes whose disparity follows the scene.
                 These stripes have the size `full`, and are evaluated only on images of that size. All searches work on
                 any network, including `target_only` networks.

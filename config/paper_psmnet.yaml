@@ -1,5 +1,5 @@
 # The paper's results for PSMNet on KITTI 2015, without a GPU and without files from the authors: clean images, the nine
-# corruptions, and SUPs with three seeds at every published epsilon, in 34 steps for all of them instead of 23,945 each.
+# corruptions, and SUPs with three seeds at every published epsilon, in 34 steps for all of them instead of an epoch each.
 # Set the root below, or put a link there. Takes some hours on a laptop.
 # For a few frames only, add config/overlays/paper_psmnet/frames.yaml.
 

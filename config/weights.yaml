@@ -14,8 +14,8 @@
 #           trained_on: frames of KITTI, ETH3D and Middlebury that the network was trained on, as its authors or their code
 #           say: ":" for all of a data set, also where the authors left a few out to choose the best weights.
 #           options: arguments of build_network, as in the authors' evaluation; the defaults are, too.
-#           corrected: changes to these options. Not used with `mode: as_published`, --as-published or
-#           load_pretrained(…, as_published=True).
+#           corrected: changes to these options. Not used with --as-published or load_pretrained(…, as_published=True),
+#           or, for the networks of the paper, with `mode: as_published`.
 #           difference: path and sha256 of what a fine-tuning has added to the checkpoint, see resources/defended_weights.
 #           With original_share, the result is a mix that has this share of the checkpoint.
 #           The defended weights have seen ten scenes of MiddEval3, but their `trained_on` counts all.

@@ -31,7 +31,7 @@ sups:
   sizes: [tile64]  # tiles of 64 x 64 pixels, as in the paper
   training: {dataset: kitti2015, split: train}
   validation: {dataset: kitti2015, split: validation}
-  step_rule: multistart  # our optimizer; the paper takes 23,945 steps of `clip` on KITTI raw
+  step_rule: multistart  # our optimizer; the paper runs `clip` for one epoch of KITTI raw
   batch: 1
   crop_size: [256, 320]
   sources:  # every table also contains random noise

@@ -28,6 +28,8 @@ with job(snakemake) as running:
     outputs = snakemake.output
     params = snakemake.params
     print_run(params.names)
+    if snakemake.config.get("names"):
+        running.settings["display_names"] = snakemake.config["names"]  # for the commands that print this table
 
     # Compute the table from the per-image errors.
     study = make_report(snakemake.wildcards.study, params.study)

@@ -100,7 +100,7 @@ class SupOptions:
         target: the target of a targeted SUP; adds ``target_success`` to the history. None is untargeted.
         workers: the number of threads that decode images in advance; 0 disables prefetching.
         crop_size: (h, w) of the random crops used in each step. None uses whole pairs, as validation always does.
-        second_start: add a second initialization: select the strongest single-wave stripe pattern with about 60
+        second_start: add a second initialization: select the strongest single-wave stripe pattern with a few
             predictions on training pairs, and refine it for up to 16 steps. The result is the strongest of the regular
             SUP, the stripes and the refined stripes on the validation pairs, so do not report results on these pairs.
     """
@@ -280,6 +280,8 @@ RULES_WITHOUT_ALPHA = tuple(name for name, optimizer in OPTIMIZERS.items() if no
 SEARCHED_PAIRS = 8
 # The maximum number of predictions of each network in the search for stripes that follow the scene.
 SCENE_PREDICTIONS = 300
+# The approximate number of predictions in the search among plain stripes, without those of the five clean pairs.
+_QUICK_PREDICTIONS = 60
 
 # For `second_start`: the number of stripe patterns evaluated on each pair after the first pair, and the maximum number
 # of steps that refine the strongest pattern.

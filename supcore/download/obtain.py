@@ -197,12 +197,14 @@ def _drive_reason(error: Exception) -> str:
 def _from_web(url: str, target: Path, retry: Retry) -> None:
     import gdown
     import requests
+    from gdown.exceptions import DownloadError as TransferError
     from gdown.exceptions import FileURLRetrievalError
 
     # Google Drive gets gdown's default user agent, a recent Chrome. Other servers get the user agent "supcore", because
     # some of them reject outdated browser versions.
     is_drive = (urlsplit(url).hostname or "").endswith(".google.com")
-    # gdown retries after a lost connection, but not after a server error such as 503.
+    # gdown resumes after a lost connection. It gives up after a server error such as 503, or if it cannot resume, so
+    # the remaining attempts then start from the first byte.
     for attempt in range(retry.attempts):
         is_last = attempt + 1 == retry.attempts
         try:
@@ -211,7 +213,7 @@ def _from_web(url: str, target: Path, retry: Retry) -> None:
                 str(target),
                 quiet=not sys.stderr.isatty(),
                 timeout=(min(_CONNECT_SECONDS, retry.timeout), retry.timeout),
-                retries=retry.attempts - 1,
+                retries=retry.attempts - 1 - attempt,
                 user_agent=None if is_drive else "supcore",
                 use_cookies=False,
             )
@@ -223,6 +225,11 @@ def _from_web(url: str, target: Path, retry: Retry) -> None:
             # gdown raises this error for every Google Drive error page, without reporting the HTTP status.
             if is_last:
                 raise SupError(_drive_reason(error)) from error
+        except TransferError as error:
+            if is_last or error.__cause__:  # an error with a cause follows gdown's last retry
+                raise
+        for partial_file in target.parent.iterdir():
+            partial_file.unlink()
         time.sleep(retry.backoff * 2**attempt)
 
 

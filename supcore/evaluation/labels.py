@@ -216,6 +216,13 @@ def print_miniatures(networks: Mapping[str, Mapping[str, Any]]) -> None:
             _MINIATURES[name] = miniature
 
 
+def _print_as_recorded(settings: Mapping[str, Any]) -> None:
+    """Register the names, display names and miniatures in the ``settings`` of a table's metadata file."""
+    print_run(settings["params"]["names"])
+    print_names(settings.get("display_names", {}))
+    print_miniatures(settings["params"].get("miniatures", {}))
+
+
 def miniature_of(name: str) -> Miniature | None:
     """Return how a network of the current run differs from the published architecture, or None if it does not."""
     return _MINIATURES.get(name)

@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from itertools import combinations
 from pathlib import Path
 from typing import Any
@@ -11,7 +12,7 @@ import pandas as pd
 from supcore.benchmark.version import stored_table
 from supcore.errors import SupError
 from supcore.evaluation.columns import CLEAN, OWN, SEARCHED
-from supcore.evaluation.labels import attacked_by
+from supcore.evaluation.labels import _print_as_recorded, attacked_by
 from supcore.files import read_json
 from supcore.files.package_files import SHIPPED
 from supcore.leaderboard.ranking import Conditions, Row, leaderboard, rank, standing
@@ -121,7 +122,7 @@ def read_leaderboard(path: str | Path) -> list[Row]:
 def _read_rows(path: str) -> list[Row]:
     """Read leaderboard rows from a benchmark's JSON file, or compute them from a transfer table."""
     if not path.endswith(".json"):
-        return _rows_of_table(read_table(path))
+        return _rows_of_table(read_table(path), Path(path).with_suffix(".json"))
     rows = read_leaderboard(path)
     if not all(row["conditions"] for row in rows):
         raise SupError(
@@ -130,12 +131,18 @@ def _read_rows(path: str) -> list[Row]:
     return rows
 
 
-def _rows_of_table(table: pd.DataFrame) -> list[Row]:
+def _rows_of_table(table: pd.DataFrame, metadata: Path) -> list[Row]:
     """Compute leaderboard rows from a transfer table, recording each network's SUPs as its evaluation conditions."""
     searches = stripe_searches(table)
     attacked: dict[str, Sequence[str]] = {source: attacked_by(source) for source in set(table["source"])}
     for source, network in (searches | tall_sources(table)).items():
         attacked[source] = [network]
+    # The run's metadata file replaces these guesses from the names of the sources, unless it is missing or too old.
+    with suppress(OSError, ValueError, KeyError, TypeError):
+        settings = read_json(metadata)["settings"]
+        attacked |= dict(settings["params"]["names"])
+        _print_as_recorded(settings)
+        searches = dict(settings["params"]["study"]["searches"])
 
     conditions: dict[str, dict[str, Conditions]] = {}
     for (dataset, target), rows in groups(table, ["dataset", "target"]):

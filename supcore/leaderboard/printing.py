@@ -57,10 +57,6 @@ _OF_SEEDS = (
 # Column headings of the ranking table for a paper, indexed by the corresponding row key.
 _PAPER_COLUMNS = {key: HEADINGS[key] for key in ("clean", "noise", "waves", "transfer", "white_box")}
 _PAPER_COLUMNS["worst"] = "worst"
-_PAPER_LEGEND = (
-    "Transfer: mean over other networks' SUPs. White-box and worst take the strongest seed, whereas the transfer table "
-    "shows means over seeds."
-)
 
 WEAKER_TEST = (
     "This ranking uses only the SUPs that were evaluated in the workflow run. It is a weaker test than `supcore "
@@ -129,9 +125,14 @@ def _ranking_matrix(board: Sequence[Row], metric: str, beaten: Collection[str]) 
 
     # An error that may be too low because of a failed attack is never bold. Equal printed errors are all bold.
     competing = errors.map(lambda error: round(error, decimals))
-    competing.loc[[bool(standing(row)) for row in board]] = float("nan")
+    competing.loc[[bool(standing(row)) for row in board], competing.columns != "clean"] = float("nan")
+    competing["transfer"] = float("nan")  # each network faces other SUPs
     competing.loc[list(beaten), "white_box"] = float("nan")
     bold = (competing == competing.min()) & (len(board) > 1)
+
+    if _has_ranks(board):
+        cells["rank"] = ["–" if standing(row) else rank_text(row) for row in board]
+        bold["rank"] = False
 
     first = board[0]
     reference = ", against the clean prediction," if first["reference"] == "clean" else ""
@@ -150,19 +151,30 @@ def _ranking_matrix(board: Sequence[Row], metric: str, beaten: Collection[str]) 
         _is_compact=True,
         _remarks={row["target"]: "transfer only" for row in board if standing(row) == "transfer only"},
     )
-    return matrix.with_note(_ranking_note(board, beaten))
+    return matrix.with_note(_ranking_note(board, beaten, metric))
 
 
-def _ranking_note(board: Sequence[Row], beaten: Collection[str]) -> str:
+def _has_ranks(board: Sequence[Row]) -> bool:
+    """Return whether several networks are ranked together."""
+    return sum(not standing(row) for row in board) > 1
+
+
+def _ranking_note(board: Sequence[Row], beaten: Collection[str], metric: str) -> str:
     """Explain the columns and marks of a :func:`_ranking_matrix`."""
     images = count_range(pd.Series([row["n_images"] for row in board]))
     sentences = [f"Means over {images} image{'' if images == '1' else 's'}."]
     if any(row["waves"] is not None for row in board):
         sentences.append("Stripes: searched for each network.")
-    sentences.append(_PAPER_LEGEND)
+    sentences.append("Transfer: mean over other networks' SUPs.")
+    if _has_ranks(board) and all(row["worst_ci"] for row in board):
+        sentences.append("Rank: networks share ranks if the 95 % intervals of their worst errors overlap.")
+    elif _has_ranks(board):
+        sentences.append("Rank: there are too few images to tell the networks apart.")
+    if metric != "d1":
+        sentences.append(f"The SUPs maximize D1{', and † is decided on D1' if beaten else ''}.")
     if len(board) > 1:
         has_marks = beaten or any(map(standing, board))
-        sentences.append(f"Bold: lowest{' unmarked' if has_marks else ''} error.")
+        sentences.append(f"Bold: lowest{' unmarked' if has_marks else ''} error, except for transfer.")
     if beaten:
         sentences.append("†: failed attack, clearly weaker than another perturbation.")
 

@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import Collection, Mapping, Sequence
-from typing import Any, Literal
+from typing import Any
 
 import pandas as pd
 
@@ -36,7 +36,7 @@ def leaderboard(
     conditions: Mapping[str, Mapping[str, Conditions]] | None = None,
     stripes: Collection[str] = (),
     *,
-    metric: Literal["d1", "epe"] = "d1",
+    metric: str = "d1",
 ) -> list[Row]:
     """Compute one leaderboard row per dataset, epsilon and network, ranked by :func:`rank`.
 
@@ -48,7 +48,8 @@ def leaderboard(
         about: the ``family`` (matching approach), ``year`` and ``license`` of each network, where known.
         conditions: the evaluation conditions by dataset and network, see :data:`Conditions`.
         stripes: the sources whose SUPs are plain stripes, which need no gradient.
-        metric: D1 (%) or EPE (px). Each metric has its own worst SUP, but ``warnings`` are always based on D1.
+        metric: a metric of the table for which lower is better, such as ``d1``, ``epe`` or ``bad1``. Each metric has
+            its own worst SUP, but ``warnings`` are always based on D1.
 
     Returns:
         Rows of plain values:
@@ -64,6 +65,7 @@ def leaderboard(
         - n_images, ``n_sups``, the number of SUPs, and ``conditions``.
     """
     errors = by_best_reference(table)
+    errors = errors[errors[f"{metric}_mean"].notna()]  # a metric may be measured on only some datasets
     errors = without_few_images(errors[errors["n_images"] > 0])
     rows = []
     for (dataset, _, target), attacks in groups(errors[is_attack(errors)], ["dataset", "epsilon", "target"]):

@@ -24,11 +24,13 @@ class _Traits:
         relative_time: the estimated prediction time as a multiple of PSMNet's, used only to order jobs. A measurement
             in ``resources/cpu_times.csv`` takes precedence. Without either, the network is assumed to be slow.
         has_fixed_range: whether the shapes of its weights depend on ``max_disparity``.
+        is_of_paper: whether the code of Berger et al. (CVPR 2022) contains the network.
     """
 
     label: str | None = None
     relative_time: float | None = None
     has_fixed_range: bool = False
+    is_of_paper: bool = False
 
 
 @dataclass(frozen=True)
@@ -67,13 +69,15 @@ _FAST = {"matching_scale": 8, "pooling_sizes": (32, 16, 8)}
 _REALTIME = {"shared_backbone": True, "halvings": 3, "gru_levels": 2, "slow_fast": True, "iterations": 7}
 
 NETWORKS: dict[str, NetworkEntry] = {
-    "psmnet": _entry(_PSMNET, "PSMNet"),
-    "psmnet_deform6": _entry(_PSMNET, "PSMNet +6 DC", _DEFORM_6, relative_time=1.1),
-    "psmnet_deform25": _entry(_PSMNET, "PSMNet +25 DC", _DEFORM_25, relative_time=1.6),
-    "psmnet_deform25_patchmatch": _entry(_DEEPPRUNER, "PSMNet +25 DC, PM", _DEFORM_25, relative_time=1.4),
-    "deeppruner": _entry(_DEEPPRUNER, "DeepPruner", relative_time=0.8),
+    "psmnet": _entry(_PSMNET, "PSMNet", is_of_paper=True),
+    "psmnet_deform6": _entry(_PSMNET, "PSMNet +6 DC", _DEFORM_6, relative_time=1.1, is_of_paper=True),
+    "psmnet_deform25": _entry(_PSMNET, "PSMNet +25 DC", _DEFORM_25, relative_time=1.6, is_of_paper=True),
+    "psmnet_deform25_patchmatch": _entry(
+        _DEEPPRUNER, "PSMNet +25 DC, PM", _DEFORM_25, relative_time=1.4, is_of_paper=True
+    ),
+    "deeppruner": _entry(_DEEPPRUNER, "DeepPruner", relative_time=0.8, is_of_paper=True),
     "deeppruner_fast": _entry(_DEEPPRUNER, "DeepPruner fast", _FAST, relative_time=0.4),
-    "aanet": _entry("aanet.AANet", "AANet", relative_time=0.6, has_fixed_range=True),
+    "aanet": _entry("aanet.AANet", "AANet", relative_time=0.6, has_fixed_range=True, is_of_paper=True),
     "aanet_plus": _entry("aanet.AANetPlus", "AANet+", relative_time=0.6, has_fixed_range=True),
     "gwcnet_g": _entry("gwcnet.GwcNet", "GwcNet-g", relative_time=1.1),
     "gwcnet_gc": _entry("gwcnet.GwcNet", "GwcNet-gc", {"concatenated_channels": 12}, relative_time=1.2),

@@ -7,6 +7,7 @@ import json
 import os
 import random
 import re
+import sys
 import warnings
 from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext
@@ -69,16 +70,13 @@ def driver_problem(index: int = 0) -> str | None:
 
 def _kernel_problem(index: int) -> str | None:
     """Return an error message if the installed PyTorch has no kernels for the GPU, and otherwise None."""
-    builds = re.findall(r"sm_(\d+)(\d)", " ".join(torch.cuda.get_arch_list()))  # this list is empty for AMD GPUs
-    if not builds:
-        return None
-    major, minor = torch.cuda.get_device_capability(index)
-    if any(int(built_major) == major and int(built_minor) <= minor for built_major, built_minor in builds):
-        return None
-    # The driver may be able to compile the kernels for a newer GPU, so run an operation to find out.
+    # Version numbers do not tell: kernels for 8.0 run on 8.6 but not on 8.7, and drivers can compile for newer GPUs.
     try:
         torch.ones(1, device=f"cuda:{index}").add(1).item()
-    except RuntimeError:
+    except RuntimeError as error:
+        if not re.search("kernel image|device function|PTX|NoBinary", str(error)):
+            return None  # the GPU may only be busy or full at the moment
+        major, minor = torch.cuda.get_device_capability(index)
         return (
             f"PyTorch {torch.__version__} has no kernels for the {torch.cuda.get_device_name(index)} (compute "
             f"capability {major}.{minor}); install a PyTorch build that supports it (pytorch.org/get-started), or "
@@ -161,4 +159,7 @@ def at_least_float32(tensor: Tensor) -> Tensor:
 
 
 if __name__ == "__main__":
-    print(json.dumps([torch.cuda.device_count(), driver_problem()]))
+    # The optional argument is the number of GPUs that a run uses. By default, it uses all.
+    count = torch.cuda.device_count()
+    problems = map(driver_problem, range(min([count, *map(int, sys.argv[1:])])))
+    print(json.dumps([count, next(filter(None, problems), None)]))

@@ -10,10 +10,7 @@ from supcore.reporting.tabular.printed_tables import Matrix
 from supcore.reporting.tabular.selection import size_in_words, stripe_searches, tall_sources
 from supcore.sup_names import epsilon_text, tile_size
 
-MODES = {
-    "as_published": "The networks run as in the original code of Berger et al. (CVPR 2022).",
-    "corrected": "The networks run without the known errors of the original code of Berger et al. (CVPR 2022).",
-}
+_MODES = {"as_published": "as in", "corrected": "without the known errors of"}
 # The wording for each value of the entry `start` in a SUP's header. The value is "unknown" if the file is missing.
 _STARTS = {
     "stripes": "Plain stripes, found without gradients, were kept as the SUP of {}.",
@@ -28,6 +25,21 @@ def listed(words: Iterable[object], conjunction: str = "and") -> str:
     if len(texts) < 2:
         return "".join(texts)
     return f"{', '.join(texts[:-1])} {conjunction} {texts[-1]}"
+
+
+def mode_in_words(settings: Mapping[str, Any], shown: Collection[str] | None = None) -> str:
+    """State which networks run as in the paper's code, or without its errors; "" if none does.
+
+    Args:
+        settings: the settings of the transfer study.
+        shown: the networks of the printed table; None for all networks of the run.
+    """
+    # Tables of earlier versions do not list these networks, so nothing is known about them.
+    networks = [network for network in settings.get("in_mode", ()) if shown is None or network in shown]
+    if not networks:
+        return ""
+    subject = f"{listed(map(label, ordered(networks)))} {'run' if len(networks) > 1 else 'runs'}"
+    return f"{subject} {_MODES[settings['mode']]} the original code of Berger et al. (CVPR 2022)."
 
 
 def tile_sides(size: str, rows: pd.DataFrame, settings: Mapping[str, Any]) -> str:

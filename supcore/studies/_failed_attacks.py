@@ -56,13 +56,8 @@ def find_failures(
     return failures
 
 
-def caption_note(failures: Collection[Failure], multistarts: Collection[str]) -> str:
-    """Return a warning about failed white-box attacks for the note below a table, or "" if there are none.
-
-    Args:
-        failures: the failed attacks in the table.
-        multistarts: the networks whose white-box SUPs come from the optimizer ``multistart``.
-    """
+def caption_note(failures: Collection[Failure]) -> str:
+    """Return a warning about failed white-box attacks for the note below a table, or "" if there are none."""
     targets = ordered(failure.target for failure in failures)
     if not targets:
         return ""
@@ -70,17 +65,14 @@ def caption_note(failures: Collection[Failure], multistarts: Collection[str]) ->
     for target in targets:
         epsilons = sorted({failure.epsilon for failure in failures if failure.target == target})
         places.append(f"{label(target)} (ε = {', '.join(map(epsilon_text, epsilons))})")
-    remedy = "The multistart optimizer may strengthen the attack."
-    if all(target in multistarts for target in targets):
-        remedy = "More steps may strengthen the attack."
     return (
         f"The white-box attack has failed on {'; '.join(places)}: another perturbation causes a clearly higher "
-        f"error, so the marked cell overstates robustness. {remedy}"
+        f"error, so the marked cell overstates robustness."
     )
 
 
 def warnings_of(failures: Collection[Failure], multistarts: Collection[str]) -> list[str]:
-    """Return one warning per network, describing its largest failure. The arguments are as in `caption_note`."""
+    """Return one warning per network, describing its largest failure. ``multistarts`` use that optimizer."""
     warnings = []
     for target in ordered(failure.target for failure in failures):
         of_target = [failure for failure in failures if failure.target == target]

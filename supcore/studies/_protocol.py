@@ -13,11 +13,12 @@ from supcore.attack.options import OPTIMIZERS
 from supcore.evaluation.columns import CLEAN, NOISE
 from supcore.evaluation.labels import attacked_by, label, ordered
 from supcore.reporting.tabular.selection import by_best_reference, groups, with_attacked_targets
-from supcore.studies._captions import MODES, listed, seeds_in_words, shapes_in_words, tile_sides
+from supcore.studies._captions import listed, mode_in_words, seeds_in_words, shapes_in_words, tile_sides
 from supcore.sup_names import epsilon_text
 
 _Facts = Mapping[str, Any]
 
+_D1 = "D1 is the percentage of pixels whose disparity error exceeds both 3 px and 5 % of the reference disparity."
 _FEWEST_STARTS = 3  # a budget with fewer initializations does not fit an optimizer's explanation
 
 
@@ -33,7 +34,8 @@ def protocol(table: pd.DataFrame, settings: _Facts, tall: Collection[str] = ()) 
         return ""
     rows = with_attacked_targets(by_best_reference(table[table["n_images"] > 0]))
     perturbed = rows[rows["source"] != CLEAN]
-    sentences = [*_evaluation(rows, settings), MODES[settings["mode"]], *_network_exceptions(rows, settings)]
+    sentences = [*_evaluation(rows, settings), _D1, mode_in_words(settings, set(rows["target"]))]
+    sentences += _network_exceptions(rows, settings)
     if len(perturbed):
         sentences.append(_definition(perturbed, settings))
         sentences += _methods(perturbed, settings)
@@ -41,6 +43,8 @@ def protocol(table: pd.DataFrame, settings: _Facts, tall: Collection[str] = ()) 
         sentences += _method_exceptions(perturbed, settings)
         sentences += _controls(perturbed, settings)
     sentences += _training(rows, settings)
+    version = settings.get("recorded", {}).get("version")  # tables of earlier versions lack this entry
+    sentences.append(f"The tables were computed with supcore{f' {version}' if version else ''}.")
     return " ".join(filter(None, sentences))
 
 
@@ -160,7 +164,7 @@ def _methods(perturbed: pd.DataFrame, settings: _Facts) -> list[str]:
         sentences.append(f"{subject}{which} {text}")
         if method.get("starts", 0) >= _FEWEST_STARTS and OPTIMIZERS[method["step_rule"]].explanation not in sentences:
             sentences.append(OPTIMIZERS[method["step_rule"]].explanation)
-        if "dataset" in method:  # a published SUP has no seed
+        if "dataset" in method and perturbed["seed"].nunique() > 1:  # a published SUP has no seed
             seeds = seeds_in_words(perturbed[perturbed["source"].isin(sources)])
             sentences.append(f"{'The search uses' if is_search else 'These SUPs use'} {seeds}.")
 

@@ -1,7 +1,6 @@
 """The tables of the ranking study, which condense the transfer table to one row per network."""
 
 from collections.abc import Iterator, Mapping
-from typing import Final, Literal
 
 import pandas as pd
 
@@ -17,7 +16,8 @@ from supcore.studies.base import DerivedStudy
 from supcore.studies.plans.ranking import RankingPlan
 from supcore.studies.transfer import Transfer
 
-_METRICS: Final = ("d1", "epe")
+_OPTIONAL_METRICS = ("bad1", "bad2")  # the metrics that ETH3D and Middlebury report
+_SEEDS = "White-box and worst take the strongest seed, whereas the transfer table shows means over seeds."
 _COLUMNS = ["dataset", "reference", "epsilon", "metric", "target", "rank", "last_rank"]
 _COLUMNS += ["clean", "noise", "stripes", "transfer", "white_box", "worst", "worst_ci_low", "worst_ci_high"]
 _COLUMNS += ["worst_source", "worst_size", "worst_seed", "n_images", "mark"]
@@ -29,7 +29,7 @@ class Ranking(RankingPlan, DerivedStudy):
     def derive(self, tables: Mapping[str, pd.DataFrame]) -> pd.DataFrame:
         """Return one row per metric, dataset, epsilon and network."""
         rows = []
-        for metric in _METRICS:
+        for metric in _metrics(tables["transfer"]):
             for row in self._ranked(tables["transfer"], metric):
                 low, high = row["worst_ci"] or (None, None)
                 cells = {**row, "metric": metric, "stripes": row["waves"], "worst_ci_low": low, "worst_ci_high": high}
@@ -51,8 +51,8 @@ class Ranking(RankingPlan, DerivedStudy):
         return tables["transfer"]
 
     def matrices(self, shown: pd.DataFrame) -> Iterator[Matrix]:
-        """Yield one table per dataset and epsilon, by decreasing epsilon, first for D1 and then for EPE."""
-        for metric in _METRICS:
+        """Yield one table per dataset and epsilon, by decreasing epsilon, for one metric after the other."""
+        for metric in _metrics(shown):
             for _, matrix in self._matrices(shown, metric):
                 yield matrix
 
@@ -70,7 +70,7 @@ class Ranking(RankingPlan, DerivedStudy):
     def _transfer(self) -> Transfer:
         return Transfer("transfer", self.settings)
 
-    def _ranked(self, table: pd.DataFrame, metric: Literal["d1", "epe"]) -> list[Row]:
+    def _ranked(self, table: pd.DataFrame, metric: str) -> list[Row]:
         """Rank the networks of a transfer table, and sort the rows by dataset and decreasing epsilon."""
         attacked = {source: attacked_by(source) for source in set(table["source"])}
         searches = self._transfer._searches(table)
@@ -78,7 +78,7 @@ class Ranking(RankingPlan, DerivedStudy):
         datasets = list(dict.fromkeys(table["dataset"]))
         return sorted(rows, key=lambda row: (datasets.index(row["dataset"]), -float(row["epsilon"])))
 
-    def _matrices(self, table: pd.DataFrame, metric: Literal["d1", "epe"]) -> Iterator[tuple[str, Matrix]]:
+    def _matrices(self, table: pd.DataFrame, metric: str) -> Iterator[tuple[str, Matrix]]:
         """Yield (dataset, table) pairs for one metric, with the notes added to each table."""
         failures = self._transfer._failures(table)
         failed = {(failure.dataset, failure.epsilon, failure.target) for failure in failures}
@@ -86,6 +86,8 @@ class Ranking(RankingPlan, DerivedStudy):
             rows = table[(table["dataset"] == dataset) & (table["epsilon"] == epsilon)]
             matrix = with_images(matrix, self.settings.get("images", {}))
             matrix = matrix.with_note(self._shapes_note(rows))
+            if rows.loc[is_attack(rows), "seed"].nunique() > 1:
+                matrix = matrix.with_note(_SEEDS)
             yield dataset, matrix.with_note(self._transfer._sups_note(rows))
 
     def _shapes_note(self, rows: pd.DataFrame) -> str:
@@ -97,3 +99,8 @@ class Ranking(RankingPlan, DerivedStudy):
         if attacks["size"].str.startswith("tile").all():
             return f"The attacks use only {shapes[0]}; taller tiles can cause much higher errors."
         return f"The attacks use only {shapes[0]}."
+
+
+def _metrics(table: pd.DataFrame) -> list[str]:
+    """Return the metrics of a transfer table for which a ranking is written."""
+    return ["d1", "epe", *(metric for metric in _OPTIONAL_METRICS if f"{metric}_mean" in table)]

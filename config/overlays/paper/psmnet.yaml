@@ -2,7 +2,7 @@
 #   snakemake --cores all --config experiment=paper_psmnet
 #
 # As in the paper, SUPs are optimized on KITTI raw, and each epsilon starts from zero. But they take 48 steps in place of
-# 23,945, and the last one counts. Every number is judged by the test and the tolerances in docs/explanation/metrics.md.
+# a whole epoch, and the last one counts. Every number is judged by the test and the tolerances in docs/explanation/metrics.md.
 
 device: cpu
 threads: 1

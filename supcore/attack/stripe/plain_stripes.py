@@ -63,7 +63,7 @@ def _periods_in(height: int, period: float) -> int:
 
 
 def strongest_pattern(error: Callable[[_Pattern, int], float], size: tuple[int, int]) -> dict[str, Any]:
-    """Find the strongest single-wave stripe pattern, using about 60 predictions on five pairs.
+    """Find the strongest single-wave stripe pattern, with a few dozen predictions on five pairs.
 
     On the first pair, evaluate 12 slanted patterns, 8 horizontal periods at two phases, and then the two best periods
     at every phase. On each subsequent pair, evaluate a shrinking set of the best patterns so far.

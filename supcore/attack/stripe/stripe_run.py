@@ -182,7 +182,7 @@ def _begin_search(
 
 @dataclass(frozen=True)
 class PlainStripeSearch:
-    """Finds the single-wave stripe pattern that changes the most disparities, using about 60 predictions.
+    """Finds the single-wave stripe pattern that changes the most disparities, with few predictions.
 
     :func:`~supcore.attack.stripe.plain_stripes.strongest_pattern` decides which patterns are tried on which pairs.
 

@@ -117,6 +117,15 @@ class Architecture:
         return bool(self._traits.has_fixed_range)
 
     # ---- the code ----------------------------------------------------------------------------------------------------
+    @property
+    def is_of_paper(self) -> bool:
+        """Whether the code of Berger et al. (CVPR 2022) contains the network."""
+        return self.is_built_in and bool(self._traits.is_of_paper)
+
+    def runs_as_published(self, mode: str | None) -> bool:
+        """Return whether a configuration's ``mode`` selects the options of the paper's code for this network."""
+        return mode == "as_published" and self.is_of_paper
+
     def code_version(self, onnx_content: str | None = None) -> str | None:
         """Return a string that changes whenever the network's code changes; None for a built-in network.
 

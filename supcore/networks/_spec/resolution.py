@@ -131,7 +131,7 @@ def configured_spec(description: Options, config: Options, network: str, weights
         description,
         configured_weights(config["networks"][network]["weights"][weights]),
         releases=Releases(config["weights_registry"]),
-        as_published=config["mode"] == "as_published",
+        as_published=Architecture(description["architecture"]).runs_as_published(config["mode"]),
         label=network,
     )
 
@@ -220,7 +220,8 @@ def _as_release(spec: NetworkSpec, known: KnownFile) -> NetworkSpec:
     corrected = [f"{option}={value}" for option, value in entry.corrected.items() if option not in spec.given]
     corrections = ""
     if corrected and not spec.as_published:
-        corrections = f"{entry.label}: runs with {', '.join(corrected)}, unlike the paper's code"
+        code = "the paper's code" if spec.architecture.is_of_paper else "its authors' code"
+        corrections = f"{entry.label}: runs with {', '.join(corrected)}, unlike {code}"
     return replace(spec, needed=entry.network_options(as_published=spec.as_published), corrections=corrections)
 
 

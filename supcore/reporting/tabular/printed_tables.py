@@ -5,6 +5,7 @@ The values of one column become rows, and those of another become columns. Markd
 """
 
 import re
+import zlib
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Literal
@@ -268,7 +269,12 @@ def document(matrices: Iterable[Matrix], write: Callable[[Matrix], str], *, _pro
 
     is_latex = waiting > 0
     if _protocol and is_latex:
-        texts.append(f"\\paragraph{{Protocol.}}\n{latex_text(_protocol)}")
+        # Several files of one run end with this paragraph. A paper that includes more than one prints it only once.
+        seen = f"\\csname supcore@protocol@{zlib.crc32(_protocol.encode()):x}\\endcsname"
+        texts.append(
+            f"\\expandafter\\ifx{seen}\\relax\\expandafter\\gdef{seen}{{}}%\n"
+            f"\\paragraph{{Protocol.}}\n{latex_text(_protocol)}\n\\fi"
+        )
     elif _protocol and texts:
         texts.append(f"## Protocol\n\n{markdown_text(_protocol)}")
     return "\n\n".join(texts) + "\n"

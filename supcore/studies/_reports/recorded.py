@@ -13,6 +13,7 @@ from typing import Any
 import pandas as pd
 from safetensors import SafetensorError, safe_open
 
+import supcore
 from supcore.files import read_json
 from supcore.sup_names import epsilon_text
 
@@ -31,7 +32,8 @@ def recorded_facts(
         folders: the folders that may contain ``sups/``, in order of precedence.
 
     Returns:
-        A mapping with three entries. ``networks`` contains the fixed input ``size``, ``is_gray`` and the ``precision``
+        A mapping with four entries. ``version`` is the version of supcore.
+        ``networks`` contains the fixed input ``size``, ``is_gray`` and the ``precision``
         of each network, as far as they are recorded. ``precisions`` maps each precision other than float32 to the
         sources that use it. ``starts`` lists the SUPs with two initializations, each with the ``start`` that was kept.
     """
@@ -64,6 +66,7 @@ def recorded_facts(
         "networks": networks,
         "precisions": {precision: sorted(sources) for precision, sources in precisions.items()},
         "starts": starts,
+        "version": supcore.__version__,
     }
 
 

@@ -4,18 +4,26 @@ All results are plain values, so that they can be stored with the table and read
 and datasets keep their configuration names, because display names are available only when a table is printed.
 """
 
+import json
 import re
 from collections.abc import Iterator, Mapping
-from typing import Any
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any
 
-from supcore.attack.options import SCENE_PREDICTIONS
+from supcore.attack.options import _QUICK_PREDICTIONS, SCENE_PREDICTIONS
 from supcore.data.layouts import find_layout
+from supcore.networks._spec.known_files import recognize
+from supcore.networks._spec.resolution import _defaults
+from supcore.networks._spec.weights import configured_weights
 from supcore.networks.registry import NETWORKS
 from supcore.studies.plans._frames import frames_in_words, share_frames, split_frames
 from supcore.sup_names import tile_size
 from supcore.workflow.planning.plan import Plan
 from supcore.workflow.planning.recipes import origins
 from supcore.workflow.planning.sources import Source
+
+if TYPE_CHECKING:
+    from supcore.download.registry import WeightsEntry
 
 # The paper's image size, and its test frames for the dataset layouts that it evaluates only in part.
 _PAPER_SIZE = [256, 640]
@@ -80,6 +88,33 @@ def _layout_options(plan: Plan, dataset: str) -> dict[str, Any]:
     return options
 
 
+def networks_in_mode(plan: Plan) -> list[str]:
+    """List the networks of the paper that are evaluated with exactly the options that the run's ``mode`` implies."""
+    is_as_published = plan.config["mode"] == "as_published"
+    agrees: dict[str, bool] = {}
+    for dataset in plan.evaluated:
+        for network in plan.targets(dataset):
+            weights = plan.evaluation_weights(dataset, network)
+            agrees[network] = agrees.get(network, True) and _runs_in_mode(plan, network, weights, is_as_published)
+    return sorted(filter(agrees.get, agrees))
+
+
+def _runs_in_mode(plan: Plan, network: str, weights: str, is_as_published: bool) -> bool:
+    architecture = plan._architecture(network)
+    if not architecture.is_of_paper:
+        return False
+    expected = _defaults(architecture)  # the defaults are those of the paper's code
+    if "registry" in plan.config["networks"][network]["weights"][weights]:
+        released = plan.released_weights(network, weights)
+        if released.student:
+            return False
+        expected |= released.network_options(as_published=is_as_published)
+    elif not is_as_published:  # corrections are applied only to weights from the registry
+        return False
+    actual = _defaults(architecture) | plan.network_options(network, weights)
+    return json.dumps(actual) == json.dumps(expected)  # lists and tuples are equal in JSON
+
+
 def describe_networks(plan: Plan) -> dict[str, Any]:
     """List the networks whose evaluation may deviate from the common protocol.
 
@@ -132,7 +167,7 @@ def describe_source(plan: Plan, source: Source) -> dict[str, Any]:
     facts["tested"] = [name for name in sorted(plan.transfer_datasets) if _includes_test_frames(plan, pairs, name)]
     if source.made_by == "stripes":
         if source.stripes == "quick":
-            return facts | {"method": "a search among plain stripes with about 60 predictions"}
+            return facts | {"method": f"a search among plain stripes with about {_QUICK_PREDICTIONS} predictions"}
         if source.stripes == "scene":
             return facts | {"method": f"a search with at most {SCENE_PREDICTIONS} predictions", "is_scene": True}
         return facts | {"method": f"a search with {source.stripes} predictions"}
@@ -202,8 +237,8 @@ def describe_training(plan: Plan, dataset: str) -> dict[str, list[str]]:
 def _findings(plan: Plan, dataset: str, network: str, weights: str) -> Iterator[str]:
     """Yield the :func:`describe_training` categories of the given weights and of the weights they derive from."""
     entry = plan.config["networks"][network]["weights"][weights]
-    if "registry" in entry:
-        released = plan.released_weights(network, weights)
+    released = plan.released_weights(network, weights) if "registry" in entry else _recognized(plan, network, entry)
+    if released is not None:
         layout = plan.config["datasets"][dataset]["layout"]
         split = plan.config["evaluation"]["datasets"][dataset]["split"]
         if layout in released.trained_on and share_frames(plan, dataset, split, released.trained_on[layout]):
@@ -221,6 +256,19 @@ def _findings(plan: Plan, dataset: str, network: str, weights: str) -> Iterator[
     for role, origin in origins(plan.config, network, weights).items():
         for finding in _findings(plan, dataset, *origin):
             yield "taught" if role == "teacher" and finding == "trained" else finding
+
+
+def _recognized(plan: Plan, network: str, entry: Mapping[str, Any]) -> "WeightsEntry | None":
+    """Return the pretrained weights whose hash a user's weights file has, or None."""
+    architecture = plan._architecture(network)
+    if "bundled" not in entry or not architecture.is_built_in:
+        return None
+    with suppress(OSError):  # a job reports a missing file
+        path = configured_weights(entry).path
+        known = path and recognize(path, architecture, plan._releases.registry, by_name=False)
+        if known and known.is_certain:
+            return known.entry
+    return None
 
 
 def _includes_test_frames(plan: Plan, pairs: Mapping[str, str], dataset: str) -> bool | None:

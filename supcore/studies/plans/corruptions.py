@@ -100,7 +100,7 @@ class CorruptionsPlan(StudyPlan):
         """Return the severities that the settings list for a corruption, or else for a group that contains it."""
         from supcore.corruptions import GROUPS
 
-        given = self.settings["severities"]
+        given = self.settings.get("severities", ())
         if not isinstance(given, dict):
             return list(given)
         groups = [group for group in sorted(given) if name in GROUPS.get(group, ())]

@@ -4,7 +4,13 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from supcore.evaluation.columns import PaperCell
-from supcore.studies.plans._protocol import describe_images, describe_networks, describe_source, describe_training
+from supcore.studies.plans._protocol import (
+    describe_images,
+    describe_networks,
+    describe_source,
+    describe_training,
+    networks_in_mode,
+)
 from supcore.studies.plans.base import Drawing, StudyPlan
 from supcore.workflow.planning.plan import Plan
 from supcore.workflow.planning.sources import Source
@@ -68,13 +74,13 @@ class TransferPlan(StudyPlan):
         settings["training"] = {name: describe_training(plan, name) for name in sorted(plan.transfer_datasets)}
         settings["methods"] = {source.name: describe_source(plan, source) for source in sources}
         # Keep `searches` and `merged` even if empty. Otherwise, stripe searches would be guessed from the source names.
-        return {key: value for key, value in settings.items() if value or key in ("searches", "merged")}
+        return {key: value for key, value in settings.items() if value or key in ("searches", "merged", "in_mode")}
 
     @staticmethod
     def _evaluation(plan: Plan) -> dict[str, Any]:
-        """Return the settings ``mode`` and ``images``, which the captions of the other studies state, too."""
+        """Return ``mode``, the networks that it describes, and ``images``. The other studies state these facts, too."""
         images = {dataset: describe_images(plan, dataset) for dataset in sorted(plan.evaluated)}
-        return {"mode": plan.config["mode"], "images": images}
+        return {"mode": plan.config["mode"], "in_mode": networks_in_mode(plan), "images": images}
 
     @staticmethod
     def _caveat(plan: Plan) -> str:

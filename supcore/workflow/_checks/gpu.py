@@ -16,8 +16,12 @@ _CONVERTS_ON_GPU = re.compile(r"gpu_\w+_weights$")
 _TIMEOUT = 120  # seconds; importing PyTorch from a network file system can be slow
 
 
-def gpu_problem(jobs: Sequence[PlannedJob]) -> str | None:
+def gpu_problem(jobs: Sequence[PlannedJob], limit: int | None = None) -> str | None:
     """Return the error that the jobs of a run with ``device: cuda`` would raise on this machine.
+
+    Args:
+        jobs: the planned jobs.
+        limit: the number of GPUs that the jobs may use at once; None if they may use all.
 
     Returns:
         One line with the remedy. None if no job needs a GPU, if the GPUs are usable, or if the check cannot be run.
@@ -28,8 +32,9 @@ def gpu_problem(jobs: Sequence[PlannedJob]) -> str | None:
 
     # A subprocess frees PyTorch's memory when it exits, and avoids initializing CUDA in a process that forks.
     script = Path(running.__file__).with_name("device.py")
+    command = [sys.executable, str(script), *([] if limit is None else [str(max(limit, needed))])]
     try:
-        done = subprocess.run([sys.executable, script], capture_output=True, text=True, check=True, timeout=_TIMEOUT)
+        done = subprocess.run(command, capture_output=True, text=True, check=True, timeout=_TIMEOUT)
         count, problem = json.loads(done.stdout.splitlines()[-1])
     except (OSError, subprocess.SubprocessError, ValueError, IndexError):
         return None

@@ -134,7 +134,7 @@ class Preparation:
         """Stop if local jobs need a GPU that is not usable. In a dry run or with ``--keep-going``, only warn."""
         if not self._uses_gpus or self._call.only_touches or not self._call._jobs_share_environment:
             return
-        problem = gpu_problem(jobs)
+        problem = gpu_problem(jobs, self._call.local_limit("gpu"))
         if problem is None:
             return
         if not self._call.makes_results:

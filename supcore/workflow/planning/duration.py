@@ -10,6 +10,7 @@ from typing import Any
 
 from supcore.attack.options import SCENE_PREDICTIONS
 from supcore.errors import SupError
+from supcore.evaluation.miniatures import find_miniature
 from supcore.files.package_files import shipped_file
 from supcore.files.tables import read_rows
 from supcore.workflow.planning.cost import _CHOOSING_PREDICTIONS, STEP_SIZE, CostEstimate, _sup_work
@@ -25,6 +26,8 @@ SPREAD = 1.5
 _MAIN_EPSILON = 0.02
 # Timing a network delays the run by ten seconds or more. If more networks than this lack times, none of them is timed.
 _MOST_TIMED = 3
+# The times that are assumed for an unknown network, only to decide whether a run is long enough to time that network.
+_FAST_NETWORK = {"prediction": 0.2, "step": 0.6}
 
 Wildcards = Mapping[str, str]
 
@@ -40,7 +43,7 @@ class Duration:
         studies: the planned studies, which also provide the plan.
         kept: maps the wildcards of an evaluation to the folder with its cached metrics.
         timer: maps a network description to a row like those in ``TIMES``, or to None. It is called for networks
-            missing from that table, but only if one is added to a stored run or the other networks take over a minute.
+            missing from that table, but only if one is added to a stored run or the run may take over a minute.
     """
 
     def __init__(
@@ -57,14 +60,18 @@ class Duration:
         self.times = {row["network"]: row for row in rows}
         self._timer = timer
         self._other_times: dict[str, Mapping[str, float] | None] = {}
+        self._assumed: Mapping[str, float] = {}  # the times of full-size networks that are not timed
 
     def sentence(self, jobs: Iterable[tuple[str, Wildcards]], cores: int) -> str | None:
         """Return a sentence with the expected time of (rule, wildcards) jobs; None if unknown or under a minute."""
         jobs = list(jobs)
+        self._assumed = _FAST_NETWORK
         try:
             is_long = sum(self._seconds(*job) for job in jobs) >= 60
         except (UnknownTimeError, SupError):  # SupError: the pairs cannot be counted; a job reports the reason
             return None
+        finally:
+            self._assumed = {}
         has_stored_run = self.plan.is_stored("sups")
         is_new = any(not self.plan.is_stored(f"evaluations/*/{network}") for network in self._other_times)
         if self.plan.config["device"] != "cpu" or not (is_long or (has_stored_run and is_new)):
@@ -157,11 +164,14 @@ class Duration:
         """Return the seconds per ``prediction`` or ``step`` on one pair of ``size``; 0 if the network is not timed."""
         architecture = self.plan.architecture(network)
         timed: Mapping[str, Any] | None = None
-        for entry in self.plan.config["networks"][network]["weights"].values():
+        is_full_size = False
+        for weights, entry in self.plan.config["networks"][network]["weights"].items():
             # The measured times apply only to full-size networks, and other weights may be for a scaled-down one.
-            if "registry" in entry or "untrained" in entry:
+            is_listed = "registry" in entry or "untrained" in entry
+            if is_listed or not find_miniature(architecture, self.plan.network_options(network, weights)):
+                is_full_size = True
                 timed = self.times.get(f"{architecture}/{entry.get('registry')}") or self.times.get(architecture)
-        timed = timed or self._other_times.setdefault(network, None) or {}
+        timed = timed or self._other_times.setdefault(network, None) or (self._assumed if is_full_size else {})
         return float(timed.get(work) or 0) * math.prod(size) / math.prod(STEP_SIZE)
 
 

@@ -147,7 +147,7 @@ class Plan:
             common=entry.get("options", {}),
             needed={} if start is None else self.network_options(*start),
             releases=self._releases,
-            as_published=self.config.get("mode") == "as_published",
+            as_published=self._architecture(network).runs_as_published(self.config.get("mode")),
         )
         return spec.options
 

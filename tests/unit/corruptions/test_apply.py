@@ -71,7 +71,7 @@ def test_every_severity_gives_the_stored_result(name):
 
 def test_severities_are_those_of_the_release_and_the_middle_of_the_common_ones():
     expected = {**dict.fromkeys(GROUPS["release"], 1), "defocus_blur": 5, **dict.fromkeys(GROUPS["common"], 3)}
-    expected |= dict.fromkeys(GROUPS["sensor"], 3)
+    expected |= dict.fromkeys((*GROUPS["sensor"], *GROUPS["rig"]), 3)
     assert {name: entry.default_severity for name, entry in CORRUPTIONS.items()} == expected
 
 

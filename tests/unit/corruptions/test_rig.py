@@ -7,6 +7,7 @@ import torch
 
 from supcore.corruptions import GROUPS, chosen_corruptions, corrupt, corrupt_pair
 from supcore.errors import SupError
+from supcore.studies.plans.corruptions import CorruptionsPlan
 
 HEIGHT, WIDTH = 81, 161
 IMAGE = torch.randint(0, 256, (3, HEIGHT, WIDTH), generator=torch.Generator().manual_seed(0)) / 255
@@ -60,7 +61,7 @@ def test_only_the_right_view_changes(name):
 
 def test_groups_can_be_listed_and_the_rig_uses_all_severities():
     rig = list(chosen_corruptions("rig"))
-    assert len(rig) == 9 * 5
+    assert len(CorruptionsPlan("corruptions", {"corruptions": "rig"}).chosen()) == 1 + 9 * 5
     assert list(chosen_corruptions(["published", "rig"])) == [*chosen_corruptions("published"), *rig]
 
 

@@ -436,3 +436,12 @@ def test_a_copy_with_the_right_hash_is_found_under_any_name(server, downloads, o
     (downloads / place).unlink()
     assert obtain(wanted, "two").read_bytes() == CHECKPOINT
     assert server.requests != []
+
+
+@pytest.mark.parametrize("second", [(503, {}, b"busy"), (203, {}, b"not the requested range")])
+def test_the_remaining_attempts_follow_a_failure_to_resume(server, tmp_path, monkeypatch, second):
+    monkeypatch.setattr("random.uniform", lambda *_: 0)  # gdown's wait before it resumes
+    content = bytes(600_000)
+    lost = (200, {"Content-Length": "700000"}, content)
+    fetch(server.serve("/file", content, before=[lost, second]), tmp_path / "file", retry=Retry(3, 0))
+    assert [(path.name, path.read_bytes()) for path in tmp_path.iterdir()] == [("file", content)]

@@ -22,7 +22,6 @@ def gpus(monkeypatch):
 
     monkeypatch.setattr(torch.cuda, "device_count", lambda: len(capabilities))
     monkeypatch.setattr(torch.cuda, "is_available", lambda: True)
-    monkeypatch.setattr(torch.cuda, "get_arch_list", lambda: ["sm_75", "sm_80", "sm_90a", "sm_120", "compute_120"])
     monkeypatch.setattr(torch.cuda, "get_device_capability", capabilities.__getitem__)
     monkeypatch.setattr(torch.cuda, "get_device_name", lambda _: "Tesla V100")
     monkeypatch.setattr(torch, "ones", launch)
@@ -37,14 +36,13 @@ def test_commands_and_jobs_name_the_gpu(gpus, tmp_path):
     assert PROBLEM in str(caught.value)
 
 
-@pytest.mark.parametrize("capability", [(7, 5), (8, 9), (9, 0), (12, 1)])
-def test_a_supported_gpu_next_to_it_is_usable(gpus, capability):
-    gpus.append(capability)
-    assert driver_problem(1) is None
+def test_only_a_kernel_that_cannot_run_refuses_a_gpu(gpus, monkeypatch):
+    gpus.append((8, 7))
+    assert "compute capability 8.7" in driver_problem(1)
 
+    def full(*_, **__):
+        raise torch.OutOfMemoryError("CUDA out of memory")
 
-def test_a_newer_gpu_is_refused_only_if_a_kernel_fails(gpus, monkeypatch):
-    gpus[0] = (13, 0)
-    assert "compute capability 13.0" in driver_problem()
-    monkeypatch.setattr(torch, "ones", lambda *_, **__: torch.tensor(1.0))
-    assert driver_problem() is None
+    for launch in (full, lambda *_, **__: torch.tensor(1.0)):
+        monkeypatch.setattr(torch, "ones", launch)
+        assert driver_problem() is None

@@ -7,7 +7,7 @@ import pytest
 import yaml
 from snakemake.utils import update_config
 
-from supcore import StereoPerturbation
+from supcore import StereoPerturbation, __version__
 from supcore.evaluation import labels
 from supcore.files import write_json
 from supcore.reporting.tabular.printed_tables import document, to_markdown
@@ -85,14 +85,34 @@ def test_the_papers_protocol_has_short_captions_and_one_paragraph(printed, study
         assert all(words in caption for words in ("KITTI 2015", "256 × 640", "including occluded", "L∞ bound"))
     assert paragraph == (
         "We evaluate RAFT small and PSMNet on frames 160 to 199 of KITTI 2015, resized to 256 × 640 pixels, and "
-        "measure errors over all pixels with ground truth, including occluded ones. The networks run as in the "
+        "measure errors over all pixels with ground truth, including occluded ones. D1 is the percentage of pixels "
+        "whose disparity error exceeds both 3 px and 5 % of the reference disparity. PSMNet runs as in the "
         "original code of Berger et al. (CVPR 2022). A stereoscopic universal perturbation (SUP) is the same for all "
         "stereo pairs, and adds to each view a tile of 64 × 64 pixels that is repeated over the image. Its L∞ norm is "
         "bounded by ε = 0.02 and 0.01, for intensities in [0, 1]. The SUPs are optimized by 64 steps of the spectral "
         "optimizer with batch size 1, on frames 0 to 151 of KITTI 2015. The strongest step is selected on frames 152 "
-        "to 159 of KITTI 2015. These SUPs use seed 0. The control is random noise of ±ε. The training data of PSMNet "
-        "includes the test frames, in whole or in part.\n"
+        "to 159 of KITTI 2015. The control is random noise of ±ε. The training data of PSMNet "
+        "includes the test frames, in whole or in part. "
+        f"The tables were computed with supcore {__version__}.\n"
     )
+
+
+@pytest.mark.parametrize(
+    "overlay",
+    [
+        "networks: {psmnet: {options: {max_disparity: 96}}}",
+        "networks: {psmnet: {architecture: anynet}}",
+        "networks: {psmnet: {weights: {used: {registry: distilled}}}}",
+    ],
+)
+def test_the_papers_code_is_named_only_for_its_own_networks_and_options(printed, overlay):
+    assert "original code" not in printed(overlay)
+
+
+def test_the_mode_selects_options_only_for_the_networks_of_the_paper():
+    plan = plan_with("networks: {nvresnet2d: {weights: {used: {registry: kitti_raw}}}}")
+    assert plan.network_options("nvresnet2d", "used")["disparity_factor"] == 605
+    assert plan.network_options("psmnet", "used")["align_corners"] is False
 
 
 @pytest.mark.parametrize(

@@ -20,7 +20,7 @@ TABLE = frame(
     [
         row("psmnet", "none", 2.0),
         row("psmnet", "noise", 2.5),
-        row("psmnet", "psmnet", 50.0, seed=0, epe_mean=9.0),
+        row("psmnet", "psmnet", 50.0, seed=0, epe_mean=9.0, epe_ci_low=8.0, epe_ci_high=10.0),
         row("psmnet", "psmnet", 60.0, seed=1),
         row("psmnet", "aanet", 10.0, seed=0),
         row("psmnet", "aanet", 20.0, seed=1),
@@ -28,7 +28,7 @@ TABLE = frame(
         row("aanet", "none", 3.0),
         row("aanet", "noise", 3.5),
         row("aanet", "aanet", 35.0),
-        row("aanet", "psmnet", 40.0, epe_mean=12.0),
+        row("aanet", "psmnet", 40.0, epe_mean=12.0, epe_ci_low=11.0, epe_ci_high=13.0),
         row("aanet", "aanet_stripes", 25.0),
         row("blind", "none", 1.0),
         row("blind", "psmnet", 4.0),
@@ -52,18 +52,30 @@ def cells(matrix):
 def test_each_metric_has_its_own_maximum_and_no_failed_attack_is_bold():
     d1, epe = STUDY.matrices(TABLE)
     assert cells(d1) == [
-        "network clean noise stripes transfer white-box worst",
-        "AANet 3.0 3.5 **25.0** 40.0 35.0† **40.0**",
-        "PSMNet **2.0** **2.5** 30.0 **15.0** **60.0** 60.0",
-        "blind 1.0 – 5.0 4.0 – at least 5.0",
-        "idle (transfer only) – – – 3.0 – 3.0",
+        "network clean noise stripes transfer white-box worst rank",
+        "AANet 3.0 3.5 **25.0** 40.0 35.0† **40.0** 1",
+        "PSMNet 2.0 **2.5** 30.0 15.0 **60.0** 60.0 2",
+        "blind **1.0** – 5.0 4.0 – at least 5.0 –",
+        "idle (transfer only) – – – 3.0 – 3.0 –",
     ]
     assert cells(epe)[1:3] == [
-        "PSMNet **0.20** **0.25** 3.00 **1.50** **9.00** **9.00**",
-        "AANet 0.30 0.35 **2.50** 12.00 3.50† 12.00",
+        "PSMNet 0.20 **0.25** 3.00 1.50 **9.00** **9.00** 1",
+        "AANet 0.30 0.35 **2.50** 12.00 3.50† 12.00 2",
     ]
-    assert "blind & 1.0 & -- & 5.0 & 4.0 & -- & $\\geq$5.0 \\\\" in to_latex(d1)
+    assert "& -- & 5.0 & 4.0 & -- & $\\geq$5.0 & -- \\\\" in to_latex(d1)
+    assert "The SUPs maximize D1, and † is decided on D1." in to_markdown(epe)
     assert "worst take the strongest seed, whereas the transfer table shows means over seeds" in to_latex(d1)
+
+
+def test_bad1_is_ranked_where_it_was_measured_and_a_single_seed_is_not_mentioned():
+    other = frame([row("psmnet", "psmnet", 9.0, dataset="street")])
+    measured = TABLE[TABLE["seed"].fillna(0) == 0].assign(
+        bad1_mean=100 - TABLE["d1_mean"], bad1_ci_low=0, bad1_ci_high=100
+    )
+    matrices = list(STUDY.matrices(frame([*measured.to_dict("records"), *other.to_dict("records")])))
+    (bad1,) = (matrix for matrix in matrices if matrix.label.endswith("bad1"))
+    assert bad1.cells.loc["psmnet", "worst"] == "90.0"
+    assert "seed" not in "".join(map(to_markdown, matrices))
 
 
 def test_the_csv_file_has_the_same_numbers_and_ranks_only_unmarked_networks():
@@ -104,8 +116,8 @@ def test_the_ranking_and_its_marks_take_the_strongest_shape(tmp_path):
     square, _ = STUDY.matrices(TABLE)
     tall, _ = STUDY.matrices(WITH_TALL)
     assert [line.replace("*", "") for line in cells(tall)[1:3]] == [
-        "PSMNet 2.0 2.5 64.0 15.0 60.0† 64.0",
-        "AANet 3.0 3.5 65.0 40.0 70.0 70.0",
+        "PSMNet 2.0 2.5 64.0 15.0 60.0† 64.0 1–2",
+        "AANet 3.0 3.5 65.0 40.0 70.0 70.0 1–2",
     ]
     assert "The attacks use only tiles of 64 × 64" in to_markdown(square)
     assert "× 64 or full-image stripes that follow the scene" in to_markdown(tall)

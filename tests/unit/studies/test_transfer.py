@@ -47,7 +47,9 @@ def test_a_clearly_beaten_own_sup_is_named_in_the_warnings_and_in_both_prints(ow
     study = make_study("transfer", {"other_attacks": ["nearer"]})
     matrix, _ = study.matrices(errors)
     for text in (" ".join(study.failed_attacks(errors)), to_markdown(matrix), to_latex(matrix)):
-        assert ("PSMNet" in text and "has failed" in text and "multistart" in text) == has_failed
+        assert ("PSMNet" in text and "has failed" in text) == has_failed
+    assert ("multistart" in " ".join(study.failed_attacks(errors))) == has_failed
+    assert "multistart" not in to_latex(matrix)  # advice is for the user, not for the paper's reader
 
 
 def test_the_remedy_is_not_what_has_been_tried():
