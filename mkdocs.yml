@@ -38,7 +38,7 @@ nav:
           - Pretrained networks: tutorial/released.md
       - Reproduce the results: how-to/reproduce.md
       - GPUs and clusters:
-          - Installation, GPUs and caches: how-to/machines.md
+          - Installation and GPUs: how-to/machines.md
           - Run on a SLURM cluster: how-to/cluster.md
       - Training and extensions:
           - Train and fine-tune: how-to/train.md
@@ -53,6 +53,7 @@ nav:
   - Results:
       - The paper, reproduced: explanation/results.md
       - The benchmark and the defense: explanation/benchmark.md
+      - Camera-rig faults: explanation/rig.md
       - Methods and full tables:
           - reference_results/README.md
           - reference_results/claims/README.md
