@@ -9,6 +9,7 @@ from supcore.files import write_text
 from supcore.leaderboard.ranking import leaderboard
 from supcore.pages.rendering import landing_page
 from supcore.reporting.statistics.summary import read_table
+from supcore.reporting.tabular.printed_tables import Matrix
 from supcore.reporting.tabular.selection import chosen_scenes
 from supcore.reporting.tabular.stored_tables import read_csv, read_records
 from supcore.reproduction.claims import CLAIM_COLUMNS, DETAIL_COLUMNS, FURTHER_COLUMNS
@@ -59,7 +60,7 @@ with job(snakemake):
     study = Transfer(name, settings)
     published = published_numbers(snakemake)
 
-    tolerances = []
+    tolerances: list[Matrix] = []
     for tolerance in (make_report(*each) for each in params.tolerance):
         errors = tolerance.shown(transfer, read_tables(snakemake), published)
         tolerances += map(study._with_evaluation, tolerance.matrices(errors[errors["source"] == CLEAN]))

@@ -1,6 +1,6 @@
 """Draw the stored transfer tables of pretrained and distilled networks, for ``make result-tables``."""
 
-from docs.extensions import stripe_tables
+from docs.extensions import rig_tables, stripe_tables
 from docs.extensions.stored_runs import REPOSITORY, RUNS, STORED, plan_of, study_of
 from supcore.evaluation.labels import print_names, print_run
 from supcore.reporting.plots.bars import transfer_heatmap
@@ -66,3 +66,4 @@ if __name__ == "__main__":
     save_figure(stripe_tables.figure("claims/horizontal_stripes"), [REPOSITORY / "docs/images/horizontal_stripes.png"])
     draw("claims/transfer", "kitti2015", "released_transfer.png")
     draw("released_eth3d", "eth3d", "released_eth3d.png", left_out=("hitnet_int8",))  # as `make released` has it
+    rig_tables.draw("rig")

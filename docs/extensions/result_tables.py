@@ -24,12 +24,13 @@ from docs.extensions import (
     distilled_tables,
     export_table,
     paper_tables,
+    rig_tables,
     speed_table,
     stripe_tables,
     study_tables,
     weights_table,
 )
-from docs.extensions.stored_runs import EXPERIMENTS, STORED, print_networks_of, study_of
+from docs.extensions.stored_runs import EXPERIMENTS, STORED, print_names_of, study_of
 from supcore.evaluation.columns import SEARCHED
 from supcore.evaluation.labels import SORT_KEYS, label
 from supcore.reporting.statistics.intervals import FEWEST_IMAGES
@@ -117,7 +118,7 @@ def _sorted(column: str, values: "pd.Index[str]") -> list[str]:
 
 def ranking(folder: str) -> str:
     """The table for a mark ``ranking``, as ``tables/ranking.md`` of the experiment has it."""
-    print_networks_of(folder)
+    print_names_of(folder)
     matrices = study_of(folder, "ranking").matrices(read_table(STORED / folder / "transfer.csv"))
     return to_markdown(next(matrices)).strip()
 
@@ -147,6 +148,7 @@ MAKERS = {
     "experiments": experiments,
     "results": table,
     "ranking": ranking,
+    "tolerance": rig_tables.table,
     "crops": crops,
     "strongest": distilled_tables.strongest,
     "starts": distilled_tables.starts,

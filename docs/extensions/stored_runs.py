@@ -6,7 +6,7 @@ from typing import Any
 
 from snakemake.utils import update_config
 
-from supcore.evaluation.labels import print_miniatures
+from supcore.evaluation.labels import print_miniatures, print_names, print_run
 from supcore.files.yaml_files import read_yaml
 from supcore.studies import Study, make_study
 from supcore.workflow.config.configuration import checked_plan
@@ -40,3 +40,11 @@ def print_networks_of(folder: str) -> None:
     """From now on print the networks as they are in the run behind a folder."""
     files = RUNS.get(folder)
     print_miniatures(miniatures(plan_of(*files)) if files else {})
+
+
+def print_names_of(folder: str) -> None:
+    """From now on use the sources and the display names of the run behind a folder."""
+    plan = plan_of(*RUNS[folder])
+    print_networks_of(folder)
+    print_run(plan.names)
+    print_names(plan.config.get("names", {}))

@@ -75,5 +75,5 @@ def _places(last: int, count: int, generator: torch.Generator | None) -> list[in
 def _check_crop_size(crop_size: object) -> None:
     """Raise a SupError unless ``crop_size`` is a pair of positive integers."""
     sides = crop_size if isinstance(crop_size, tuple | list) else ()
-    if len(sides) != 2 or not all(isinstance(side, Integral) and side > 0 for side in sides):
+    if len(sides) != 2 or not all(isinstance(side, Integral) and int(side) > 0 for side in sides):
         raise SupError(f"crop_size must be (height, width) in pixels, got {crop_size!r}")

@@ -281,7 +281,7 @@ SEARCHED_PAIRS = 8
 # The maximum number of predictions of each network in the search for stripes that follow the scene.
 SCENE_PREDICTIONS = 300
 # The approximate number of predictions in the search among plain stripes, without those of the five clean pairs.
-_QUICK_PREDICTIONS = 60
+QUICK_PREDICTIONS = 60
 
 # For `second_start`: the number of stripe patterns evaluated on each pair after the first pair, and the maximum number
 # of steps that refine the strongest pattern.

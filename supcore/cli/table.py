@@ -133,7 +133,7 @@ def _read_study(file: Path) -> "tuple[Study, pd.DataFrame, Callable[[Matrix], Ma
     The study's settings and the run's display names are read from the metadata file next to the table. Other tables
     that the study needs are read from the same folder.
     """
-    from supcore.evaluation.labels import _print_as_recorded
+    from supcore.evaluation.labels import print_as_recorded
     from supcore.imports import make_own_code_importable
     from supcore.reproduction.published import load_published
     from supcore.running.provenance import read_provenance
@@ -154,7 +154,7 @@ def _read_study(file: Path) -> "tuple[Study, pd.DataFrame, Callable[[Matrix], Ma
         settings = params["study"]
         if "recorded" in recorded:  # values reported by the upstream jobs, such as whether stripes were selected
             settings = settings | {"recorded": recorded["recorded"]}
-        _print_as_recorded(recorded)
+        print_as_recorded(recorded)
     elif file.stem not in STUDIES:
         raise SupError(
             f"{file}: the file name is not the name of a study, and {provenance.name} is missing; "

@@ -12,7 +12,7 @@ import pandas as pd
 from supcore.benchmark.version import stored_table
 from supcore.errors import SupError
 from supcore.evaluation.columns import CLEAN, OWN, SEARCHED
-from supcore.evaluation.labels import _print_as_recorded, attacked_by
+from supcore.evaluation.labels import attacked_by, print_as_recorded
 from supcore.files import read_json
 from supcore.files.package_files import SHIPPED
 from supcore.leaderboard.ranking import Conditions, Row, leaderboard, rank, standing
@@ -141,7 +141,7 @@ def _rows_of_table(table: pd.DataFrame, metadata: Path) -> list[Row]:
     with suppress(OSError, ValueError, KeyError, TypeError):
         settings = read_json(metadata)["settings"]
         attacked |= dict(settings["params"]["names"])
-        _print_as_recorded(settings)
+        print_as_recorded(settings)
         searches = dict(settings["params"]["study"]["searches"])
 
     conditions: dict[str, dict[str, Conditions]] = {}

@@ -53,7 +53,8 @@ class RigTolerance(RigTolerancePlan, DerivedStudy):
         with_fault = rows.loc[rows["corruption"] != NO_CORRUPTION, ["corruption", "severity"]]
         for row, name, severity in with_fault.itertuples():
             fault, magnitudes = rig_magnitudes(name)
-            rows.loc[row, ["fault", "magnitude"]] = [fault.name, magnitudes[int(severity) - 1]]
+            rows.loc[row, "fault"] = fault.name
+            rows.loc[row, "magnitude"] = magnitudes[int(severity) - 1]
         return rows.drop_duplicates([*_CONDITION, "fault", "magnitude"])
 
     def _tolerances(self, errors: pd.DataFrame) -> pd.DataFrame:

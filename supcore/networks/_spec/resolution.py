@@ -169,7 +169,7 @@ def plannable_options(architecture: Architecture, header: Options) -> dict[str, 
     saved = header.get("options")
     if not architecture.is_built_in or header.get("architecture") != architecture.name or not isinstance(saved, dict):
         return {}
-    return _differing(saved, _defaults(architecture))
+    return _differing(saved, default_options(architecture))
 
 
 @adapted_by("networks.read_earlier_network")
@@ -228,7 +228,7 @@ def _as_release(spec: NetworkSpec, known: KnownFile) -> NetworkSpec:
 def _doubting(spec: NetworkSpec, path: Path, finding: str, needed: Options) -> NetworkSpec:
     """Add a warning if the network lacks some options, unless the user has chosen other values for them."""
     unset = {name: value for name, value in needed.items() if name not in spec.given and name not in spec.common}
-    defaults = _defaults(spec.architecture) if spec.architecture.is_built_in else dict.fromkeys(unset)
+    defaults = default_options(spec.architecture) if spec.architecture.is_built_in else dict.fromkeys(unset)
     lacking = _differing(unset, defaults | spec.options)
     return _with_doubt(spec, spec.doubt_options(path, finding, lacking)) if lacking else spec
 
@@ -237,7 +237,7 @@ def _with_doubt(spec: NetworkSpec, doubt: Doubt) -> NetworkSpec:
     return replace(spec, doubts=(*spec.doubts, doubt))
 
 
-def _defaults(architecture: Architecture) -> dict[str, Any]:
+def default_options(architecture: Architecture) -> dict[str, Any]:
     """The default options of a built-in network."""
     entry = find_network(architecture.name)
     return asdict(make_options(architecture.name, entry, own_options(entry), {}))

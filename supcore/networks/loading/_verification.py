@@ -107,8 +107,9 @@ class Initial:
             is_constant = len(distinct) == 1 and (int(elements.sum()) > 1 or distinct[0] in (0, 1))
             return bool(distinct) and not is_constant
         rebuilt = self._rebuilt.get(name)
-        is_comparable = _is_dense(rebuilt) and rebuilt.shape == values.shape
-        return not (is_comparable and values[elements].allclose(rebuilt.cpu()[elements], atol=1e-6))
+        if not _is_dense(rebuilt) or rebuilt.shape != values.shape:
+            return True
+        return not values[elements].allclose(rebuilt.cpu()[elements], atol=1e-6)
 
     @cached_property
     def _rebuilt(self) -> Mapping[str, Any] | None:
@@ -262,7 +263,7 @@ class _Verification:
         has_other_start = self._trial(self._attempt.entries, varies_start=True)
         with_other_start = self._differing_values() if has_other_start else self._differing
 
-        unloaded = []
+        unloaded: list[str] = []
         for name, value in self._differing.items():
             follows_file = ~_equal_elements(value, with_other_file.get(name))
             stays = ~_equal_elements(value, with_other_start.get(name)) & ~follows_file

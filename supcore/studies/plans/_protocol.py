@@ -10,10 +10,10 @@ from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
-from supcore.attack.options import _QUICK_PREDICTIONS, SCENE_PREDICTIONS
+from supcore.attack.options import QUICK_PREDICTIONS, SCENE_PREDICTIONS
 from supcore.data.layouts import find_layout
 from supcore.networks._spec.known_files import recognize
-from supcore.networks._spec.resolution import _defaults
+from supcore.networks._spec.resolution import default_options
 from supcore.networks._spec.weights import configured_weights
 from supcore.networks.registry import NETWORKS
 from supcore.studies.plans._frames import frames_in_words, share_frames, split_frames
@@ -103,7 +103,7 @@ def _runs_in_mode(plan: Plan, network: str, weights: str, is_as_published: bool)
     architecture = plan._architecture(network)
     if not architecture.is_of_paper:
         return False
-    expected = _defaults(architecture)  # the defaults are those of the paper's code
+    expected = default_options(architecture)  # the defaults are those of the paper's code
     if "registry" in plan.config["networks"][network]["weights"][weights]:
         released = plan.released_weights(network, weights)
         if released.student:
@@ -111,7 +111,7 @@ def _runs_in_mode(plan: Plan, network: str, weights: str, is_as_published: bool)
         expected |= released.network_options(as_published=is_as_published)
     elif not is_as_published:  # corrections are applied only to weights from the registry
         return False
-    actual = _defaults(architecture) | plan.network_options(network, weights)
+    actual = default_options(architecture) | plan.network_options(network, weights)
     return json.dumps(actual) == json.dumps(expected)  # lists and tuples are equal in JSON
 
 
@@ -167,7 +167,7 @@ def describe_source(plan: Plan, source: Source) -> dict[str, Any]:
     facts["tested"] = [name for name in sorted(plan.transfer_datasets) if _includes_test_frames(plan, pairs, name)]
     if source.made_by == "stripes":
         if source.stripes == "quick":
-            return facts | {"method": f"a search among plain stripes with about {_QUICK_PREDICTIONS} predictions"}
+            return facts | {"method": f"a search among plain stripes with about {QUICK_PREDICTIONS} predictions"}
         if source.stripes == "scene":
             return facts | {"method": f"a search with at most {SCENE_PREDICTIONS} predictions", "is_scene": True}
         return facts | {"method": f"a search with {source.stripes} predictions"}

@@ -44,7 +44,7 @@ class RigTolerancePlan(StudyPlan):
         if not studies:
             return None
 
-        sizes = {}
+        sizes: dict[str, list[int]] = {}
         for study in studies:
             sizes |= {dataset: plan.image_size(dataset) for dataset in study.drawn(plan)}
         tolerances = [study.settings["tolerance"] for study in studies if "tolerance" in study.settings]

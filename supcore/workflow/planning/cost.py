@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from supcore.attack.options import (
-    _QUICK_PREDICTIONS,
+    QUICK_PREDICTIONS,
     REFINING_STEPS,
     SCENE_PREDICTIONS,
     SEARCHED_PAIRS,
@@ -32,7 +32,7 @@ STEP_SIZE = (256, 640)
 # The timed step has two forward passes (clean prediction and loss) and a backward pass, assumed to take equally long.
 PASSES = 3
 # The approximate number of predictions in the search among plain stripes, including those of the clean pairs.
-_CHOOSING_PREDICTIONS = _QUICK_PREDICTIONS + 5
+_CHOOSING_PREDICTIONS = QUICK_PREDICTIONS + 5
 # A stored disparity is a float32.
 BYTES_PER_PIXEL = 4
 # The stage names in the cost table for trained and fine-tuned weights.
