@@ -40,7 +40,7 @@ from supcore.reporting.tabular.selection import stripe_searches
 
 REPOSITORY = Path(__file__).parents[2]
 PAGES = [REPOSITORY / f"{folder}README.md" for folder in ("", "tests/benchmarks/", "reference_results/")]
-PAGES += [REPOSITORY / f"docs/explanation/{page}.md" for page in ("results", "benchmark")]
+PAGES += [REPOSITORY / f"docs/explanation/{page}.md" for page in ("results", "benchmark", "rig")]
 PAGES += [REPOSITORY / "docs/reference/networks.md"]
 PAGES += sorted(REPOSITORY.glob("reference_results/*/README.md"))
 # A mark, the table below it, and the line that ends the table.

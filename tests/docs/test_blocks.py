@@ -79,7 +79,7 @@ def model_and_dataset():
     dataset = [{"left": left, "right": left.roll(-4, 2), "disparity": torch.full((64, 64), 4)} for left in images]
     with torch.random.fork_rng(devices=[]):
         torch.manual_seed(0)
-        model = BlockMatcher(20)
+        model = BlockMatcher(32)
     model.filters.weight.data *= 5  # sharpens the matching
     return {"model": model, "dataset": dataset}
 

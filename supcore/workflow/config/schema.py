@@ -245,7 +245,6 @@ REGISTRIES = {
     "layouts": ["supcore.data.layouts:GENERATED_LAYOUTS", "supcore.data.layouts:LAYOUTS"],
     "layouts on disk": ["supcore.data.layouts:LAYOUTS"],
     "scenes": ["supcore.data.synthetic:SCENES"],
-    "corruptions": ["supcore.corruptions.registry:CORRUPTIONS"],
     "corruptions and groups": ["supcore.corruptions.registry:CORRUPTIONS", "supcore.corruptions.registry:GROUPS"],
     "corruption groups": ["supcore.corruptions.registry:GROUPS"],
     "step rules": ["supcore.attack.options:StepRule"],
@@ -283,7 +282,6 @@ _OPEN: dict[str, Callable[[str], bool]] = {
     "networks": lambda name: Architecture(name).is_known,
     "layouts": is_import_path,
     "layouts on disk": is_import_path,
-    "corruptions": _is_further_corruption,
     "corruptions and groups": _is_further_corruption,
 }
 

@@ -43,7 +43,7 @@ def test_network_and_images_do_not_change(toy_network, sup, images, kind, traini
 
 def test_a_module_from_elsewhere_needs_a_wrapper(sup):
     for module in (torch.nn.Flatten(), [torch.nn.Flatten()]):
-        with pytest.raises(SupError, match=r"^Flatten is not a StereoNetwork; load it with load_pretrained"):
+        with pytest.raises(SupError, match=r"^Flatten is not a StereoNetwork; wrap a module with supcore.from_module"):
             UniversalAttack(module, sup)
 
 

@@ -106,8 +106,8 @@ def test_the_page_has_seven_parts_with_the_numbers_of_the_tables(page, published
 
 def test_the_page_begins_with_the_ranking_and_the_transfer_table_at_the_largest_epsilon(page):
     assert text_of(page.partition("</table>")[0]).endswith(
-        "network clean noise stripes transfer white-box worst "
-        "AANet 1.0 1.1 – 19.0 30.0 30.0 PSMNet 2.0 2.4 – 12.0 48.0 48.0 "
+        "network clean noise stripes transfer white-box worst rank "
+        "AANet 1.0 1.1 – 19.0 30.0 30.0 1 PSMNet 2.0 2.4 – 12.0 48.0 48.0 2 "
     )
     before_pictures = text_of(page.partition("<img")[0])
     assert "source PSMNet AANet none (clean) 2.0 [1.5, 2.6] 1.0" in before_pictures

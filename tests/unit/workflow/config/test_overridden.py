@@ -6,7 +6,7 @@ import yaml
 from supcore.workflow.config.configuration import read_plan
 from tests.configurations import REPOSITORY, merged
 
-EVERY_SOURCE = {"sups": {"sources": {"each_network": {"steps": 8}}}}
+EVERY_SOURCE = {"sups": {"sources": {"each_network": {"steps": 8}, "each_network_tall": {"steps": 8}}}}
 
 
 @pytest.mark.parametrize(

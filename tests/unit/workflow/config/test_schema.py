@@ -34,7 +34,7 @@ def test_other_tools_know_the_layouts_that_are_made():
     [
         ("networks", NETWORKS, {"networks": {"n": {"architecture": "new", "weights": {"demo": {"untrained": True}}}}}),
         ("layouts", LAYOUTS, {"datasets": {"d": {"layout": "new", "root": "data", "splits": {"test": ":"}}}}),
-        ("corruptions", CORRUPTIONS, {"studies": {"corruptions": {"corruptions": ["new"]}}}),
+        ("corruptions and groups", CORRUPTIONS, {"studies": {"corruptions": {"corruptions": ["new"]}}}),
         ("corruption groups", GROUPS, {"studies": {"corruptions": {"corruptions": "new"}}}),
         ("scenes", SCENES, {"datasets": {"d": {"layout": "synthetic", "scene": "new", "splits": {"test": 1}}}}),
         ("per-image attacks", PER_IMAGE_ATTACKS, {"studies": {"per_image": {"sources": ["n"], "attacks": ["new"]}}}),

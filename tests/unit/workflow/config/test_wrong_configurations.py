@@ -44,7 +44,7 @@ WRONG_VALUES = [
     ("studies", {"depth": {}}, ".depth: unknown study; known: transfer, ranking, corruptions, …"),
     ("studies", {"depth": {"study": "nowhere:Depth"}}, ".depth.study: nowhere:Depth cannot be imported (…"),
     ("studies", {"depth": {"study": "pathlib:Path"}}, ".depth.study: pathlib:Path is not a subclass of "),
-    ("sups.sizes", ["64"], "[0]: '64' does not match 'tile64' or 'tile64x128' or 'full'; correct this key"),
+    ("sups.sizes", ["64"], "[0]: '64' does not match 'tile64' or 'tile64x128' or 'tall64' or 'full'; correct this key"),
     ("datasets.kitti.splits.test", "all", ": 'all' does not match ':' or ':160' or '160:'; correct this key"),
     ("sups.epsilons", [1.0e-12], "[0]: 1e-12 is less than the minimum of …; correct this key"),
     ("sups.epsilons", [8], "[0]: 8 is greater than the maximum of 1; correct this key"),

@@ -131,4 +131,11 @@ def test_targeted_sources_are_evaluated_without_being_asked_for():
 
 def test_the_schema_knows_every_study():
     known = complete_schema({}, SCHEMA)["properties"]["studies"]["properties"]
-    assert set(known) == set(STUDIES) - {"transfer", "ranking", "corruption_scores", "targeted", "tile_sizes"}
+    assert set(known) == set(STUDIES) - {
+        "transfer",
+        "ranking",
+        "corruption_scores",
+        "rig_tolerance",
+        "targeted",
+        "tile_sizes",
+    }
