@@ -30,7 +30,7 @@ from docs.extensions import (
     study_tables,
     weights_table,
 )
-from docs.extensions.stored_runs import EXPERIMENTS, STORED, print_names_of, study_of
+from docs.extensions.stored_runs import EXPERIMENTS, STORED, names_of, study_of
 from supcore.evaluation.columns import SEARCHED
 from supcore.evaluation.labels import SORT_KEYS, label
 from supcore.reporting.statistics.intervals import FEWEST_IMAGES
@@ -118,9 +118,9 @@ def _sorted(column: str, values: "pd.Index[str]") -> list[str]:
 
 def ranking(folder: str) -> str:
     """The table for a mark ``ranking``, as ``tables/ranking.md`` of the experiment has it."""
-    print_names_of(folder)
-    matrices = study_of(folder, "ranking").matrices(read_table(STORED / folder / "transfer.csv"))
-    return to_markdown(next(matrices)).strip()
+    with names_of(folder):
+        matrices = study_of(folder, "ranking").matrices(read_table(STORED / folder / "transfer.csv"))
+        return to_markdown(next(matrices)).strip()
 
 
 # ---- crops against steps ---------------------------------------------------------------------------------------------

@@ -1,12 +1,16 @@
 """The configurations behind the folders of ``reference_results/``. They say what the names in a stored table are."""
 
+from collections.abc import Iterator
+from contextlib import contextmanager
 from functools import cache
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 from snakemake.utils import update_config
 
-from supcore.evaluation.labels import print_miniatures, print_names, print_run
+from supcore.evaluation import labels
+from supcore.evaluation.labels import print_miniatures
 from supcore.files.yaml_files import read_yaml
 from supcore.studies import Study, make_study
 from supcore.workflow.config.configuration import checked_plan
@@ -42,9 +46,10 @@ def print_networks_of(folder: str) -> None:
     print_miniatures(miniatures(plan_of(*files)) if files else {})
 
 
-def print_names_of(folder: str) -> None:
-    """From now on use the sources and the display names of the run behind a folder."""
+@contextmanager
+def names_of(folder: str) -> Iterator[None]:
+    """Use the sources and the display names of the run behind a folder, without affecting other tables."""
     plan = plan_of(*RUNS[folder])
     print_networks_of(folder)
-    print_run(plan.names)
-    print_names(plan.config.get("names", {}))
+    with patch.dict(labels._RUN, plan.names, clear=True), patch.dict(labels._CHOSEN, plan.config.get("names", {})):
+        yield

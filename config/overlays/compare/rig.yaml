@@ -2,7 +2,7 @@
 #   snakemake --cores all --config experiment=rig
 
 mode: corrected
-names: {anynet_defended: "AnyNet, defended", semi_global_matching: SGM}
+names: {anynet_defended: "AnyNet (defended)", semi_global_matching: SGM}
 
 networks:
   nvresnet2d: {weights: kitti_raw}

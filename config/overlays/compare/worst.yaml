@@ -10,6 +10,6 @@ sups:
   epsilons: [0.02]  # measured.yaml sets three seeds for this epsilon
 
 names:
-  anynet_defended: AnyNet, defended
-  raft_small_defended: RAFT small, defended
-  nvresnet2d_defended: ResNet-18 2D, defended
+  anynet_defended: AnyNet (defended)
+  raft_small_defended: RAFT small (defended)
+  nvresnet2d_defended: ResNet-18 2D (defended)

@@ -37,7 +37,8 @@ _COLUMN_NAME = 10
 # A compact table fits a column of LaTeX's class `article`, which is narrower than that of CVPR, with a margin for the
 # error of `_text_width`.
 _COMPACT_WIDTH = 222  # pt
-_COMPACT_GAP = 5  # pt between columns, used if the names are too wide for `_GAP`
+_SMALLER_TYPE_GAIN = 11  # pt that a font size of 7 pt saves; small sizes of Computer Modern are relatively wide
+_COMPACT_GAP = 4  # pt between columns, used if the names are too wide for `_GAP`
 _COMPACT_LINES = 32  # maximum number of text lines per float
 
 Cell = list[str]
@@ -198,6 +199,10 @@ def _compact_bodies(whole: _Part) -> list[list[str]]:
     widest_name = max(_text_width(row.name) for row in whole.rows)
     gap = _GAP if widest_name + _GAP * len(whole.columns) <= name_width else _COMPACT_GAP
     name_width -= gap * len(whole.columns)
+    type_size = _TYPE_SIZE
+    if widest_name > name_width:
+        type_size -= 1
+        name_width += _SMALLER_TYPE_GAIN
 
     blocks: list[list[str]] = [[]]
     printed_lines = 0
@@ -214,7 +219,7 @@ def _compact_bodies(whole: _Part) -> list[list[str]]:
         blocks[-1] += _lines(cells)
 
     # Set an absolute font size, so that the table's width does not depend on the document's font size.
-    opening = [f"\\fontsize{{{_TYPE_SIZE}}}{{{_LINE_HEIGHT}}}\\selectfont", _column_gap(gap)]
+    opening = [f"\\fontsize{{{type_size}}}{{{_LINE_HEIGHT}}}\\selectfont", _column_gap(gap)]
     opening += [f"\\begin{{tabular}}{{@{{}}l{'r' * len(whole.columns)}@{{}}}}", "\\toprule"]
     opening += [*_lines(_escaped(head), at_bottom=True), "\\midrule"]
     return [[*opening, *block, "\\bottomrule", "\\end{tabular}"] for block in blocks]
