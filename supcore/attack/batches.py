@@ -8,11 +8,12 @@ from typing import Any, TypeVar
 import torch
 from torch.overrides import TorchFunctionMode
 
+from supcore.attack.predictions import seeded_prediction
 from supcore.data.dataset import StereoPair, stack_pairs
 from supcore.errors import SupError, lack_of_memory
 from supcore.networks import StereoNetwork
 from supcore.networks._spec.architecture import Architecture
-from supcore.networks.repetition import repeatable_prediction
+from supcore.running.device import forked_random_state
 
 ON_CPU = 4  # the CPU batch size for the smallest networks; larger networks do not benefit from batching
 # The maximum pixels per view for batching on a CPU. Batches of larger images do not fit into the CPU cache.
@@ -109,9 +110,15 @@ def _keeps_pairs_apart(network: StereoNetwork, pairs: Sequence[StereoPair]) -> b
     if Architecture.of(network).is_built_in:
         return not network.takes_generator
     left, right = stack_pairs([pairs[0], pairs[len(pairs) - 1]]).views(network.device)
-    alone = repeatable_prediction(network, left[1:], right[1:])
+
+    def predict(first: int) -> torch.Tensor:
+        # The network stays in the mode that the caller has set, because the search will run it in that mode.
+        with forked_random_state(left.device, 0):
+            return seeded_prediction(network, 0, left[first:], right[first:])
+
+    alone = predict(1)
     try:
-        in_batch = repeatable_prediction(network, left, right)[1:]
+        in_batch = predict(0)[1:]
     except (RuntimeError, AssertionError, ValueError, SupError):  # the network only supports a batch size of 1
         return False
     return float((in_batch - alone).abs().mean()) < MOST_CHANGE_BY_BATCH
