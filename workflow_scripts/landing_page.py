@@ -60,8 +60,10 @@ with job(snakemake):
     study = Transfer(name, settings)
     published = published_numbers(snakemake)
 
+    # If a study includes rig faults, show the tolerances of the networks without a perturbation.
     tolerances: list[Matrix] = []
-    for tolerance in (make_report(*each) for each in params.tolerance):
+    for study_name, study_settings in params.tolerance:
+        tolerance = make_report(study_name, study_settings)
         errors = tolerance.shown(transfer, read_tables(snakemake), published)
         tolerances += map(study._with_evaluation, tolerance.matrices(errors[errors["source"] == CLEAN]))
 

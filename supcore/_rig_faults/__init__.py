@@ -66,7 +66,17 @@ FAULTS = (
     Fault("blur", "px", "blur_px", (0.5, 1, 1.5, 2, 3), 100, {1: ""}, "blurred by a Gaussian"),
 )
 
-_BY_NAME = {fault.corruption(sign): (fault, sign) for fault in FAULTS for sign in fault.directions}
+
+def _faults_by_name() -> dict[str, tuple[Fault, int]]:
+    """Map the name of each corruption to its fault and the sign of its magnitudes."""
+    by_name = {}
+    for fault in FAULTS:
+        for sign in fault.directions:
+            by_name[fault.corruption(sign)] = (fault, sign)
+    return by_name
+
+
+_BY_NAME = _faults_by_name()
 RIG_NAMES = tuple(_BY_NAME)
 
 

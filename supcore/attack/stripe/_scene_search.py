@@ -1,4 +1,4 @@
-"""Search a dataset for stripes whose apparent disparity follows the scene, with checkpoints for resuming.
+"""A resumable search for stripes whose apparent disparity follows the scene.
 
 In a driving scene, the disparity of the road grows toward the bottom of the image. Stripes that match at a slightly
 larger disparity in every row form a false road. They need a perturbation that is as tall as the images.
@@ -68,7 +68,7 @@ class ResumableScenes(Scenes):
 
 
 def strongest_stripes(scenes: Scenes, profile: Sequence[float], seed: int) -> tuple[Tensor, dict[str, Any]]:
-    """Search for stripes that follow the scene and for stripes of constant disparity, and return the stronger ones.
+    """Return the stronger of two results: stripes that follow the scene, and stripes of constant disparity.
 
     Args:
         scenes: the networks, and the pairs to search on.

@@ -32,7 +32,9 @@ def gpu_problem(jobs: Sequence[PlannedJob], limit: int | None = None) -> str | N
 
     # A subprocess frees PyTorch's memory when it exits, and avoids initializing CUDA in a process that forks.
     script = Path(running.__file__).with_name("device.py")
-    command = [sys.executable, str(script), *([] if limit is None else [str(max(limit, needed))])]
+    command = [sys.executable, str(script)]
+    if limit is not None:
+        command.append(str(max(limit, needed)))
     try:
         done = subprocess.run(command, capture_output=True, text=True, check=True, timeout=_TIMEOUT)
         count, problem = json.loads(done.stdout.splitlines()[-1])

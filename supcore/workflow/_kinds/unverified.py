@@ -67,8 +67,9 @@ def _is_unverified(result: Result, record: Record, record_file: Path) -> bool:
         is_of_affected_version = provenance["versions"]["supcore"].startswith(_AFFECTED_VERSIONS)
     except (OSError, ValueError, LookupError, TypeError, AttributeError):
         return False
-    is_affected = verification != VERIFICATION and has_load_hooks(result) if verification else is_of_affected_version
-    if not is_affected:
+    if not verification and not is_of_affected_version:
+        return False
+    if verification and (verification == VERIFICATION or not has_load_hooks(result)):
         return False
     has_checkpoint = bool(result.kind.source) or "checkpoint" in result.inputs
     return has_checkpoint or _source_matches(result, _CALLS_OF_LOADER)

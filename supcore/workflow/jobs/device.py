@@ -73,9 +73,10 @@ def claim_device(name: str, gpus: int = 1) -> torch.device:
     # changing the variable has no effect.
     if name == "cuda" and (VISIBLE in os.environ or torch.cuda.device_count()):
         claim_gpus(gpus)
-    problem = next(filter(None, map(driver_problem, range(gpus))), None) if name == "cuda" else None
-    if problem:
-        raise SupError(f"config key device: is 'cuda', but {problem}")
+    for index in range(gpus if name == "cuda" else 0):
+        problem = driver_problem(index)
+        if problem:
+            raise SupError(f"config key device: is 'cuda', but {problem}")
     if name == "cuda" and not torch.cuda.is_available():
         raise SupError("config key device: is 'cuda', but PyTorch finds no GPU; use 'cpu'")
     return torch.device(name)

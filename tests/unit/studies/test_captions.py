@@ -17,7 +17,7 @@ from supcore.studies.plans import PLANS
 from supcore.workflow.planning.paper import claimed_names
 from supcore.workflow.planning.pictures import featured_scene
 from supcore.workflow.planning.plan import Plan
-from tests.configurations import REPOSITORY, planned
+from tests.configurations import REPOSITORY, merged, planned
 from tests.unit.studies.rows import frame, row
 
 CONFIG = yaml.safe_load("""
@@ -107,6 +107,13 @@ def test_the_papers_protocol_has_short_captions_and_one_paragraph(printed, study
 )
 def test_the_papers_code_is_named_only_for_its_own_networks_and_options(printed, overlay):
     assert "original code" not in printed(overlay)
+
+
+def test_the_overlay_for_square_tiles_removes_only_the_tall_sources_of_the_template():
+    complete = planned(merged(["examples/compare.yaml"]))
+    square = planned(merged(["examples/compare.yaml", "config/overlays/compare/square_tiles.yaml"]))
+    assert square.all_sups == [sup for sup in complete.all_sups if sup["size"] == "tile64"]
+    assert {sup["size"] for sup in complete.all_sups} == {"tile64", "tall64", "full"}
 
 
 def test_the_mode_selects_options_only_for_the_networks_of_the_paper():
