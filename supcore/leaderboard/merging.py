@@ -12,14 +12,15 @@ import pandas as pd
 from supcore.benchmark.version import stored_table
 from supcore.errors import SupError
 from supcore.evaluation.columns import CLEAN, OWN, SEARCHED
-from supcore.evaluation.labels import attacked_by, print_as_recorded
+from supcore.evaluation.labels import print_as_recorded
 from supcore.files import read_json
 from supcore.files.package_files import SHIPPED
+from supcore.leaderboard._sources import source_roles
 from supcore.leaderboard.ranking import Conditions, Row, leaderboard, rank, standing
 from supcore.leaderboard.row import checked, is_same_network
 from supcore.leaderboard.trainings import merge_runs
 from supcore.reporting.statistics.summary import read_table
-from supcore.reporting.tabular.selection import groups, stripe_searches, tall_sources
+from supcore.reporting.tabular.selection import groups
 from supcore.sup_names import epsilon_text
 
 
@@ -133,20 +134,18 @@ def _read_rows(path: str) -> list[Row]:
 
 def _rows_of_table(table: pd.DataFrame, metadata: Path) -> list[Row]:
     """Compute leaderboard rows from a transfer table, recording each network's SUPs as its evaluation conditions."""
-    searches = stripe_searches(table)
-    attacked: dict[str, Sequence[str]] = {source: attacked_by(source) for source in set(table["source"])}
-    for source, network in (searches | tall_sources(table)).items():
-        attacked[source] = [network]
-    # The run's metadata file replaces these guesses from the names of the sources, unless it is missing or too old.
-    with suppress(OSError, ValueError, KeyError, TypeError):
+    names = None
+    searches = None
+    with suppress(OSError, ValueError, KeyError, TypeError):  # the metadata file may be missing or too old
         settings = read_json(metadata)["settings"]
-        attacked |= dict(settings["params"]["names"])
+        names = dict(settings["params"]["names"])
         print_as_recorded(settings)
-        searches = dict(settings["params"]["study"]["searches"])
+        searches = list(settings["params"]["study"]["searches"])
+    attacked, searches = source_roles(table, names, searches)
 
     conditions: dict[str, dict[str, Conditions]] = {}
     for (dataset, target), rows in groups(table, ["dataset", "target"]):
-        is_search = rows["source"].isin(list(searches))
+        is_search = rows["source"].isin(searches)
         own_sources = [source for source, networks in attacked.items() if list(networks) == [target]]
         conditions_of_network = {"own SUPs": _count_of_sups(rows[rows["source"].isin(own_sources) & ~is_search])}
         if is_search.any():

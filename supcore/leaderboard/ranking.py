@@ -8,6 +8,7 @@ import pandas as pd
 
 from supcore.earlier.calls import earlier_call, names_families
 from supcore.evaluation.columns import CLEAN, NOISE
+from supcore.leaderboard._sources import source_roles
 from supcore.leaderboard.row import HEADINGS, Row, standing
 from supcore.reporting.statistics.intervals import without_few_images
 from supcore.reporting.tabular.selection import average_seeds, by_best_reference, groups, is_attack
@@ -34,7 +35,7 @@ def leaderboard(
     attacked: Attacked | None = None,
     about: Mapping[str, Row] | None = None,
     conditions: Mapping[str, Mapping[str, Conditions]] | None = None,
-    stripes: Collection[str] = (),
+    stripes: Collection[str] | None = None,
     *,
     metric: str = "d1",
 ) -> list[Row]:
@@ -44,10 +45,12 @@ def leaderboard(
 
     Args:
         table: transfer table.
-        attacked: the networks that each source attacks; by default the network with the source's name.
+        attacked: the networks that each source attacks. By default, ``<network>``, ``<network>_tall`` and the stripe
+            searches attack the network in their name, and ``horizontal_stripes`` is a fixed pattern.
         about: the ``family`` (matching approach), ``year`` and ``license`` of each network, where known.
         conditions: the evaluation conditions by dataset and network, see :data:`Conditions`.
-        stripes: the sources whose SUPs are plain stripes, which need no gradient.
+        stripes: the sources that search for stripes, which needs no gradient; by default ``<network>_stripes`` and
+            ``<network>_scene_stripes``.
         metric: a metric of the table for which lower is better, such as ``d1``, ``epe`` or ``bad1``. Each metric has
             its own worst SUP, but ``warnings`` are always based on D1.
 
@@ -64,6 +67,7 @@ def leaderboard(
         - ``warnings``: reasons why the worst error may be underestimated, see :func:`_warnings`;
         - n_images, ``n_sups``, the number of SUPs, and ``conditions``.
     """
+    attacked, stripes = source_roles(table, attacked, stripes)
     errors = by_best_reference(table)
     errors = errors[errors[f"{metric}_mean"].notna()]  # a metric may be measured on only some datasets
     errors = without_few_images(errors[errors["n_images"] > 0])
@@ -73,7 +77,7 @@ def leaderboard(
         if about is not None:
             row |= about.get(target, {})
         all_errors = errors[(errors["dataset"] == dataset) & (errors["target"] == target)]
-        row |= _errors(all_errors, attacks, attacked or {}, stripes, metric)
+        row |= _errors(all_errors, attacks, attacked, stripes, metric)
         row["conditions"] = {}
         if conditions is not None:
             row["conditions"] |= conditions.get(dataset, {}).get(target, {})
@@ -89,14 +93,14 @@ def _errors(
     Args:
         all_errors: the errors of one network on one dataset, on clean images and under all perturbations.
         attacks: the subset of ``all_errors`` measured under SUPs with the row's epsilon.
-        attacked: as in :func:`leaderboard`.
-        stripes: as in :func:`leaderboard`.
+        attacked: the networks that each source attacks.
+        stripes: the sources that search for stripes.
         metric: as in :func:`leaderboard`.
     """
     mean = f"{metric}_mean"
     target = str(attacks["target"].iloc[0])
     epsilon = float(attacks["epsilon"].iloc[0])
-    own_sources = [source for source in set(attacks["source"]) if target in attacked.get(source, [source])]
+    own_sources = [source for source in set(attacks["source"]) if target in attacked[source]]
 
     # Errors under controls and transferred SUPs are averaged over seeds.
     averaged = average_seeds(all_errors)

@@ -4,7 +4,6 @@ from collections.abc import Iterator, Mapping
 
 import pandas as pd
 
-from supcore.evaluation.labels import attacked_by
 from supcore.leaderboard.printing import ranking_matrices
 from supcore.leaderboard.ranking import leaderboard
 from supcore.leaderboard.row import Row, standing
@@ -72,9 +71,8 @@ class Ranking(RankingPlan, DerivedStudy):
 
     def _ranked(self, table: pd.DataFrame, metric: str) -> list[Row]:
         """Rank the networks of a transfer table, and sort the rows by dataset and decreasing epsilon."""
-        attacked = {source: attacked_by(source) for source in set(table["source"])}
-        searches = self._transfer._searches(table)
-        rows = leaderboard(table, attacked | self._transfer._tall(table) | searches, stripes=searches, metric=metric)
+        searches = self.settings.get("searches")
+        rows = leaderboard(table, attacked=searches, stripes=searches, metric=metric)
         datasets = list(dict.fromkeys(table["dataset"]))
         return sorted(rows, key=lambda row: (datasets.index(row["dataset"]), -float(row["epsilon"])))
 

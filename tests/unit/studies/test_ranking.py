@@ -8,6 +8,7 @@ import pytest
 
 from supcore.evaluation import labels
 from supcore.leaderboard.merging import merged_leaderboard
+from supcore.leaderboard.ranking import leaderboard
 from supcore.reporting.statistics.summary import write_csv
 from supcore.reporting.tabular.latex_tables import to_latex
 from supcore.reporting.tabular.printed_tables import document, to_markdown
@@ -125,6 +126,15 @@ def test_the_ranking_and_its_marks_take_the_strongest_shape(tmp_path):
     write_csv(WITH_TALL, tmp_path / "transfer.csv")
     (aanet,) = (row for row in merged_leaderboard([tmp_path / "transfer.csv"]) if row["target"] == "aanet")
     assert (aanet["waves"], aanet["white_box"], aanet["transfer"]) == (65, 70, 40)
+
+
+def test_the_function_leaderboard_needs_no_arguments_to_agree_with_the_ranking():
+    table = frame([*WITH_TALL.to_dict("records"), row("aanet", "horizontal_stripes", 4.0)])
+    (aanet,) = (row for row in leaderboard(table) if row["target"] == "aanet")
+    assert (aanet["waves"], aanet["white_box"], aanet["transfer"]) == (65, 70, 40)
+    # A run may state that a source with such a name is no search.
+    (aanet,) = (row for row in leaderboard(table, stripes=[]) if row["target"] == "aanet")
+    assert aanet["waves"] is None
 
 
 def test_tall_sups_change_no_printed_transfer_table_unless_they_are_all_that_is_selected():
