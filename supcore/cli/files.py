@@ -2,6 +2,7 @@
 
 import os
 import re
+from contextlib import suppress
 from pathlib import Path
 
 import click
@@ -163,8 +164,13 @@ def export_card(file: Path, output: Path | None, transfer: Path | None, terms: s
     the metadata file next to it. With --transfer, the card also lists the measured errors, with clean images and random
     noise as controls.
     """
+    from supcore.evaluation.labels import print_as_recorded
+    from supcore.running.provenance import settings_of
     from supcore.sharing import card
 
+    if transfer is not None:
+        with suppress(KeyError):  # the table's metadata file is missing or from an early version
+            print_as_recorded(settings_of(transfer))
     text = card(file, transfer, terms)
     if output is None:
         click.echo(text, nl=False)

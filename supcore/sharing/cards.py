@@ -314,7 +314,7 @@ def _measured_errors(path: Path, cells: Mapping[str, Any], transfer: str | Path)
 
         for metric, name in METRICS.items():
             network = _network_name(attack["target"], miniatures)
-            row = {"dataset": label(attack["dataset"]), "network": network, "against": reference}
+            row = {"dataset": _escaped(label(attack["dataset"])), "network": network, "against": reference}
             if "target" in cells:  # the card of a network lists every SUP
                 source = _network_name(attack["source"], miniatures)
                 row["SUP"] = f"{source}, {attack['size']}, {epsilon_text(attack['epsilon'])}"
@@ -329,7 +329,8 @@ def _measured_errors(path: Path, cells: Mapping[str, Any], transfer: str | Path)
 def _network_name(name: str, miniatures: Mapping[str, Mapping[str, Any]]) -> str:
     """Return the display name of a network or SUP source, marking scaled-down networks listed in ``miniatures``."""
     network = miniatures.get(name, {})
-    return network_label(name, stored_miniature(str(network.get("architecture")), network.get("options")))
+    miniature = stored_miniature(str(network.get("architecture")), network.get("options"))
+    return _escaped(network_label(name, miniature))
 
 
 def _mean(rows: pd.DataFrame, metric: str) -> str:

@@ -7,6 +7,8 @@ import shutil
 import pytest
 import yaml
 
+from supcore.evaluation import labels
+from tests.unit.cli.command import supcore
 from tests.workflow.conftest import SMOKE, copy_repository
 
 pytestmark = pytest.mark.workflow
@@ -100,8 +102,21 @@ def test_a_forced_evaluation_measures_every_perturbation_again(smoke, tmp_path):
     assert re.findall(r"(\d+) of them measured before", log) == ["0", "0", "0"]
 
 
-def test_a_table_with_printed_names_is_made_once(smoke, tmp_path):
+def test_a_table_with_printed_names_is_made_once_and_commands_print_the_same_names(smoke, tmp_path, monkeypatch):
     run = smoke.copy(tmp_path)
-    named = run.changed_config(names={"psmnet": "Chang's network"})
+    named = run.changed_config(names={"psmnet": "Chang's | network"})
     assert "Changed for study_table" in run.make("results/tables/transfer.csv", config=named)
     assert run.plan("results/tables/transfer.csv", config=named).rules == {}
+
+    table = run.folder / "results/tables/transfer.csv"
+    sup = run.folder / "results/sups/aanet/demo/tile32_eps0.02/seed0/sup.safetensors"
+    for command, name in [
+        (["table", table], "Chang's $|$ network"),
+        (["leaderboard", table], "Chang's | network"),
+        (["export-card", sup, "--transfer", table], "Chang's \\| network"),
+    ]:
+        monkeypatch.setattr(labels, "_RUN", {})
+        monkeypatch.setattr(labels, "_CHOSEN", {})
+        printed = supcore(*command)
+        assert name in printed
+        assert "mini AANet" in printed
