@@ -53,6 +53,18 @@ def test_a_network_of_the_user_is_timed_or_named(tmp_path):
     assert said("examples.foreign_network:build").endswith("depending on the CPU")
 
 
+def test_weights_given_by_path_take_as_long_as_the_same_weights_given_by_name(tmp_path):
+    def said(weights):
+        config = merged(["examples/compare.yaml"])
+        config["networks"] = {"psmnet": {"weights": weights}}
+        plan = planned(config)
+        jobs = [("train_sup", sup) for sup in plan.all_sups if sup["source"] == "psmnet"]
+        return Duration(PlannedStudies(plan), lambda **_: tmp_path).sentence(jobs, 1)
+
+    assert said("kitti15").endswith("depending on the CPU")
+    assert said(str(tmp_path / "psmnet.tar")) == said("kitti15")
+
+
 def test_the_template_needs_no_timing_and_many_untimed_networks_are_named(tmp_path):
     def said(config):
         timings = []
