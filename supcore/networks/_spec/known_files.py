@@ -103,6 +103,26 @@ def recognize_onnx(path: Path, registry: "Registry") -> KnownFile | None:
     return None
 
 
+def recognize_by_hash(path: Path, architecture: Architecture, registry: "Registry") -> "WeightsEntry | None":
+    """Return the pretrained weights that have the hash of an existing file, or None.
+
+    The weights may be listed for another architecture, because users also load them into the authors' own code.
+    """
+    # Hashing a large file takes seconds, so consider the weights of other architectures only if their size matches.
+    size = path.stat().st_size
+    candidates = []
+    for network, entries in registry.weights.items():
+        for entry in entries.values():
+            is_original = not entry.difference and not entry.student
+            sizes = [entry.size, *(origin.file.size for origin in entry.origins)]
+            if is_original and _hashes(entry) and (network == architecture.name or size in sizes):
+                candidates.append(entry)
+    if not candidates:
+        return None
+    digest = sha256(path)
+    return next((entry for entry in candidates if digest.startswith(_hashes(entry))), None)
+
+
 def _by_published_name(path: Path, entries: Iterable["WeightsEntry"]) -> KnownFile | None:
     """Identify pretrained weights without a known hash by the file name under which they were published."""
     # In the name of a download from the Hugging Face Hub, two hyphens replace each slash of the address.

@@ -7,23 +7,17 @@ and datasets keep their configuration names, because display names are available
 import json
 import re
 from collections.abc import Iterator, Mapping
-from contextlib import suppress
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from supcore.attack.options import QUICK_PREDICTIONS, SCENE_PREDICTIONS
 from supcore.data.layouts import find_layout
-from supcore.networks._spec.known_files import recognize
 from supcore.networks._spec.resolution import default_options
-from supcore.networks._spec.weights import configured_weights
 from supcore.networks.registry import NETWORKS
 from supcore.studies.plans._frames import frames_in_words, share_frames, split_frames
 from supcore.sup_names import tile_size
 from supcore.workflow.planning.plan import Plan
 from supcore.workflow.planning.recipes import origins
 from supcore.workflow.planning.sources import Source
-
-if TYPE_CHECKING:
-    from supcore.download.registry import WeightsEntry
 
 # The paper's image size, and its test frames for the dataset layouts that it evaluates only in part.
 _PAPER_SIZE = [256, 640]
@@ -237,7 +231,7 @@ def describe_training(plan: Plan, dataset: str) -> dict[str, list[str]]:
 def _findings(plan: Plan, dataset: str, network: str, weights: str) -> Iterator[str]:
     """Yield the :func:`describe_training` categories of the given weights and of the weights they derive from."""
     entry = plan.config["networks"][network]["weights"][weights]
-    released = plan.released_weights(network, weights) if "registry" in entry else _recognized(plan, network, entry)
+    released = plan._pretrained(network, weights)
     if released is not None:
         layout = plan.config["datasets"][dataset]["layout"]
         split = plan.config["evaluation"]["datasets"][dataset]["split"]
@@ -256,19 +250,6 @@ def _findings(plan: Plan, dataset: str, network: str, weights: str) -> Iterator[
     for role, origin in origins(plan.config, network, weights).items():
         for finding in _findings(plan, dataset, *origin):
             yield "taught" if role == "teacher" and finding == "trained" else finding
-
-
-def _recognized(plan: Plan, network: str, entry: Mapping[str, Any]) -> "WeightsEntry | None":
-    """Return the pretrained weights whose hash a user's weights file has, or None."""
-    architecture = plan._architecture(network)
-    if "bundled" not in entry or not architecture.is_built_in:
-        return None
-    with suppress(OSError):  # a job reports a missing file
-        path = configured_weights(entry).path
-        known = path and recognize(path, architecture, plan._releases.registry, by_name=False)
-        if known and known.is_certain:
-            return known.entry
-    return None
 
 
 def _includes_test_frames(plan: Plan, pairs: Mapping[str, str], dataset: str) -> bool | None:

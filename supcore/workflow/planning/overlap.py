@@ -77,8 +77,8 @@ def _released_files(plan: Plan, dataset: str) -> Iterator[tuple[str, Mapping[str
     """Yield the role and the training frames (by layout) of each published file that a dataset's results depend on."""
     for network in plan.targets(dataset):
         weights = plan.evaluation_weights(dataset, network)
-        if "registry" in plan.config["networks"][network]["weights"][weights]:
-            released = plan.released_weights(network, weights)
+        released = plan._pretrained(network, weights)
+        if released is not None:
             yield f"training released weights ({network}/{weights})", released.trained_on
     for network, weights in _released_teachers(plan, dataset):
         yield f"training a teacher ({network}/{weights})", plan.released_weights(network, weights).trained_on

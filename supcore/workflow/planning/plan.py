@@ -20,6 +20,7 @@ from supcore.earlier.adapters import earlier_members, renamed_arguments
 from supcore.errors import SupError
 from supcore.files.package_files import SHIPPED, resolve_path
 from supcore.networks._spec.architecture import Architecture
+from supcore.networks._spec.known_files import recognize_by_hash
 from supcore.networks._spec.resolution import resolve
 from supcore.networks._spec.weights import Releases, configured_weights
 from supcore.sup_names import SupName, epsilon_text
@@ -318,6 +319,22 @@ class Plan:
     def released_weights(self, network: str, weights: str) -> WeightsEntry:
         """Return the registry entry of pretrained weights, with their download locations and metadata."""
         return self.registry.entry(self.architecture(network), self.released_name(network, weights))
+
+    def _pretrained(self, network: str, weights: str) -> WeightsEntry | None:
+        """Return the registry entry of weights that are selected by name or recognized by their hash, or None."""
+        entry = self.config["networks"][network]["weights"][weights]
+        if "registry" in entry:
+            return self.released_weights(network, weights)
+        architecture = self._architecture(network)
+        path = configured_weights(entry).path
+        if architecture.is_onnx and "untrained" in entry:  # the weights are those in the ONNX file
+            path = resolve_path(Path(architecture.name))
+        if path is None:
+            return None
+        try:
+            return recognize_by_hash(path, architecture, self.registry)
+        except OSError:  # a job reports the missing file
+            return None
 
     def released_name(self, network: str, weights: str) -> str:
         """Return the registry name of pretrained weights, or their address on the Hugging Face Hub."""

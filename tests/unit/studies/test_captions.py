@@ -9,11 +9,12 @@ from snakemake.utils import update_config
 
 from supcore import StereoPerturbation, __version__
 from supcore.evaluation import labels
-from supcore.files import write_json
+from supcore.files import sha256, write_json
 from supcore.reporting.tabular.printed_tables import document, to_markdown
 from supcore.studies import make_study
 from supcore.studies._reports.recorded import recorded_facts
 from supcore.studies.plans import PLANS
+from supcore.workflow.planning.overlap import stated_overlaps
 from supcore.workflow.planning.paper import claimed_names
 from supcore.workflow.planning.pictures import featured_scene
 from supcore.workflow.planning.plan import Plan
@@ -162,6 +163,24 @@ def test_the_mode_selects_options_only_for_the_networks_of_the_paper():
 )
 def test_the_protocol_follows_the_configuration(printed, overlay, words):
     assert words in printed(overlay)
+
+
+@pytest.mark.parametrize("architecture", ["anynet", "examples.foreign_network:build"])
+def test_a_file_with_the_hash_of_pretrained_weights_has_their_training_data(printed, tmp_path, architecture):
+    file = tmp_path / "renamed.pth"
+    file.write_bytes(b"published")
+    registry = yaml.safe_load((REPOSITORY / "config/weights.yaml").read_text())
+    registry["weights"]["anynet"]["kitti15"] |= {"sha256": sha256(file), "size": file.stat().st_size}
+    write_json(tmp_path / "registry.yaml", registry)
+    network = {"architecture": architecture, "weights": {"own": {"bundled": str(file)}}}
+    overlay = json.dumps({"weights_registry": str(tmp_path / "registry.yaml"), "networks": {"mine": network}})
+    overlap = ("training released weights (mine/own)", "kitti2015/test", ":")
+
+    assert "The training data of PSMNet and mine includes the test frames" in printed(overlay)
+    assert overlap in stated_overlaps(plan_with(overlay))
+    file.write_bytes(b"finetuned")
+    assert "The training data of mine is unknown." in printed(overlay)
+    assert overlap not in stated_overlaps(plan_with(overlay))
 
 
 @pytest.mark.parametrize(("steps", "has_several_starts"), [(7, False), (40, True)])
