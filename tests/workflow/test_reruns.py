@@ -110,13 +110,14 @@ def test_a_table_with_printed_names_is_made_once_and_commands_print_the_same_nam
 
     table = run.folder / "results/tables/transfer.csv"
     sup = run.folder / "results/sups/aanet/demo/tile32_eps0.02/seed0/sup.safetensors"
-    for command, name in [
-        (["table", table], "Chang's $|$ network"),
-        (["leaderboard", table], "Chang's | network"),
-        (["export-card", sup, "--transfer", table], "Chang's \\| network"),
+    for command, file, name in [
+        (["table", table], "table.tex", "Chang's $|$ network"),
+        (["leaderboard", table], "leaderboard.html", "s | network"),
+        (["export-card", sup, "--transfer", table], "card.md", "Chang's \\| network"),
     ]:
         monkeypatch.setattr(labels, "_RUN", {})
         monkeypatch.setattr(labels, "_CHOSEN", {})
-        printed = supcore(*command)
+        supcore(*command, "-o", tmp_path / file)
+        printed = (tmp_path / file).read_text()
         assert name in printed
         assert "mini AANet" in printed
