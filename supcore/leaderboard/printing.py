@@ -93,7 +93,11 @@ def printed(rows: Sequence[Row]) -> dict[str, pd.DataFrame]:
 
 
 def ranking_matrices(
-    rows: Sequence[Row], metric: str = "d1", failed: Collection[tuple[str, float, str]] = ()
+    rows: Sequence[Row],
+    metric: str = "d1",
+    failed: Collection[tuple[str, float, str]] = (),
+    *,
+    _objective: str = "D1",
 ) -> dict[tuple[str, float], Matrix]:
     """Format a ranking as compact tables for a paper, with one row per network.
 
@@ -101,6 +105,7 @@ def ranking_matrices(
         rows: the result of :func:`~supcore.leaderboard.ranking.leaderboard`.
         metric: the metric of the errors in ``rows``.
         failed: the dataset, epsilon and network of each white-box attack that another perturbation clearly beats.
+        _objective: what the SUPs maximize, in words; empty if unknown.
 
     Returns:
         One table for each dataset and epsilon, in the order of the rows.
@@ -111,11 +116,11 @@ def ranking_matrices(
     matrices = {}
     for place, board in rows_by_place.items():
         beaten = [row["target"] for row in board if (*place, row["target"]) in failed and not standing(row)]
-        matrices[place] = _ranking_matrix(board, metric, beaten)
+        matrices[place] = _ranking_matrix(board, metric, beaten, _objective)
     return matrices
 
 
-def _ranking_matrix(board: Sequence[Row], metric: str, beaten: Collection[str]) -> Matrix:
+def _ranking_matrix(board: Sequence[Row], metric: str, beaten: Collection[str], objective: str) -> Matrix:
     """Format the rows of one dataset and epsilon. ``beaten`` lists the networks whose white-box attack has failed."""
     decimals = 2 if METRICS[metric].unit == "px" else 1
     errors = pd.DataFrame(board, index=[row["target"] for row in board])[list(_PAPER_COLUMNS)].astype(float)
@@ -151,7 +156,7 @@ def _ranking_matrix(board: Sequence[Row], metric: str, beaten: Collection[str]) 
         _is_compact=True,
         _remarks={row["target"]: "transfer only" for row in board if standing(row) == "transfer only"},
     )
-    return matrix.with_note(_ranking_note(board, beaten, metric))
+    return matrix.with_note(_ranking_note(board, beaten, metric, objective))
 
 
 def _has_ranks(board: Sequence[Row]) -> bool:
@@ -159,7 +164,7 @@ def _has_ranks(board: Sequence[Row]) -> bool:
     return sum(not standing(row) for row in board) > 1
 
 
-def _ranking_note(board: Sequence[Row], beaten: Collection[str], metric: str) -> str:
+def _ranking_note(board: Sequence[Row], beaten: Collection[str], metric: str, objective: str) -> str:
     """Explain the columns and marks of a :func:`_ranking_matrix`."""
     images = count_range(pd.Series([row["n_images"] for row in board]))
     sentences = [f"Means over {images} image{'' if images == '1' else 's'}."]
@@ -171,7 +176,11 @@ def _ranking_note(board: Sequence[Row], beaten: Collection[str], metric: str) ->
     elif _has_ranks(board):
         sentences.append("Rank: there are too few images to tell the networks apart.")
     if metric != "d1":
-        sentences.append(f"The SUPs maximize D1{', and † is decided on D1' if beaten else ''}.")
+        clauses = [f"The SUPs maximize {objective}"] if objective else []
+        if beaten:
+            clauses.append("† is decided on D1")
+        if clauses:
+            sentences.append(f"{', and '.join(clauses)}.")
     if len(board) > 1:
         has_marks = beaten or any(map(standing, board))
         sentences.append(f"Bold: lowest{' unmarked' if has_marks else ''} error, except for transfer.")

@@ -4,6 +4,7 @@ from collections.abc import Iterator, Mapping
 
 import pandas as pd
 
+from supcore.attack.options import OPTIMIZERS
 from supcore.leaderboard.printing import ranking_matrices
 from supcore.leaderboard.ranking import leaderboard
 from supcore.leaderboard.row import Row, standing
@@ -80,13 +81,29 @@ class Ranking(RankingPlan, DerivedStudy):
         """Yield (dataset, table) pairs for one metric, with the notes added to each table."""
         failures = self._transfer._failures(table)
         failed = {(failure.dataset, failure.epsilon, failure.target) for failure in failures}
-        for (dataset, epsilon), matrix in ranking_matrices(self._ranked(table, metric), metric, failed).items():
+        matrices = ranking_matrices(self._ranked(table, metric), metric, failed, _objective=self._objective(table))
+        for (dataset, epsilon), matrix in matrices.items():
             rows = table[(table["dataset"] == dataset) & (table["epsilon"] == epsilon)]
             matrix = with_images(matrix, self.settings.get("images", {}))
             matrix = matrix.with_note(self._shapes_note(rows))
             if rows.loc[is_attack(rows), "seed"].nunique() > 1:
                 matrix = matrix.with_note(_SEEDS)
             yield dataset, matrix.with_note(self._transfer._sups_note(rows))
+
+    def _objective(self, table: pd.DataFrame) -> str:
+        """State what the SUPs of a transfer table maximize. Return "" if any of them is precomputed or targeted."""
+        objectives = set()
+        for source, method in self.settings.get("methods", {}).items():
+            if source not in set(table["source"]):
+                continue
+            if method.get("made_by") == "release":
+                return ""
+            if "step_rule" not in method:  # stripes or a fixed pattern
+                continue
+            if source in self.settings.get("other_attacks", ()):
+                return ""
+            objectives.add("the networks' training losses" if OPTIMIZERS[method["step_rule"]].uses_alpha else "D1")
+        return listed(sorted(objectives), "or") if objectives else "D1"
 
     def _shapes_note(self, rows: pd.DataFrame) -> str:
         """State which shapes of perturbations the rows of one dataset and epsilon cover."""

@@ -2,6 +2,7 @@
 
 import copy
 import json
+import re
 
 import pytest
 import yaml
@@ -181,6 +182,23 @@ def test_a_file_with_the_hash_of_pretrained_weights_has_their_training_data(prin
     file.write_bytes(b"finetuned")
     assert "The training data of mine is unknown." in printed(overlay)
     assert overlap not in stated_overlaps(plan_with(overlay))
+
+
+@pytest.mark.parametrize(
+    ("sups", "objectives"),
+    [
+        ("{step_rule: multistart}", ["D1"]),
+        ("{step_rule: clip, alpha_of_epsilon: 0.1}", ["the networks' training losses"]),
+        (
+            "{sources: {raft_small: {}, psmnet: {step_rule: sign, alpha_of_epsilon: 0.1}}}",
+            ["D1 or the networks' training losses"],
+        ),
+        ("{sources: {psmnet: {target: {shift: 5}}}}", []),
+        ("{sources: {psmnet: {released: authors}}}", []),
+    ],
+)
+def test_the_ranking_by_epe_states_what_the_sups_of_the_run_maximize(printed, sups, objectives):
+    assert re.findall(r"The SUPs maximize ([^.,]*)", printed(f"sups: {sups}", "ranking")) == objectives
 
 
 @pytest.mark.parametrize(("steps", "has_several_starts"), [(7, False), (40, True)])
