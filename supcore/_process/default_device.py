@@ -9,10 +9,16 @@ import torch
 _OF_CALLER: ContextVar[torch.device | None] = ContextVar("default device of the caller", default=None)
 
 
+def default_device() -> torch.device:
+    """Return the device on which new tensors are created."""
+    # In older PyTorch versions, `torch.get_default_device` ignores an enclosing `with torch.device(...)`.
+    return torch.empty(0).device
+
+
 @contextmanager
 def cpu_as_default() -> Iterator[None]:
     """Create tensors on the CPU within the block. Data loading and seeded random numbers depend on that."""
-    default = torch.get_default_device()
+    default = default_device()
     if default.type == "cpu":
         yield
         return

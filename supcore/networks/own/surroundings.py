@@ -13,7 +13,7 @@ from pathlib import Path
 
 import torch
 
-from supcore._process.default_device import callers_default
+from supcore._process.default_device import callers_default, default_device
 from supcore._process.torch_settings import restoring_torch_settings
 from supcore.errors import SupError, lack_of_memory, sanitized
 from supcore.imports.opened_files import noting_opened_files
@@ -46,7 +46,7 @@ def building_on(device: str | torch.device, *, awaits_weights: bool = False) -> 
 
 def building_device() -> torch.device:
     """Return the device set by :func:`building_on`, or else PyTorch's default device."""
-    return _BUILDING_DEVICE.get() or torch.get_default_device()
+    return _BUILDING_DEVICE.get() or default_device()
 
 
 @dataclass(frozen=True)
