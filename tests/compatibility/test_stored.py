@@ -30,6 +30,7 @@ SUP, WEIGHTS = f"{SUPS.format('own')}/sup", "results/weights/own/{}.safetensors"
 EVALUATION, TRANSFER = "results/evaluations/things/own/trained", "results/tables/transfer.csv"
 WITH_A_FILE_PER_SOURCE = ["2a12016", "f9c89cd", "f40571a"]
 BEFORE_FINGERPRINTS = ["45200deb", "124fd536", "6019e7b7", "088b2c62", "b26a94f2", "9171a4e5"]
+RECENT = ["0.10.0", "0.11.0", "0.12.0"]
 UNFINISHED_LOGS = ["train_sup/unfinished/trained/tile16_eps0.02_seed0.log", "train_stereo/own/unfinished.log"]
 
 
@@ -48,9 +49,7 @@ def finished_jobs(said):
     return Counter(re.findall(r"^Finished jobid: \d+ \(Rule: (\w+)\)", said, re.MULTILINE))
 
 
-@pytest.fixture(
-    params=[*WITH_A_FILE_PER_SOURCE, *BEFORE_FINGERPRINTS, "151dff67", "c262f344", "0.9.0", "0.10.0", "0.11.0"]
-)
+@pytest.fixture(params=[*WITH_A_FILE_PER_SOURCE, *BEFORE_FINGERPRINTS, "151dff67", "c262f344", "0.9.0", *RECENT])
 def release(request, tmp_path, monkeypatch):
     """The name of a release; the working directory is one that it has left."""
     with tarfile.open(STORED / f"{request.param}.tar.xz") as archive:
@@ -128,7 +127,7 @@ def test_runs_go_on(release, tmp_path):
 
 @pytest.mark.workflow
 @pytest.mark.parametrize(
-    "release", [*in_ci(*BEFORE_FINGERPRINTS, "151dff67", "c262f344", "0.10.0", "0.11.0"), "0.9.0"], indirect=True
+    "release", [*in_ci(*BEFORE_FINGERPRINTS, "151dff67", "c262f344", *RECENT), "0.9.0"], indirect=True
 )
 def test_a_run_with_one_file_for_all_sources_only_finishes_what_it_has_begun(release, tmp_path):
     finished = [f"{SUP}.safetensors", f"{EVALUATION}/clean.csv"]
@@ -161,6 +160,26 @@ def test_an_interrupted_multistart_optimization_resumes(release, tmp_path):
 def test_verified_weights_are_not_converted_again(release, tmp_path):
     planned = Workspace(tmp_path).plan(WEIGHTS.format("converted"), config=["stored.yaml", "converted.yaml"])
     assert not planned.rules
+
+
+@pytest.mark.workflow
+@pytest.mark.parametrize("release", in_ci("0.12.0"), indirect=True)
+def test_a_search_for_scene_stripes_stays_finished_or_resumes(release, tmp_path):
+    """The search with seed 0 was finished, and the one with seed 1 was killed."""
+    sups = [f"results/sups/scene/trained/full_eps0.02/seed{seed}/sup.safetensors" for seed in (0, 1)]
+    said = Workspace(tmp_path).make(*sups, config=["stored.yaml", "scene.yaml"])
+    assert finished_jobs(said) == {"search_stripes": 1}
+    assert "starting over" not in said
+    assert [StereoPerturbation.load(sup).size for sup in sups] == [(16, 32), (16, 32)]
+
+
+@pytest.mark.workflow
+@pytest.mark.parametrize("release", in_ci("0.12.0"), indirect=True)
+def test_converted_weights_keep_an_entry_outside_the_state_dict(release, tmp_path):
+    converted = "results/weights/gained/trained.safetensors"
+    assert not Workspace(tmp_path).plan(converted, config=["stored.yaml", "converted.yaml"]).rules
+    network = load_pretrained("loader.py:Gained", converted)
+    assert [buffer.item() for name, buffer in network.named_buffers() if name.endswith("gain")] == [4]
 
 
 @pytest.mark.workflow
@@ -234,7 +253,7 @@ def test_errors_of_a_release_outlast_their_predictions_and_weights(release, tmp_
 
 
 @pytest.mark.workflow
-@pytest.mark.parametrize("release", in_ci("c262f344", "0.9.0", "0.10.0", "0.11.0"), indirect=True)
+@pytest.mark.parametrize("release", in_ci("c262f344", "0.9.0", *RECENT), indirect=True)
 def test_cells_keep_their_names(release, tmp_path):
     for file in Path(EVALUATION).glob("perturbed.*"):
         file.unlink()
