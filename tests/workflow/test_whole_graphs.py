@@ -28,7 +28,7 @@ def test_every_study_is_computed_printed_and_drawn(workspace):
         rows = workspace.read(f"results/tables/{study}.md").decode().count("\n|")
         assert rows > 3, study
         header = workspace.read(f"results/tables/{study}.csv").decode().splitlines()[0].split(",")
-        without_further_metrics = ("ranking", "corruption_scores", "offsets", "geometry", "features")
+        without_further_metrics = ("ranking", "corruption_scores", "rig_tolerance", "offsets", "geometry", "features")
         assert ("bad1_ci_high" in header) == (study not in without_further_metrics), study
 
 
@@ -87,12 +87,12 @@ def test_the_workflow_and_the_command_give_the_same_row_of_the_benchmark(workspa
     (of_workflow,) = merged_leaderboard([workspace.folder / board])
     (of_command,) = merged_leaderboard([workspace.folder / "command.json"])
     for row, folder in ((of_workflow, "results/benchmark/leaderboard/synthetic_driving/mine/*/"), (of_command, "")):
-        (proof,) = row.pop("proofs")  # which is named after its network
-        assert list(workspace.folder.glob(f"{folder}proofs/{proof['file']}"))
+        for point in (row, *row["curve"]):
+            (proof,) = point["proofs"]
+            file = proof.pop("file")  # which is named after its network
+            assert list(workspace.folder.glob(f"{folder}proofs/{file}"))
+            proof.pop("command", None)
     del of_command["command"]
-    for point in of_command["curve"]:
-        for proof in point["proofs"]:
-            del proof["command"]
     # The stored winner has the command's name, so only the workflow counts it as a further SUP.
     assert of_workflow == of_command | {"target": "mine", "n_sups": of_workflow["n_sups"]}
     ranked = merged_leaderboard([REPOSITORY / "reference_results/benchmark/leaderboard.json", workspace.folder / board])
