@@ -18,7 +18,7 @@ HERE = Path(__file__).parent
 REPOSITORY = HERE.parents[1]
 RELEASES = (
     "f40571a", "45200deb", "124fd536", "6019e7b7", "088b2c62",
-    "b26a94f2", "9171a4e5", "151dff67", "c262f344", "2f5e5715", "3eb7f320", "48a7688a",
+    "b26a94f2", "9171a4e5", "151dff67", "c262f344", "2f5e5715", "3eb7f320", "48a7688a", "a6bd1145",
 )  # fmt: skip
 MOVED = run_path(str(REPOSITORY / "supcore/earlier/moved.py"))["MOVED"]
 
