@@ -331,10 +331,17 @@ class Plan:
             path = resolve_path(Path(architecture.name))
         if path is None:
             return None
-        try:
-            return recognize_by_hash(path, architecture, self.registry)
-        except OSError:  # a job reports the missing file
-            return None
+        if (network, weights) not in self._recognized:
+            try:
+                self._recognized[network, weights] = recognize_by_hash(path, architecture, self.registry)
+            except OSError:  # a job reports the missing file
+                return None
+        return self._recognized[network, weights]
+
+    @cached_property
+    def _recognized(self) -> dict[tuple[str, str], WeightsEntry | None]:
+        """The registry entry of each weights file that has been hashed. Hashing a large file takes seconds."""
+        return {}
 
     def released_name(self, network: str, weights: str) -> str:
         """Return the registry name of pretrained weights, or their address on the Hugging Face Hub."""
