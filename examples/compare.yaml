@@ -41,6 +41,6 @@ sups:
     # Tall tiles, for the ranking. To omit them, delete the next two lines. The run then takes about half the time,
     # but the worst error of a defended network can be far too low.
     each_network_tall: {sizes: [tall64], transfer: false}
-    each_network_scene_stripes: {stripes: scene, transfer: false, seeds: [0]}  # stripes that follow the scene
+    each_network_scene_stripes: {stripes: wide, transfer: false, seeds: [0]}  # stripes that follow the scene
 
 evaluation: {datasets: {kitti2015: {split: test}}}

@@ -35,10 +35,7 @@ rule benchmark_network:
             "device", "deterministic", "threads", "image_size", dataset=wc.dataset
         ),
         network=lambda wc: PLAN.built(wc.network, wc.weights),
-        attacks=lambda wc: {
-            "protocol": config.get("benchmark"),
-            "target_only": PLAN.target_only(wc.network),
-        },
+        attacks=lambda wc: _benchmark_attacks(PLAN, wc.network),
         versions=versions(
             "images", "networks", "attack", "evaluation", "benchmark", "rows"
         ),

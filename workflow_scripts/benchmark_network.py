@@ -43,6 +43,7 @@ with job(snakemake) as running:
         checkpoint=params.checkpoint,
         log=running.log.info,
         protocol=numbers.get(params.attacks["protocol"], max(PROTOCOLS)),
+        effort=params.attacks.get("effort", 1.0),
         proofs=Path(snakemake.output.row).with_name("proofs"),
     )
 

@@ -2,7 +2,7 @@
 
 import pandas as pd
 
-from supcore.attack.options import SCENE_PREDICTIONS, STRIPE_ROUNDS
+from supcore.attack.options import _SCENE_BUDGETS, STRIPE_ROUNDS
 from supcore.attack.predictions import spread
 from supcore.attack.stripe.plain_stripes import draw_pattern
 from supcore.attack.stripe.stripe_run import (
@@ -53,8 +53,8 @@ with job(snakemake) as running:
         sup.train_step = 0
         finish_sup(sup, {"pattern": pattern, "predictions": trials}, (pairs, indices))
         history = [{"step": trials, "d1_clean": error}]
-    elif predictions == "scene":
-        progress = StepProgress(SCENE_PREDICTIONS, name, running.log.info, unit="prediction")
+    elif predictions in _SCENE_BUDGETS:
+        progress = StepProgress(_SCENE_BUDGETS[predictions], name, running.log.info, unit="prediction")
         sup, found = search_scene_stripes(
             networks,
             pairs,
@@ -63,6 +63,7 @@ with job(snakemake) as running:
             checkpoint=params.checkpoint,
             identity=identity,
             progress=progress,
+            wide=predictions == "wide",
         )
         history = [{"step": found["predictions"], "search_error": found["scene_stripes"]["search_error"]}]
     else:
@@ -82,7 +83,7 @@ with job(snakemake) as running:
         history = stripes_history(finished_search)
 
     # Save the SUP and the search history.
-    if predictions == "scene":
+    if predictions in _SCENE_BUDGETS:
         kind = "follow the scene" if found["scene_stripes"]["follows_scene"] else "have a constant disparity"
         running.log.info("result: the strongest stripes %s", kind)
     else:

@@ -280,6 +280,8 @@ RULES_WITHOUT_ALPHA = tuple(name for name, optimizer in OPTIMIZERS.items() if no
 SEARCHED_PAIRS = 8
 # The maximum number of predictions of each network in the search for stripes that follow the scene.
 SCENE_PREDICTIONS = 300
+# The same limit for each value of the configuration key `stripes` that selects such a search.
+_SCENE_BUDGETS: Mapping[object, int] = {"scene": SCENE_PREDICTIONS, "wide": 470}
 # The approximate number of predictions in the search among plain stripes, without those of the five clean pairs.
 QUICK_PREDICTIONS = 60
 

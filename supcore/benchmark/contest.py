@@ -112,6 +112,7 @@ class Contest:
         self.errors: dict[Entry, Errors] = {}
         self._further: list[Entry] = []  # the perturbations from the additional initializations
         self._in_scene: list[Entry] = []  # the stripes that follow the scene, and their refinement
+        self._broad: list[Entry] = []  # those of them that the wide search has found
         self._network = network
         self._effort = effort
         self._run = run
@@ -166,6 +167,15 @@ class Contest:
             refine = partial(refine_scene_stripes, scenes, waves[0], profile, effort.gradients, generator)
             self._in_scene.append(self._found(WHITE_BOX, self._once("refined stripes that follow the scene", refine)))
         self._measure("stripes that follow the scene", self._in_scene)
+
+        # Search among broad stripes separately, so that the results above do not depend on this search.
+        generator = self._generator("wide scene stripes")
+        search = partial(race_stripes, scenes, effort.stripes, generator, profile, wide=True)
+        waves = [Wave(*wave) for wave in self._once("broad stripes that follow the scene", search)]
+        for wave in waves[: scaled(_SCENE_FINALISTS, effort.finalists)]:
+            self._broad.append(self._found(STRIPES, wave.tiles(self.image_size, EPSILON, profile)))
+        self._in_scene += self._broad
+        self._measure("broad stripes that follow the scene", self._broad)
 
     def try_pool(self, shipped: Sequence[Entry], given: Sequence[Entry], whole: bool) -> None:
         """Evaluate the fixed SUPs, the user's SUPs, the pool entries optimized on this network, and the best others.
@@ -246,8 +256,8 @@ class Contest:
         pool = self._untried([entry.at(EPSILON) for entry in shipped])
         measured = 3 + len(self._untried(given)) + sum(entry.source != POOL for entry in pool)
         measured += scaled(STRIPE_FINALISTS + SECOND_FINALISTS + POOL_FINALISTS, effort.finalists)
-        measured += scaled(_SCENE_FINALISTS, effort.finalists) + bool(effort.gradients)
-        predictions = 2 * stripe_predictions(effort.stripes)  # constant stripes, and stripes that follow the scene
+        measured += 2 * scaled(_SCENE_FINALISTS, effort.finalists) + bool(effort.gradients)
+        predictions = 3 * stripe_predictions(effort.stripes)  # constant stripes, and two searches in the scene
         predictions += len(pool) + scaled(POOL_SEMIFINALISTS, effort.finalists**2)
         if whole:  # many perturbations are eliminated early, so count only half of the predictions
             predictions += len(pool) * len(self.fold.tested) // 2

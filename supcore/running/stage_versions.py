@@ -16,7 +16,7 @@ VERSIONS = {
     "tables": 12,
     "figures": 12,  # covers figures and HTML pages
     "benchmark": 1,  # covers how the benchmark's steps are computed, within one protocol version
-    "rows": 3,  # covers which steps and checks a benchmark result includes; finished steps remain valid
+    "rows": 4,  # covers which steps and checks a benchmark result includes; finished steps remain valid
     # The next three versions cover how third-party networks are run, and affect only the results of such networks.
     "modules": 1,  # covers networks that are defined in user code
     "onnx": 1,

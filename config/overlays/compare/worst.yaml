@@ -8,6 +8,8 @@ networks:
 
 sups:
   epsilons: [0.02]  # measured.yaml sets three seeds for this epsilon
+  sources:
+    each_network_scene_stripes: {stripes: scene}  # the stored results were measured without the wide search
 
 names:
   anynet_defended: AnyNet (defended)

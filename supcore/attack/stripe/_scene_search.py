@@ -6,20 +6,38 @@ larger disparity in every row form a false road. They need a perturbation that i
 
 from collections.abc import Callable, Sequence
 from statistics import fmean
-from typing import Any
+from typing import Any, NamedTuple
 
 from torch import Tensor
 
-from supcore.attack.stripe.race import Mix, Race, Scenes
+from supcore.attack.stripe.race import Mix, Race, Scenes, scaled
 from supcore.attack.stripe.stripe_race import race_stripes
+from supcore.compact_sups import Wave
 from supcore.data.dataset import StereoPair
 from supcore.networks import StereoNetwork
 from supcore.running.seeding import numpy_generator
 
-# The efforts of the two searches. With the clean predictions and the final comparison, they need at most
-# `SCENE_PREDICTIONS` predictions.
-EFFORT_IN_SCENE = 1.0
-EFFORT_OF_CONSTANT_STRIPES = 0.7
+
+class Search(NamedTuple):
+    """One call of :func:`race_stripes`. ``name`` identifies its random stream."""
+
+    name: str
+    effort: float
+    follows_scene: bool
+    wide: bool = False
+
+
+class SceneWave(NamedTuple):
+    """A stripe pattern. If it follows the scene, its ``shift`` is an offset from the disparity of each row."""
+
+    wave: Wave
+    follows_scene: bool
+
+
+# With the clean predictions and the final comparison, these searches need at most the numbers of predictions in
+# `_SCENE_BUDGETS` of `supcore.attack.options`.
+SEARCHES = (Search("scene stripes", 1.0, follows_scene=True), Search("constant stripes", 0.7, follows_scene=False))
+WIDE_SEARCHES = (*SEARCHES, Search("wide scene stripes", 1.0, follows_scene=True, wide=True))
 
 
 class ResumableScenes(Scenes):
@@ -67,30 +85,52 @@ class ResumableScenes(Scenes):
         return self._recorded[first : self._trial_count]
 
 
-def strongest_stripes(scenes: Scenes, profile: Sequence[float], seed: int) -> tuple[Tensor, dict[str, Any]]:
-    """Return the stronger of two results: stripes that follow the scene, and stripes of constant disparity.
+def scene_candidates(
+    scenes: Scenes, profile: Sequence[float], seed: int, searches: Sequence[Search], effort: float = 1.0
+) -> list[SceneWave]:
+    """Return the strongest stripes of each search. See :func:`strongest_stripes` for the arguments."""
+    candidates = []
+    for search in searches:
+        generator = numpy_generator(seed, search.name)
+        followed = profile if search.follows_scene else None
+        wave, *_ = race_stripes(scenes, effort * search.effort, generator, followed, wide=search.wide)
+        candidates.append(SceneWave(wave, search.follows_scene))
+    return candidates
+
+
+def strongest_stripes(
+    scenes: Scenes,
+    profile: Sequence[float],
+    seed: int,
+    searches: Sequence[Search],
+    effort: float = 1.0,
+    width: int | None = None,
+) -> tuple[Tensor, dict[str, Any]]:
+    """Run several searches, and return the strongest of their results.
 
     Args:
         scenes: the networks, and the pairs to search on.
         profile: the typical disparity of each image row, in pixels.
-        seed: the seed of both searches.
+        seed: the seed of all searches.
+        searches: ``SEARCHES`` or ``WIDE_SEARCHES``.
+        effort: scales the number of predictions of each search.
+        width: the width W of the result in pixels; by default, that of the pairs.
 
     Returns:
         The stripes of both views, 2×3×H×W with every element ±epsilon, and their description: the parameters of the
         ``Wave``, whether it ``follows_scene``, and its ``search_error`` in percent on all pairs.
     """
-    following, *_ = race_stripes(scenes, EFFORT_IN_SCENE, numpy_generator(seed, "scene stripes"), profile)
-    constant, *_ = race_stripes(scenes, EFFORT_OF_CONSTANT_STRIPES, numpy_generator(seed, "constant stripes"))
-    waves = {True: following, False: constant}
+    size = (scenes.size[0], width or scenes.size[1])
 
-    def draw(follows_scene: bool) -> Tensor:
-        return waves[follows_scene].tiles(scenes.size, scenes.epsilon, profile if follows_scene else None)
+    def draw(stripes: SceneWave) -> Tensor:
+        return stripes.wave.tiles(size, scenes.epsilon, profile if stripes.follows_scene else None)
 
-    # Compare the two on whole pairs, because the seams of composite pairs may favor one kind of stripes.
+    # Compare the results on whole pairs, because the seams of composite pairs may favor one kind of stripes.
     whole_pairs = [(index,) for index in range(len(scenes.pairs))]
-    race: Race[bool] = Race(scenes, whole_pairs, draw)
-    follows_scene, _ = race.ranked(waves, len(whole_pairs))
-    description: dict[str, Any] = waves[follows_scene]._asdict()
-    description["follows_scene"] = follows_scene
-    description["search_error"] = race.error(follows_scene, len(whole_pairs))
-    return draw(follows_scene), description
+    compared = scaled(len(whole_pairs), min(1.0, effort))
+    race: Race[SceneWave] = Race(scenes, whole_pairs, draw)
+    strongest, *_ = race.ranked(scene_candidates(scenes, profile, seed, searches, effort), compared)
+    description: dict[str, Any] = strongest.wave._asdict()
+    description["follows_scene"] = strongest.follows_scene
+    description["search_error"] = race.error(strongest, compared)
+    return draw(strongest), description

@@ -24,11 +24,19 @@ SHIFTS = (0.25, 1.0)  # the range of the initial shifts between the views, as fr
 # The same three ranges for stripes that follow the scene. These stripes are strongest slightly in front of the scene,
 # and a search that also starts behind it often ends in a weaker local optimum.
 _RANGES_IN_SCENE = ((7, 64), (14, 72), (0.15, 0.5))
+# The ranges of a wide search in the scene. Defended networks remain vulnerable to broad stripes that match far in front
+# of the scene or behind it.
+_WIDE_RANGES_IN_SCENE = ((10, 200), (20, 140), (0.35, 0.85))
 STRIDE = 64  # px, a multiple of common network strides; stripes with this period affect all features equally
 
 
 def race_stripes(
-    scenes: Scenes, effort: float, generator: np.random.Generator, profile: Sequence[float] | None = None
+    scenes: Scenes,
+    effort: float,
+    generator: np.random.Generator,
+    profile: Sequence[float] | None = None,
+    *,
+    wide: bool = False,
 ) -> list[Wave]:
     """Search for stripes, and return a diverse set of the strongest patterns, the best first.
 
@@ -39,14 +47,15 @@ def race_stripes(
         profile: the typical disparity of each image row in pixels, see :meth:`Scenes.profile`. If it is given, the
             stripes follow the scene: the ``shift`` of each returned wave is an offset from this profile, and the wave
             must be drawn with the same profile. By default, the stripes have a constant disparity.
+        wide: with a ``profile``, start from broad stripes with large offsets, instead of from narrow stripes that match
+            slightly in front of the scene.
     """
     draw = partial(Wave.tiles, size=scenes.size, epsilon=scenes.epsilon, profile=profile)
     race: Race[Wave] = Race(scenes, scenes.collages(generator), draw)
     root = math.sqrt(effort)
 
     # Screen gray stripes across the parameter ranges, then try the best patterns in the other colors.
-    ranges = (PERIODS_DOWN, PERIODS_ACROSS, SHIFTS) if profile is None else _RANGES_IN_SCENE
-    starts = _starts(scaled(STARTS, effort), *ranges, generator)
+    starts = _starts(scaled(STARTS, effort), *_start_ranges(profile is not None, wide), generator)
     field = race.ranked(starts, 1)[: scaled(10, effort)]
     colored = []
     for wave in race.ranked(field, 2)[: scaled(1, effort)]:
@@ -73,6 +82,13 @@ def stripe_predictions(effort: float) -> int:
 def repeating(wave: Wave, width: int) -> Wave:
     """Round the horizontal frequency of a wave, so that its stripes repeat after ``width`` pixels."""
     return wave._replace(across=max(1, round(wave.across * width)) / width)
+
+
+def _start_ranges(follows_scene: bool, wide: bool) -> tuple[_Range, _Range, _Range]:
+    """Return the ranges of the initial vertical periods (px), horizontal periods (px) and shifts (periods)."""
+    if not follows_scene:
+        return PERIODS_DOWN, PERIODS_ACROSS, SHIFTS
+    return _WIDE_RANGES_IN_SCENE if wide else _RANGES_IN_SCENE
 
 
 def _starts(

@@ -14,7 +14,7 @@ from supcore.attack.attacked_networks import frozen
 from supcore.attack.crops import RandomCrops, usable_crop_size
 from supcore.attack.options import SEARCHED_PAIRS, Goal
 from supcore.attack.predictions import seeded_prediction, spread
-from supcore.attack.stripe._scene_search import ResumableScenes, strongest_stripes
+from supcore.attack.stripe._scene_search import SEARCHES, WIDE_SEARCHES, ResumableScenes, strongest_stripes
 from supcore.attack.stripe.plain_stripes import draw_pattern, strongest_pattern
 from supcore.attack.stripe.stripe_patterns import Attempt, strongest
 from supcore.attack.stripe.stripe_search import StripeSearch, try_patterns
@@ -99,11 +99,13 @@ def search_scene_stripes(
     checkpoint: str | Path,
     identity: Mapping[str, Any] | None = None,
     progress: Callable[[int], None] | None = None,
+    wide: bool = False,
 ) -> tuple[StereoPerturbation, dict[str, Any]]:
     """Search for stripes whose apparent disparity follows the typical disparity of each image row.
 
     Stripes of constant disparity are also searched, and are returned if they are stronger. The search needs at most 300
-    predictions of each network. Pairs without ground truth are compared with the clean prediction.
+    predictions of each network, or 470 with ``wide``. Pairs without ground truth are compared with the clean
+    prediction.
 
     Args:
         networks: the network to attack, or several to attack together. They need no gradients.
@@ -113,6 +115,8 @@ def search_scene_stripes(
         checkpoint: the file from which an interrupted search resumes with the same result. The caller must delete it.
         identity: additional values, such as the code version, that must match for a checkpoint to be resumed.
         progress: called with the number of patterns that have been evaluated on a pair so far.
+        wide: also search among broad stripes that match far in front of the scene or behind it. These stripes can be
+            the strongest attack on a defended network.
 
     Returns:
         A SUP that covers the whole image, and the entries ``scene_stripes`` and ``predictions`` of its file header.
@@ -125,7 +129,7 @@ def search_scene_stripes(
     height, width = chosen[0].disparity.shape[-2:]
     sup = StereoPerturbation("full", (height, width), epsilon)
     job = _begin_search(networks, sup, pairs, seed, None, identity)
-    job["scene"] = True
+    job["scene"] = "wide" if wide else True
     state = load_checkpoint(checkpoint, job) or {"job": job, "errors": []}
 
     def save() -> None:
@@ -137,7 +141,7 @@ def search_scene_stripes(
         scenes = ResumableScenes(networks, chosen, epsilon, state["errors"], save)
         if "profile" not in state:
             state["profile"] = scenes.profile()
-        tiles, description = strongest_stripes(scenes, state["profile"], seed)
+        tiles, description = strongest_stripes(scenes, state["profile"], seed, WIDE_SEARCHES if wide else SEARCHES)
     sup.left, sup.right = tiles
     sup.train_step = 0
     entries = {"scene_stripes": description, "predictions": len(state["errors"])}

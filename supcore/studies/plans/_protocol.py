@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from supcore.attack.options import QUICK_PREDICTIONS, SCENE_PREDICTIONS
+from supcore.attack.options import _SCENE_BUDGETS, QUICK_PREDICTIONS
 from supcore.data.layouts import find_layout
 from supcore.networks._spec.resolution import default_options
 from supcore.networks.registry import NETWORKS
@@ -162,8 +162,9 @@ def describe_source(plan: Plan, source: Source) -> dict[str, Any]:
     if source.made_by == "stripes":
         if source.stripes == "quick":
             return facts | {"method": f"a search among plain stripes with about {QUICK_PREDICTIONS} predictions"}
-        if source.stripes == "scene":
-            return facts | {"method": f"a search with at most {SCENE_PREDICTIONS} predictions", "is_scene": True}
+        if source.stripes in _SCENE_BUDGETS:
+            search = f"a search with at most {_SCENE_BUDGETS[source.stripes]} predictions"
+            return facts | {"method": search, "is_scene": True}
         return facts | {"method": f"a search with {source.stripes} predictions"}
 
     pairs = source.validation

@@ -5,6 +5,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from itertools import product
 from typing import Any
 
+from supcore.attack.options import _SCENE_BUDGETS
 from supcore.checking.options import check_names
 from supcore.data.encodings import range_text
 from supcore.data.layouts import GENERATED_LAYOUTS, check_layout_options, find_layout
@@ -307,7 +308,7 @@ def _check_stripes(source: Source, own_keys: Mapping[str, Any], key: str) -> Non
             raise SupError(
                 f"config key {key}.{name}: applies only to gradient-based attacks, not to stripes; remove this key"
             )
-    if source.stripes == "scene" and (own_keys.get("sizes", ["full"]) != ["full"] or own_keys.get("crop_size")):
+    if source.stripes in _SCENE_BUDGETS and (own_keys.get("sizes", ["full"]) != ["full"] or own_keys.get("crop_size")):
         name = "crop_size" if own_keys.get("crop_size") else "sizes"
         raise SupError(f"config key {key}.{name}: stripes that follow the scene cover whole images; remove this key")
     if source.released is not None:

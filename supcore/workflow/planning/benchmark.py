@@ -25,6 +25,14 @@ def benchmark_rows(plan: Plan) -> list[Row]:
     return rows
 
 
+def _benchmark_attacks(plan: Plan, network: str) -> dict[str, Any]:
+    """Return the settings of the benchmark's attacks on a network."""
+    attacks = {"protocol": plan.config.get("benchmark"), "target_only": plan.target_only(network)}
+    if plan.config.get("benchmark_effort", 1) != 1:  # omit the default, so that earlier results stay up to date
+        attacks["effort"] = plan.config["benchmark_effort"]
+    return attacks
+
+
 def benchmark_conditions(plan: Plan) -> dict[str, dict[str, Conditions]]:
     """Return the measurement conditions of a custom benchmark, whose leaderboard is built from the transfer table.
 

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from supcore.attack.options import SCENE_PREDICTIONS
+from supcore.attack.options import _SCENE_BUDGETS
 from supcore.errors import SupError
 from supcore.evaluation.miniatures import find_miniature
 from supcore.files.package_files import shipped_file
@@ -145,8 +145,8 @@ class Duration:
         on_crop = sum(self._time(network, "prediction", crop) for network in source.networks)
         if source.stripes == "quick":
             return _CHOOSING_PREDICTIONS * on_crop
-        if source.stripes == "scene":
-            return SCENE_PREDICTIONS * on_crop
+        if source.stripes in _SCENE_BUDGETS:
+            return _SCENE_BUDGETS[source.stripes] * on_crop
         if source.stripes:
             return source.stripes * on_crop / len(source.networks)
 

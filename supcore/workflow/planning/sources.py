@@ -18,7 +18,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, Literal
 
-from supcore.attack.options import OPTIMIZERS, Optimizer, step_settings
+from supcore.attack.options import _SCENE_BUDGETS, OPTIMIZERS, Optimizer, step_settings
 from supcore.earlier.adapters import renamed_arguments
 from supcore.earlier.calls import earlier_call, lists_networks
 from supcore.errors import SupError
@@ -145,7 +145,8 @@ def source_settings(sups: Mapping[str, Any], own_keys: Mapping[str, Any]) -> dic
         if key in own_keys:
             settings[key] = own_keys[key]
 
-    if own_keys.get("stripes") == "scene":  # these stripes depend on the image row, and are searched on whole pairs
+    # Stripes that follow the scene depend on the image row, and are searched on whole pairs.
+    if own_keys.get("stripes") in _SCENE_BUDGETS:
         settings["sizes"] = ["full"]
         settings.pop("crop_size", None)
     return settings
@@ -177,7 +178,7 @@ class Source:
     settings: Mapping[str, Any]
     default_selection: str
     goal: Mapping[str, float] | None = None
-    stripes: int | Literal["quick", "scene"] | None = None
+    stripes: int | Literal["quick", "scene", "wide"] | None = None
     transfer: bool = True
     pattern: Mapping[str, float] | None = None
 
@@ -197,7 +198,7 @@ class Source:
 
     def _is_tall(self, size: str) -> bool:
         """Return whether the rows of the source's SUPs of this size correspond to the rows of the training images."""
-        return self.stripes == "scene" or size.startswith("tall")
+        return self.stripes in _SCENE_BUDGETS or size.startswith("tall")
 
     @property
     def _is_for_ranking(self) -> bool:
