@@ -21,6 +21,11 @@ properties:
       protocol of `supcore benchmark`. With any other value, or without this key, the leaderboard is derived from the
       transfer table.
     type: string
+  benchmark_effort:
+    description: >-
+      With `benchmark: supcore benchmark 3`, the factor that scales the budget of the benchmark's attacks, like
+      `supcore benchmark --effort`. The default is 1.
+    $ref: "#/$defs/positive"
   seed:
     description: >-
       Base random seed of the run. The same configuration and seed produce byte-identical results, provided that the CPU
@@ -213,11 +218,12 @@ properties:
                 approximate number of forward passes for the search, such as 400. The value `quick` instead selects
                 a short search among plain stripes, both slanted and horizontal. The value
                 `scene` selects a search of at most 300 forward passes for stripes whose disparity follows the scene.
-                These stripes have the size `full`, and are evaluated only on images of that size. All searches work on
-                any network, including `target_only` networks.
+                `wide` extends that search, to at most 470 forward passes, with broad stripes that match far from the
+                scene; use it for defended networks. The stripes of both have the size `full`, and are evaluated only on
+                images of that size. All searches work on any network, including `target_only` networks.
               type: [integer, string]
               minimum: 1
-              pattern: ^(quick|scene)$
+              pattern: ^(quick|scene|wide)$
             pattern:
               description: >-
                 Use a fixed pattern of plain stripes as a control. This requires neither a network nor training pairs,
@@ -646,7 +652,7 @@ properties:
         sups:
           description: >-
             Fine-tune on batches that are perturbed with fixed, previously optimized SUPs. Set exactly one of `sups`,
-            `stripes` and `universal`.
+            `stripes`, `alternating` and `universal`.
           type: object
           additionalProperties: false
           required: [sources, sizes, epsilons]
@@ -690,13 +696,42 @@ properties:
               minimum: 0
               exclusiveMaximum: 1
               default: 0.25
+        alternating:
+          description: >-
+            Alternate between attacks on the current weights and training against all attacks so far, as `supcore
+            defend` does. No ground truth is needed: where it is missing, the labels are the original network's clean
+            predictions that pass a left-right consistency check. At most 400 of the training pairs are used, and each
+            batch is drawn at random, even with `epochs`. This method requires `crop_size`, and ignores
+            `augmentation.vertical_flip` and `augmentation.input_diversity`. Use `{}` for the default settings.
+            `config/overlays/compare/defense_kitti.yaml` contains complete recipes with the defaults of the command.
+          type: object
+          additionalProperties: false
+          properties:
+            epsilons:
+              description: >-
+                Perturbation bounds, for images in [0, 1]. One of them is drawn at random for each perturbed crop. The
+                default is that of `supcore defend`.
+              $ref: "#/$defs/epsilons"
+            attacks:
+              description: Number of pauses in which the network is attacked. The default grows with the number of steps.
+              type: integer
+              minimum: 0
+            original_share:
+              description: >-
+                Fraction of the original weights in the final weights, as in `stripes.original_share`. The default is 0.
+              type: number
+              minimum: 0
+              exclusiveMaximum: 1
+            ground_truth:
+              description: >-
+                If `true`, the default, ground truth is used as the label wherever it is available, instead of the
+                network's prediction.
+              type: boolean
         universal:
           description: >-
-            Fine-tune against SUPs that are optimized together with the network, as `supcore defend` does. No ground
-            truth is needed: where it is missing, the labels are the original network's clean predictions that pass a
-            left-right consistency check. At most 400 of the training pairs are used. Each batch is drawn at random,
-            even with `epochs`, and is used for three steps. This method requires `crop_size` and ignores
-            `augmentation.input_diversity`. Use `{}` for the default settings.
+            Fine-tune against SUPs that are optimized together with the network, as `supcore defend --method universal`
+            does. The pairs and their labels are chosen as for `alternating`. Each batch is used for three steps. This
+            method requires `crop_size` and ignores `augmentation.input_diversity`. Use `{}` for the default settings.
           type: object
           additionalProperties: false
           properties:
@@ -730,22 +765,26 @@ properties:
           description: >-
             Probability of applying a perturbation. With `sups`, it applies to a whole batch, and the default is 0.5.
             With `stripes`, it applies to each pair, and the default is 0.85. With `universal`, it applies to each crop,
-            and the default is 0.5.
+            and the default is 0.5. With `alternating`, it applies to each crop, and the default is that of `supcore
+            defend`.
           $ref: "#/$defs/probability"
         selection:
           description: >-
             Which weights to keep. `last` keeps the weights of the final step. `best` keeps the checkpoint with the
             lowest D1 on the perturbed validation pairs. The default is `best` in mode `as_published` and `last` in mode
-            `corrected`. With `universal`, the weights of the final step are always kept.
+            `corrected`. With `alternating` and `universal`, the weights of the final step are always kept.
           registry: selections
       oneOf:
         - required: [sups]
         - required: [stripes]
+        - required: [alternating]
         - required: [universal]
-      dependentRequired: {universal: [crop_size]}
+      dependentRequired: {alternating: [crop_size], universal: [crop_size]}
       if: {required: [stripes]}
       then: {properties: {probability: {default: 0.85}}}
-      else: {properties: {probability: {default: 0.5}}}
+      else:
+        if: {not: {required: [alternating]}}
+        then: {properties: {probability: {default: 0.5}}}
 
   studies:  # each study defines its keys in its module in supcore/studies/plans
     description: >-
@@ -887,7 +926,8 @@ $defs:
           skip_last_offset:
             description: >-
               If `true`, crops never include the last row or column of an image, as in the paper's fine-tuning code.
-              This does not hold for a crop as large as the image, or for recipes with `teacher` or `universal`.
+              This does not hold for a crop as large as the image, or for recipes with `teacher`, `alternating` or
+              `universal`.
             type: boolean
       deformable:
         description: >-
@@ -923,7 +963,8 @@ $defs:
       zero_is_truth:
         description: >-
           If `true`, a disparity of 0 is treated as valid ground truth, as the paper's code does for Scene Flow.
-          Otherwise, 0 marks missing ground truth. Recipes with `teacher` or `universal` always treat 0 as missing.
+          Otherwise, 0 marks missing ground truth. Recipes with `teacher`, `alternating` or `universal` always treat 0
+          as missing.
         type: boolean
         default: false
       gradient_clip:

@@ -22,6 +22,13 @@ worst:
   files: [../examples/compare.yaml, overlays/compare/measured.yaml, overlays/compare/worst.yaml]
   makes: [tables/transfer.csv, tables/ranking.csv, tables/overlap.csv, index.html]
 
+defense_kitti:
+  about: Two methods of `supcore defend` on AnyNet and RTStereoNet, attacked with that template and the benchmark
+  data: KITTI raw and 2015, DrivingStereo
+  time: 3 hours
+  files: [../examples/compare.yaml, overlays/compare/measured.yaml, overlays/frames/kitti_raw.yaml, overlays/compare/defense_kitti.yaml]
+  makes: [tables/transfer.csv, tables/ranking.csv, tables/overlap.csv, leaderboard.json]
+
 rig:
   about: Seven stereo methods under simulated faults of the right camera
   data: KITTI 2015

@@ -15,11 +15,13 @@ if TYPE_CHECKING:
     from supcore.networks.acceleration import accelerate
     from supcore.networks.own.builders import from_module
     from supcore.perturbation import StereoPerturbation
+    from supcore.training import defend
 
 __all__ = [
     "StereoPerturbation",
     "UniversalAttack",
     "accelerate",
+    "defend",
     "from_module",
     "load_pretrained",
     "make_sup",

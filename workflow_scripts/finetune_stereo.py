@@ -5,7 +5,7 @@ from supcore.data.dataset import StereoDataset
 from supcore.data.manifest import read_manifest
 from supcore.networks.loading.differences import origin_header
 from supcore.perturbation import StereoPerturbation
-from supcore.training import AdversarialFinetuning, StripeFinetuning, UniversalFinetuning
+from supcore.training import AdversarialFinetuning, AlternatingFinetuning, StripeFinetuning, UniversalFinetuning
 from supcore.workflow.jobs.device import prepare_device
 from supcore.workflow.jobs.job import job
 from supcore.workflow.jobs.training import job_seed, starting_network, store, train
@@ -19,25 +19,27 @@ def main():
 
         # Read the validation pairs, which are used to select the best weights.
         samples = read_manifest(snakemake.input.validation[0])
-        common = {
-            "validation": StereoDataset(samples, tuple(snakemake.params.settings["image_size"]), keep_in_memory=True),
-            "probability": recipe["probability"],
-            "seed": job_seed(snakemake),
-            "selection": recipe["selection"],
-        }
+        validation = StereoDataset(samples, tuple(snakemake.params.settings["image_size"]), keep_in_memory=True)
+        common = {"validation": validation, "seed": job_seed(snakemake)}
+        if "probability" in recipe:
+            common["probability"] = recipe["probability"]
 
-        # Select the fine-tuning method, which adds stripes or SUPs to some of the training pairs.
-        if "stripes" in recipe:
-            extension = StripeFinetuning(**recipe["stripes"], **common)
+        # Select the fine-tuning method. Only the methods with fixed perturbations can select their best weights.
+        if "alternating" in recipe:
+            extension = AlternatingFinetuning(**recipe["alternating"], **common, log=running.log.info)
         elif "universal" in recipe:
-            # Universal fine-tuning cannot select the best weights, as it has no fixed perturbation to validate on.
-            del common["selection"]
             extension = UniversalFinetuning(**recipe["universal"], **common, log=running.log.info)
+        elif "stripes" in recipe:
+            extension = StripeFinetuning(**recipe["stripes"], **common, selection=recipe["selection"])
         else:
             sups = [StereoPerturbation.load(path) for path in snakemake.input.sups]
-            extension = AdversarialFinetuning(sups, **common)
+            extension = AdversarialFinetuning(sups, **common, selection=recipe["selection"])
 
+        # The other methods are recorded only in the metadata file. Changing the bytes of their weights files would make
+        # existing SUPs stale whenever deleted weights are trained again.
         origin = origin_header(network, extension.original_share)
+        if "alternating" in recipe:
+            origin["defense"] = "alternating"
         history = train(snakemake, running, network, extension)
 
         # Record the training pairs in the weights header, so that a benchmark can warn if it tests on them.

@@ -6,7 +6,7 @@ threshold lies between the values of undefended networks and those of the defens
 """
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from copy import deepcopy
 from functools import partial
 from itertools import pairwise
@@ -16,15 +16,21 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from supcore.attack.attacked_networks import frozen
-from supcore.attack.predictions import seeded_prediction
 from supcore.attack.stripe.stripe_patterns import fixed_stripes
 from supcore.attack.stripe.stripes import draw_stripes
 from supcore.benchmark.result import MOST_ABOVE_WHITE_BOX as MOST_ABOVE_WHITE_BOX
 from supcore.benchmark.result import MOST_TIMES_WHITE_BOX as MOST_TIMES_WHITE_BOX
 from supcore.benchmark.result import is_far_ahead
-from supcore.data.dataset import StereoPair, stack_pairs
 from supcore.errors import NoGradientError
-from supcore.metrics import d1_error, valid_pixels
+from supcore.evaluation._following import LEAST_FOLLOWING as LEAST_FOLLOWING
+from supcore.evaluation._following import MOST_LAGGING as MOST_LAGGING
+from supcore.evaluation._following import MOVE as MOVE
+from supcore.evaluation._following import SCALE_TOLERANCE as SCALE_TOLERANCE
+from supcore.evaluation._following import USABLE_RANGE as USABLE_RANGE
+from supcore.evaluation._following import following as following
+from supcore.evaluation._following import predict as predict
+from supcore.evaluation._following import predict_each
+from supcore.metrics import d1_error
 from supcore.networks import StereoNetwork
 from supcore.networks.base import stated
 from supcore.networks.finite_differences import slope_ratios
@@ -59,36 +65,12 @@ _MOST_SATURATED = 0.85
 _UNMOVED = 1e-5  # a disparity that changes by less than this many pixels is treated as unchanged
 
 
-# Settings for the check that shifts the right view and expects the disparities to change by the same amount.
-MOVE = 10  # the shift of the right view, in px
-LEAST_FOLLOWING = 0.7  # the required fraction of the shift; a smaller response is an error above 3 px, as in D1
-# Only this fraction of `max_disparity` is used, because a soft argmin underestimates near the end of its range.
-USABLE_RANGE = 0.85
-# The tolerated percentage of pixels that do not follow the shift. This threshold separates networks that were trained
-# with shifted right views from networks that were not.
-MOST_LAGGING = 12.0
-SCALE_TOLERANCE = 0.15  # a pixel is correct if its error is below 3 px plus this fraction of its true disparity
-
 BANDS = (0, 1 / 16, 1 / 8, 1 / 4, 1)  # the edges of the vertical frequency bands, in cycles per pixel
 MOST_ACROSS = 1 / 8  # the highest horizontal frequency of all bands, because SUPs are nearly horizontal stripes
 SLOPE_STEPS = (3e-5, 3e-4)  # finite-difference step sizes, for images in [0, 1]
 
 
 # ---- checks based on predictions -------------------------------------------------------------------------------------
-def predict(network: StereoNetwork, left: Tensor, right: Tensor, draw: int = 0) -> Tensor:
-    """Predict N×1×H×W disparities in pixels, with a fixed random seed.
-
-    Args:
-        network: the network, in evaluation mode.
-        left: N×3×H×W in [0, 1].
-        right: the same shape.
-        draw: the seed of all random numbers in the network.
-    """
-    # Do not switch the network to evaluation mode, because a check may test the mode that the caller has set.
-    with forked_random_state(left.device, draw):
-        return seeded_prediction(network, draw, left, right)
-
-
 def change_again(network: StereoNetwork, left: Tensor, right: Tensor) -> float:
     """Measure nondeterminism: the mean difference in pixels between two predictions of the same striped pairs.
 
@@ -134,64 +116,6 @@ def change_by_a_view(network: StereoNetwork, left: Tensor, right: Tensor) -> flo
     change_by_right = d1_error(predict(network, left, right.flip(2)), clean).mean()
     change_by_left = d1_error(predict(network, left.flip(2), right), clean).mean()
     return float(torch.minimum(change_by_left, change_by_right))
-
-
-def following(network: StereoNetwork, pairs: Sequence[StereoPair], batch: int = 1) -> dict[str, float]:
-    """Shift the right view to the left, and measure whether the disparities increase by the same amount.
-
-    A network that has memorized the typical depth of its scenes appears robust, because attacks on matching do not
-    affect it. A scale bias is tolerated: all pixels then respond, scaled by the same factor as the clean disparities.
-
-    Returns:
-        ``lagging``, the percentage of pixels that do not follow the shift, and ``scale``, the tolerated scale bias. The
-        result is empty without ground truth, or if no correctly predicted pixel stays in range after the shift.
-    """
-    stacked = stack_pairs(pairs)
-    left, right = stacked.views(network.device)
-    truth = stacked.disparity.to(network.device)
-    if not valid_pixels(truth).any():
-        return {}
-    clean = _predict_each(network, left, right, batch)
-
-    # Only correctly predicted pixels can be expected to follow the shift.
-    counted = valid_pixels(truth) & ((clean - truth).abs() < 3 + SCALE_TOLERANCE * truth)
-    if not counted.any():
-        return {}
-
-    # After the shift, the pixels must stay within the right view and within the network's disparity range.
-    counted &= clean + MOVE <= _largest_disparity(network, clean[counted])
-    counted &= clean + MOVE < torch.arange(left.shape[3], device=left.device)
-    if not counted.any():
-        return {}
-    # Keep only the nearer half of the pixels, because the farther half includes the sky, which cannot be matched.
-    counted &= clean >= _quantile(clean[counted], 0.5)
-
-    moved = F.pad(right[..., MOVE:], (0, MOVE, 0, 0), "replicate")
-    after = _predict_each(network, left, moved, batch).nan_to_num(0)[counted]
-    scale = _quantile((clean / truth)[counted], 0.5)
-    # Many networks overestimate small disparities, so accept any pixel that is correct after the shift.
-    before = torch.minimum(clean, truth)[counted]
-    is_lagging = after - before < LEAST_FOLLOWING * min(scale, 1.0) * MOVE
-    return {"lagging": 100 * float(is_lagging.float().mean()), "scale": scale}
-
-
-def _largest_disparity(network: StereoNetwork, disparities: Tensor) -> float:
-    """Estimate the largest disparity that a network can predict, in pixels, from its options or its predictions."""
-    for part in network.modules():
-        stated = getattr(getattr(part, "options", None), "max_disparity", None)
-        if isinstance(stated, int | float):
-            return USABLE_RANGE * min(stated, vars(part).get("_learned_range") or stated)
-    return max(_quantile(disparities, 0.99), _quantile(disparities, 0.5) + MOVE)
-
-
-def _predict_each(network: StereoNetwork, left: Tensor, right: Tensor, batch: int) -> Tensor:
-    """Predict N×1×H×W disparities in pixels, ``batch`` pairs at a time to limit memory use."""
-    return torch.cat([predict(network, *pair) for pair in zip(left.split(batch), right.split(batch), strict=True)])
-
-
-def _quantile(values: Tensor, share: float) -> float:
-    """Return a quantile of the values. Unlike ``torch.quantile``, this has no limit on the input size."""
-    return float(values.sort().values[int(share * (len(values) - 1))])
 
 
 # ---- checks based on gradients ---------------------------------------------------------------------------------------
@@ -310,7 +234,7 @@ def evenness(network: StereoNetwork, left: Tensor, right: Tensor, gradients: Ten
         is_in_band = (down >= lowest) & (down < highest) & (across < MOST_ACROSS)
         direction = torch.fft.irfft2(spectrum * is_in_band, (height, width))
         moves += [(direction, step) for step in SLOPE_STEPS]
-    measured = slope_ratios(partial(_predict_each, network, batch=batch), views, of_views, moves)
+    measured = slope_ratios(partial(predict_each, network, batch=batch), views, of_views, moves)
 
     ratios = []
     for near, far in zip(measured[::2], measured[1::2], strict=True):

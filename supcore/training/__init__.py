@@ -3,21 +3,34 @@
 Start reading at ``stereo``, the training loop. It uses ``options`` and ``batches``, and by default trains on ground
 truth (``supervised``). ``finetuning/`` adds perturbations, and can use the network's own predictions as ``labels``.
 ``distillation/`` uses the predictions of another network as labels.
+
+``_defense`` implements :func:`supcore.defend`. It selects one of the ``_methods``, trains the network, and compares the
+errors ``_before_after`` the training under new ``_attacks``.
 """
 
-from supcore.training.finetuning import UniversalFinetuning
-from supcore.training.finetuning.stripe_finetuning import StripeFinetuning
-from supcore.training.finetuning.sup_finetuning import AdversarialFinetuning
-from supcore.training.options import Piecewise, TrainingOptions
-from supcore.training.stereo import train_stereo
-from supcore.training.validation import validate
+from typing import TYPE_CHECKING
+
+from supcore.imports import lazy_names
+
+if TYPE_CHECKING:
+    from supcore.training._defense import defend
+    from supcore.training.finetuning import AlternatingFinetuning, UniversalFinetuning
+    from supcore.training.finetuning.stripe_finetuning import StripeFinetuning
+    from supcore.training.finetuning.sup_finetuning import AdversarialFinetuning
+    from supcore.training.options import Piecewise, TrainingOptions
+    from supcore.training.stereo import train_stereo
+    from supcore.training.validation import validate
 
 __all__ = [
     "AdversarialFinetuning",
+    "AlternatingFinetuning",
     "Piecewise",
     "StripeFinetuning",
     "TrainingOptions",
     "UniversalFinetuning",
+    "defend",
     "train_stereo",
     "validate",
 ]
+
+__getattr__ = lazy_names(__name__)

@@ -52,7 +52,10 @@ class LabeledPairs(StereoDataset):
         log: Callable[[str], object] | None = None,
     ) -> None:
         chosen = spread(range(len(pairs)), MOST_PAIRS)
-        super().__init__([pairs.samples[index] for index in chosen], pairs.image_size)
+        super().__init__([], pairs.image_size)
+        if len(pairs.samples) == len(pairs):  # pairs in memory have no files
+            self.samples = [pairs.samples[index] for index in chosen]
+        self._count = len(chosen)
         self._folder = folder
 
         # Check the free disk space first, because the labeled copies may occupy gigabytes.
@@ -66,17 +69,23 @@ class LabeledPairs(StereoDataset):
             progress = StepProgress(len(chosen), "labeling", log, seconds=20, unit="pair")
 
         share = 0.0
+        all_have_truth = uses_truth
         for number, index in enumerate(chosen):
-            pair = labeled(network, pairs[index], uses_truth=uses_truth)
+            pair = pairs[index]
+            all_have_truth = all_have_truth and bool(pair.disparity.any())
+            pair = labeled(network, pair, uses_truth=uses_truth)
             content = save({name: part.contiguous() for name, part in vars(pair).items()})
             with file_errors(problem, _MORE_ROOM):
                 (folder / str(number)).write_bytes(content)
             share += float((pair.disparity > 0).float().mean()) / len(chosen)
             if progress:
                 progress(number + 1)
-        check_labeled_share(network, share)
-        if not uses_truth or not all(sample.disparity for sample in self.samples):
+        if not all_have_truth:
+            check_labeled_share(network, share)
             check_labeled_range(network, self, len(self))
+
+    def __len__(self) -> int:
+        return self._count
 
     def __getitem__(self, index: int) -> StereoPair:
         return StereoPair(**load_file(self._folder / str(range(len(self))[index])))

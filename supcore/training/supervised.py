@@ -1,5 +1,6 @@
 """The steps of supervised training that fine-tuning or distillation can override."""
 
+from collections.abc import Sequence
 from contextlib import AbstractContextManager, nullcontext
 from typing import Any, ClassVar
 
@@ -7,7 +8,7 @@ from torch import Tensor
 
 from supcore.data.dataset import StereoDataset
 from supcore.networks import StereoNetwork, StereoOutput
-from supcore.training.batches import Batch, draw_batch
+from supcore.training.batches import draw_batch
 from supcore.training.options import TrainingOptions
 from supcore.training.processes import Shard
 
@@ -29,11 +30,14 @@ class Supervised:
         """Return a parameter's learning rate as a fraction of the scheduled learning rate."""
         return 1.0
 
+    def _before_step(self, network: StereoNetwork, step: int, details: Sequence[Tensor]) -> None:
+        """Prepare a step. ``details`` contains the tensors that :meth:`_batch` returned after the disparity."""
+
     def _before_forward(self, network: StereoNetwork, target: Tensor) -> None:
         """Prepare for a forward pass with the N×1×h×w ``target``. The network is in training mode."""
 
-    def _batch(self, pairs: StereoDataset, options: TrainingOptions, step: int, shard: Shard) -> Batch:
-        """See :func:`~supcore.training.batches.draw_batch`."""
+    def _batch(self, pairs: StereoDataset, options: TrainingOptions, step: int, shard: Shard) -> Sequence[Tensor]:
+        """See :func:`~supcore.training.batches.draw_batch`. A method may append tensors for :meth:`_before_step`."""
         return draw_batch(pairs, options, step, shard)
 
     def _loss_of(self, network: StereoNetwork, output: StereoOutput, target: Tensor) -> Tensor:

@@ -92,6 +92,12 @@ def tuning_header(network: nn.Module, samples: Sequence[StereoSample]) -> dict[s
     return {HEADER: list(dict.fromkeys([*hashes, *tuning_hashes(network)]))}
 
 
+def _tuning_header_of(network: nn.Module, pairs: StereoDataset, indices: Sequence[int]) -> dict[str, list[str]]:
+    """Return the :func:`tuning_header` for some pairs of a dataset, which need not have files."""
+    hashes = [_hash_in(pairs, index) for index in spread(indices, MOST)]
+    return {HEADER: list(dict.fromkeys([*hashes, *tuning_hashes(network)]))}
+
+
 def warn_of_seen_pairs(sup: str | Path, samples: Sequence[StereoSample]) -> None:
     """Warn if the SUP in a file was optimized on any of these pairs. Files without pair hashes are not checked."""
     if not is_safetensors(sup):

@@ -72,6 +72,11 @@ class PairOptions:
             to_attack: whether a SUP will be optimized on the pairs; see
                 :func:`~supcore.evaluation.published.paper_data.paper_pairs`.
         """
+        pairs = self._find(network_arguments, to_attack)
+        self._tell_of_resizing(pairs)
+        return pairs
+
+    def _find(self, network_arguments: dict[str, Any], to_attack: bool = False) -> "StereoDataset":
         from supcore.data.dataset import StereoDataset, find_pairs
 
         if self.dataset:
@@ -94,12 +99,13 @@ class PairOptions:
             pairs = StereoDataset(samples, self.image_size)
         else:
             raise click.UsageError("Give --left and --right, or --dataset.")
+        return pairs
 
+    def _tell_of_resizing(self, pairs: "StereoDataset") -> None:
         if pairs.image_size and is_resized(pairs):
             height, width = pairs.image_size
             remedy = "; use --image-size stored to keep their original size" if self.has_paper_size else ""
             log_line(f"Pairs are resized to {height}x{width}, and disparities are measured at that size{remedy}")
-        return pairs
 
 
 def take_pair_options(arguments: dict[str, Any]) -> PairOptions:

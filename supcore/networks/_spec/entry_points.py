@@ -33,3 +33,19 @@ def overriding_advice() -> str:
         configuration="set the network's options in the configuration",
     )
     return f"to override, {remedy}"
+
+
+def option_text(name: str, value: object = None) -> str:
+    """Spell an argument of a function that a command wraps, as a keyword argument or as a command-line option.
+
+    Examples:
+        >>> option_text("clean_share", 0.5)
+        'clean_share=0.5'
+        >>> with entered_by("command"):
+        ...     option_text("clean_share", 0.5), option_text("steps")
+        ('--clean-share 0.5', '--steps')
+    """
+    if _CURRENT.get() != "command":
+        return name if value is None else f"{name}={value!r}"
+    flag = f"--{name.replace('_', '-')}"
+    return flag if value is None or value is True else f"{flag} {value}"

@@ -25,6 +25,7 @@ class WeightsOrigin:
         seen_pairs: hashes of the stereo pairs that the weights were fine-tuned on.
         original_hash: hash of the weights before fine-tuning.
         original_share: fraction of the original weights in a blend, in [0, 1). A file may contain any value here.
+        defense: the method of ``supcore defend`` with which the weights were last fine-tuned.
         shipped: whether the file contains defended weights that ship with supcore.
         command: the command that wrote the file.
     """
@@ -36,6 +37,7 @@ class WeightsOrigin:
     seen_pairs: list[str] | None = None
     original_hash: str | None = None
     original_share: Any = None
+    defense: str | None = None
     shipped: bool = False
     command: str | None = None
 
@@ -51,11 +53,18 @@ class WeightsOrigin:
 
     def inherited_header(self) -> dict[str, Any]:
         """Return the header entries that remain valid after additional training of the weights."""
-        entries = {"seen_pairs": self.seen_pairs, "original_hash": self.original_hash}
+        entries = {"seen_pairs": self.seen_pairs, "original_hash": self.original_hash, "defense": self.defense}
         return {name: value for name, value in entries.items() if value is not None}
 
 
-_TYPES = {"options": Mapping, "forward_arguments": Mapping, "open_ranges": Mapping, "seen_pairs": list, "command": str}
+_TYPES = {
+    "options": Mapping,
+    "forward_arguments": Mapping,
+    "open_ranges": Mapping,
+    "seen_pairs": list,
+    "defense": str,
+    "command": str,
+}
 
 
 @adapted_by("networks.find_earlier_origin")

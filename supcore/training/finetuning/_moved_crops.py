@@ -1,6 +1,7 @@
 """Training crops whose right view is shifted horizontally, so that a network cannot guess disparities from one view."""
 
 from dataclasses import replace
+from typing import NamedTuple
 
 import numpy as np
 import torch
@@ -18,17 +19,35 @@ MOST_LOST = 0.3
 BORDER_SHARE = 0.35  # crop positions are drawn up to this fraction of the crop height outside the image, then clamped
 
 
+class MovedCrop(NamedTuple):
+    """A crop with a shifted right view.
+
+    Attributes:
+        left: 3×h×w in [0, 1].
+        right: the same shape.
+        label: the 1×h×w disparity in pixels, which is 0 without a match.
+        rows: the h row indices of the crop in its image.
+        moves: for each of the h rows, the whole number of pixels by which the shift has increased its disparities.
+    """
+
+    left: Tensor
+    right: Tensor
+    label: Tensor
+    rows: Tensor
+    moves: Tensor
+
+
 def moved_crop(
-    pair: StereoPair, options: TrainingOptions, gray_share: float, generator: np.random.Generator
-) -> tuple[Tensor, Tensor, Tensor]:
-    """Return a shifted crop: both views, 3×h×w in [0, 1], and the 1×h×w disparity in pixels (0 without a match)."""
+    pair: StereoPair, options: TrainingOptions, gray_share: float, generator: np.random.Generator, slope: float = 0.0
+) -> MovedCrop:
+    """Draw a crop, and shift its right view. The shift grows by ``slope`` pixels from each row to the next."""
     image_height, image_width = pair.left.shape[1:]
     height, width = options.augmentation.crop_size or (image_height, image_width)
 
     # Uniformly placed crops would rarely include the top and bottom rows.
     spare = max(0, image_height - height)
     top = int(np.clip(generator.uniform(-BORDER_SHARE * height, spare + BORDER_SHARE * height), 0, spare))
-    rows = slice(top, top + height)
+    rows = torch.arange(image_height)[top : top + height]
 
     # Drop ground truth whose match lies left of the image, because a shift would move that match into the padding.
     disparity = pair.disparity[:, rows]
@@ -36,12 +55,14 @@ def moved_crop(
     move = round(width * generator.uniform(*MOVES))
     if generator.random() < FAR_SHARE and disparity.any():
         move = -round(float(np.quantile(disparity[disparity > 0].numpy(), generator.uniform(0, MOST_LOST))))
-    columns = (torch.arange(image_width) + move).clamp(0, image_width - 1)
-    disparity = torch.where(disparity > 0, disparity + move, 0)
-    band = replace(pair, left=pair.left[:, rows], right=pair.right[:, rows, columns], disparity=disparity)
+    moves = move + (slope * (rows - top - height / 2)).round().long()
+    columns = (torch.arange(image_width) + moves[:, None]).clamp(0, image_width - 1)
+    disparity = torch.where(disparity > 0, disparity + moves[:, None], 0)
+    moved_right = pair.right[:, rows].gather(2, columns.expand(3, -1, -1))
+    band = replace(pair, left=pair.left[:, rows], right=moved_right, disparity=disparity)
 
     left, right, label = augment(band, options.augmentation, generator)
     if generator.random() < gray_share:
         left, right = (view.mean(dim=0).expand_as(view) for view in (left, right))
     is_usable = (label > 0) & (label <= torch.arange(width)) & (label < (options.max_target or torch.inf))
-    return left, right, torch.where(is_usable, label, 0)
+    return MovedCrop(left, right, torch.where(is_usable, label, 0), rows, moves)

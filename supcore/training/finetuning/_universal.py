@@ -1,13 +1,11 @@
 """Fine-tune a network against SUPs that are optimized together with it. No ground truth is required."""
 
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
-from typing import Any, ClassVar
+from typing import Any
 
 import torch
 import torch.distributed as dist
-import torch.nn.functional as F
 from torch import Tensor
 
 from supcore.attack.options import Selection
@@ -15,29 +13,23 @@ from supcore.compact_sups import Wave
 from supcore.data.dataset import StereoDataset
 from supcore.errors import SupError
 from supcore.evaluation.conditions import Views
-from supcore.files.scratch import scratch_folder
-from supcore.metrics import wrong_pixels
 from supcore.networks import StereoNetwork, StereoOutput
 from supcore.perturbation import clamp_unit
 from supcore.running.seeding import numpy_generator
 from supcore.training.batches import Batch
 from supcore.training.finetuning._adversaries import Adversary, StripeAdversary
-from supcore.training.finetuning._base import Finetuning
 from supcore.training.finetuning._moved_crops import moved_crop
-from supcore.training.labels import LabeledPairs
+from supcore.training.finetuning._self_labeled import SelfLabeledFinetuning, wrong_shares
 from supcore.training.options import TrainingOptions
 from supcore.training.processes import Shard
-from supcore.training.validation import validate
 
 REPLAYS = 3  # number of consecutive training steps on each batch
 LIFETIME = 40  # updates after which a SUP is replaced, since the network has learned to ignore it
 SUPS_PER_CROP = 2
-WEIGHT_OF_OTHER_MAPS = 0.6  # total loss weight of the auxiliary disparity maps, relative to the final map
-_UNIT = 3.0  # errors in the loss are divided by this value, the D1 threshold in pixels
 
 
 @dataclass
-class UniversalFinetuning(Finetuning):
+class UniversalFinetuning(SelfLabeledFinetuning):
     """Universal adversarial training (Shafahi et al., AAAI 2020) for :func:`~supcore.training.train_stereo`.
 
     The labels are the network's predictions before training, at the pixels that pass a left-right check. Each perturbed
@@ -61,9 +53,6 @@ class UniversalFinetuning(Finetuning):
             resume with a different value.
     """
 
-    extra_block: ClassVar[bool] = False
-    _needs_truth: ClassVar[bool] = False
-
     epsilons: Sequence[float] = (0.015, 0.02, 0.025)
     probability: float = 0.5
     gray_share: float = 0.0
@@ -76,13 +65,7 @@ class UniversalFinetuning(Finetuning):
     selection: Selection = field(default="last", init=False)
 
     def __post_init__(self) -> None:
-        if not self.epsilons or not all(0 < epsilon <= 1 for epsilon in self.epsilons):
-            raise SupError(f"SUPs need epsilons above 0 and up to 1, got {list(self.epsilons)}")
-        for name in ("probability", "gray_share", "stripe_share"):
-            if not 0 <= getattr(self, name) <= 1:
-                raise SupError(f"{name} must be from 0 to 1, got {getattr(self, name)}")
-        if not 0 <= self.original_share < 1:
-            raise SupError(f"original_share must be at least 0 and below 1, got {self.original_share}")
+        self._check_settings("probability", "gray_share", "stripe_share")
 
     def identity(self) -> dict[str, Any]:
         """Return the settings that affect the training steps, for the checkpoint's fingerprint."""
@@ -91,45 +74,20 @@ class UniversalFinetuning(Finetuning):
             settings["stripe_share"] = self.stripe_share
         return {"universal": {"epsilons": list(self.epsilons), **settings}}
 
-    def assess(self, network: StereoNetwork) -> dict[str, float]:
-        """D1 (%) and EPE (px) on the clean validation pairs."""
-        if self.validation is None or not any(sample.disparity for sample in self.validation.samples):
-            return {}
-        errors = validate(network, self.validation)
-        return {"d1_clean": errors["d1"], "epe_clean": errors["epe"]}
-
     # ---- training data and loss --------------------------------------------------------------------------------------
-
-    @contextmanager
-    def _training_pairs(self, network: StereoNetwork, pairs: StereoDataset) -> Iterator[StereoDataset]:
-        with scratch_folder() as folder:
-            yield LabeledPairs(network, pairs, folder, uses_truth=self.ground_truth, log=self.log)
 
     def _batch(self, pairs: StereoDataset, options: TrainingOptions, step: int, shard: Shard) -> Batch:
         crops = []
         for place in range(options.batch)[shard.part]:
             generator = numpy_generator(options.seed, "moved crop", step // REPLAYS, place)
             crops.append(moved_crop(pairs[int(generator.integers(len(pairs)))], options, self.gray_share, generator))
-        left, right, label = map(torch.stack, zip(*crops, strict=True))
+        left, right, label, *_ = map(torch.stack, zip(*crops, strict=True))
         return left, right, label
 
     def _loss_of(self, network: StereoNetwork, output: StereoOutput, target: Tensor) -> Tensor:
-        """Compute a logarithmic loss, which damps large errors, because D1 counts all wrong pixels equally."""
-        others = [disparity for disparity in output.auxiliary if disparity.shape == target.shape]
-        # Skip the auxiliary maps of PatchMatch networks, because some are search-range bounds, not disparities.
-        if network.family == "PatchMatch":
-            others = []
-        is_labeled = target > 0
         if self._striped:
-            is_wrong = wrong_pixels(output.disparity.detach(), target) & is_labeled
-            self._wrong = target.new_zeros(len(self._signs))
-            self._wrong[Shard.current().part] = is_wrong.sum((1, 2, 3)) / is_labeled.sum((1, 2, 3)).clamp(min=1)
-
-        def mean_error(disparity: Tensor) -> Tensor:
-            errors = torch.log1p(F.smooth_l1_loss(disparity, target, reduction="none") / _UNIT)
-            return (errors * is_labeled).sum() / is_labeled.sum().clamp(min=1)
-
-        return mean_error(output.disparity) + WEIGHT_OF_OTHER_MAPS * sum(map(mean_error, others)) / max(1, len(others))
+            self._wrong = wrong_shares(output, target, len(self._signs))
+        return super()._loss_of(network, output, target)
 
     # ---- perturbations: each process stores the perturbations of the whole batch -------------------------------------
 
@@ -191,7 +149,5 @@ class UniversalFinetuning(Finetuning):
         for place, sup in self._attacking.items():
             sup.follow(gradients[place])
         if self._striped:
-            if dist.is_initialized():
-                dist.all_reduce(self._wrong)
             self._stripes.follow([(float(self._wrong[place]), wave) for place, wave in self._striped.items()])
         self._signs = (self._signs + gradients.sign()).clamp(-1, 1)

@@ -9,9 +9,9 @@ from pathlib import Path
 from typing import Any
 
 from supcore.attack.options import (
+    _SCENE_BUDGETS,
     QUICK_PREDICTIONS,
     REFINING_STEPS,
-    SCENE_PREDICTIONS,
     SEARCHED_PAIRS,
 )
 from supcore.data.indexing import index_pairs
@@ -21,6 +21,7 @@ from supcore.files import atomic_path
 from supcore.files.tables import read_rows
 from supcore.studies import StudyPlan
 from supcore.sup_names import tile_size
+from supcore.training._methods import ATTACK_STEPS, PREDICTIONS_PER_ATTACK, attack_count
 from supcore.workflow.planning.plan import Plan
 from supcore.workflow.planning.planned_studies import PlannedStudies
 from supcore.workflow.planning.recipes import _ancestry
@@ -147,8 +148,13 @@ class CostEstimate:
             # FGSM needs one additional gradient per crop. Adding stripes takes almost no time.
             share_with_fgsm = recipe["probability"] * recipe["stripes"]["fgsm"]
             crops *= 1 + share_with_fgsm
-        crops_of_a_step = crops / steps
         size = recipe.get("crop_size") or recipe.get("image_size") or self.plan.config["image_size"]
+        if "alternating" in recipe:
+            # The attacks use windows that are as wide as the crops, and as tall as the images.
+            height, _ = recipe.get("image_size") or self.plan.config["image_size"]
+            attacks = recipe["alternating"].get("attacks", attack_count(steps))
+            crops += attacks * (ATTACK_STEPS + PREDICTIONS_PER_ATTACK / PASSES) * height / size[0]
+        crops_of_a_step = crops / steps
         return self._cost(stage, network, 1, steps, crops_of_a_step / STEP_PAIRS, size)
 
     def _stored_predictions(self) -> Iterator[Cost]:
@@ -186,7 +192,7 @@ class CostEstimate:
         for name in self.plan.sources_made_by("stripes"):
             source = self.plan.source(name)
             jobs = len(source.grid)
-            predictions = jobs * (SCENE_PREDICTIONS if source.stripes == "scene" else _CHOOSING_PREDICTIONS)
+            predictions = jobs * _SCENE_BUDGETS.get(source.stripes, _CHOOSING_PREDICTIONS)
             if isinstance(source.stripes, int):
                 clean_predictions = min(SEARCHED_PAIRS, self.pairs(**source.training))
                 predictions = jobs * (clean_predictions + round(source.stripes / len(source.networks)))

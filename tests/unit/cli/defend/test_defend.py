@@ -1,4 +1,4 @@
-"""``supcore defend`` fine-tunes a network on pairs with ground truth, and writes weights that other commands take."""
+"""``supcore defend`` fine-tunes a network, checks the result, and writes weights that other commands take."""
 
 import re
 import signal
@@ -10,13 +10,13 @@ import torch
 import torch.nn.functional as F
 
 from supcore.attack.sup.seen_pairs import searched_pairs_header
-from supcore.cli.defend._defaults import default_settings
 from supcore.data import read_disparity
 from supcore.data.manifest import StereoSample
 from supcore.errors import SupError
 from supcore.files.tensors import read_tensors
 from supcore.networks import load_pretrained, save_weights
 from supcore.running.progress import StepProgress
+from supcore.training._methods import METHODS
 from tests.toy_network import Toy, build_toy
 from tests.unit.benchmark.defenses import Plain
 from tests.unit.cli.command import DEMO, PAIRS, STREETS, TOY, refused, run, supcore
@@ -26,7 +26,7 @@ pytestmark = pytest.mark.thorough
 TRUTH = ("--disparity", STREETS / "disparity")
 SMALL = (*PAIRS, "--image-size", "64x128", "--crop-size", "64x64")
 DEFEND = ("defend", *DEMO, *SMALL, *TRUTH, "--steps", 11, "--fgsm", 0.3)
-ON_TOY = ("defend", *TOY, *PAIRS, *TRUTH, "--crop-size", "64x64", "--steps", 11, "--fgsm", 0.3)
+ON_TOY = ("defend", *TOY, *SMALL, *TRUTH, "--steps", 11, "--fgsm", 0.3)
 
 
 @pytest.fixture(scope="module")
@@ -84,8 +84,54 @@ def test_wrong_input_is_one_line(tmp_path):
     assert not list(tmp_path.iterdir())
 
 
+# ---- the choice of the method ----------------------------------------------------------------------------------------
+def first_line(*options, output, monkeypatch):
+    """Start a run, and interrupt it at its first checkpoint."""
+    signal.signal(signal.SIGINT, signal.default_int_handler)
+    with monkeypatch.context() as patch:
+        patch.setattr("supcore.training._defense.StepProgress", Interrupting)
+        done = run("defend", *TOY, *SMALL, "--despite-doubts", "--steps", 1, *options, "-o", output)
+    return done.stderr.splitlines()[0]
+
+
+class Interrupting(StepProgress):
+    def __call__(self, *_):
+        signal.raise_signal(signal.SIGINT)
+
+
+@pytest.mark.parametrize(
+    ("options", "method", "former"),
+    [
+        ((), "alternating", "universal"),
+        (TRUTH, "alternating", "stripes"),
+        ((*TRUTH, "--thorough"), "alternating", "universal"),
+        ((*TRUTH, "--fgsm", 0), "stripes", "stripes"),
+    ],
+)
+def test_the_first_line_names_the_method_and_the_former_default(options, method, former, tmp_path, monkeypatch):
+    line = first_line(*options, output=tmp_path / "made.safetensors", monkeypatch=monkeypatch)
+    assert line.startswith(f"Method: {method} (--method {former} selects")
+
+
+@pytest.mark.parametrize(("options", "former"), [((), "universal"), (TRUTH, "stripes")])
+def test_an_unfinished_run_of_the_former_default_resumes_with_it(options, former, tmp_path, monkeypatch):
+    made = tmp_path / "made.safetensors"
+    first_line(*options, "--method", former, output=made, monkeypatch=monkeypatch)
+    done = run("defend", *TOY, *SMALL, "--despite-doubts", "--steps", 1, *options, "-o", made)
+    assert f"Method: {former} (the unfinished run began with it" in done.stderr
+    assert "starting over" not in done.stderr
+    assert read_tensors(made)[1]["defense"] == former
+
+
+def test_options_of_different_methods_are_refused(tmp_path):
+    given = ("defend", *TOY, *PAIRS, *TRUTH, "-o", tmp_path / "made.safetensors")
+    assert "--fgsm needs --method stripes" in refused(*given, "--fgsm", 0, "--method", "alternating")
+    assert "--fgsm needs --method stripes" in refused(*given, "--fgsm", 0, "--thorough")
+
+
 # ---- it checks its own work ------------------------------------------------------------------------------------------
 SHORT = (*SMALL, "--steps", 4)
+STRIPES = ("--method", "stripes")
 
 
 def changed_truth(folder, change):
@@ -98,13 +144,16 @@ def changed_truth(folder, change):
 
 def test_the_clean_error_of_held_out_pairs_is_printed_and_a_ruin_is_named(tmp_path):
     output = ("-o", tmp_path / "made.safetensors")
-    gentle = run("defend", *DEMO, *SHORT, *TRUTH, *output)
+    gentle = run("defend", *DEMO, *SHORT, *TRUTH, *STRIPES, *output)
     assert "3 pairs, crops" in gentle.stderr
-    assert re.match(r"On 1 clean pair, held out: D1 [\d.]+ % before and [\d.]+ % after", gentle.stdout)
-    assert "WARNING" not in gentle.stderr
-    rough = run("defend", *DEMO, *SHORT, *TRUTH, *output, "--learning-rate", 0.1, "--held-out", 0)
-    assert "On 4 clean pairs, trained on" in rough.stdout
-    assert "WARNING the error on clean images got much worse" in rough.stderr
+    assert re.match(
+        r"On 1 pair, held out: errors against ground truth\n.*\n  D1 on clean images +[\d.]+ %", gentle.stdout
+    )
+    assert "much worse" not in gentle.stderr
+    assert "WARNING the attacks were shortened, so the attacked error may be far too low" in gentle.stderr
+    rough = run("defend", *DEMO, *SHORT, *TRUTH, *STRIPES, *output, "--learning-rate", 0.1, "--held-out", 0)
+    assert "On 4 pairs, trained on" in rough.stdout
+    assert "WARNING the network got much worse on clean images" in rough.stderr
 
 
 def test_a_training_that_has_begun_with_all_pairs_goes_on_with_them(tmp_path, monkeypatch):
@@ -128,7 +177,7 @@ def test_a_training_that_has_begun_with_all_pairs_goes_on_with_them(tmp_path, mo
 )
 def test_ground_truth_that_teaches_nothing_is_refused(tmp_path, change, message):
     truth = changed_truth(tmp_path, change)
-    assert message in refused("defend", *DEMO, *PAIRS, *truth, "--steps", 4, "-o", tmp_path / "a.safetensors")
+    assert message in refused("defend", *DEMO, *PAIRS, *truth, *STRIPES, "-o", tmp_path / "a.safetensors")
 
 
 def test_weights_that_are_not_finite_replace_no_file(small_network, tmp_path):
@@ -168,14 +217,18 @@ def test_a_network_as_people_write_it_is_trained_the_same_way_twice(tmp_path):
     files = [tmp_path / "a.safetensors", tmp_path / "b.safetensors"]
     for file in files:
         torch.seed()
-        done = run("defend", "--network", f"{__name__}:AsPeopleWriteIt", *SHORT, "--steps", 10, *truth, "-o", file)
+        done = run(
+            "defend", "--network", f"{__name__}:AsPeopleWriteIt", *SHORT, "--steps", 10, *truth, *STRIPES, "-o", file
+        )
         assert done.exit_code == 0, done.output
         assert "no weight has changed" not in done.stderr
     assert files[0].read_bytes() == files[1].read_bytes()
 
 
 def test_a_training_that_changes_no_weight_says_so(tmp_path):
-    done = run("defend", "--network", f"{__name__}:Indifferent", *SHORT, *TRUTH, "-o", tmp_path / "a.safetensors")
+    done = run(
+        "defend", "--network", f"{__name__}:Indifferent", *SHORT, *TRUTH, *STRIPES, "-o", tmp_path / "a.safetensors"
+    )
     assert "WARNING no weight has changed" in done.stderr
 
 
@@ -197,10 +250,9 @@ def test_the_weights_outlive_a_check_that_fails(tmp_path):
 
 
 def test_every_stage_shows_its_progress_and_the_suggested_benchmark_runs_on_such_pairs(tmp_path, monkeypatch):
-    monkeypatch.setattr("supcore.cli.defend._check.STEPS", 2)
     small = (*TOY, *PAIRS, "--image-size", "32x64", "--despite-doubts")
     done = run("defend", *small, "--steps", 1, "-o", tmp_path / "made.safetensors")
-    stages = r"occupy 67\.6kB in .*supcore-.*pair 3 of 3.*step 1 of 1.*Attack before.*2 of 2.*Attack after.*2 of 2"
+    stages = r"occupy 67\.6kB in .*supcore-.*pair 3 of 3.*step 1 of 1.*Attacking the new.*Attacking the original"
     assert re.search(stages, done.stderr, re.DOTALL), done.stderr
     command = done.stderr.splitlines()[-1].partition(": supcore ")[2]
     assert "--left OTHER_LEFT --right OTHER_RIGHT --image-size 32x64" in command
@@ -209,8 +261,7 @@ def test_every_stage_shows_its_progress_and_the_suggested_benchmark_runs_on_such
     assert "on 2 of 4 pairs of 32x64" in supcore(*words, "--effort", 0.002, "--despite-doubts")
 
 
-def test_a_finished_file_gives_the_weights_and_the_printed_errors_of_any_other_share(tmp_path, monkeypatch):
-    monkeypatch.setattr("supcore.cli.defend._check.STEPS", 2)
+def test_a_finished_file_gives_the_weights_and_the_printed_errors_of_any_other_share(tmp_path):
     train = ("defend", *TOY, *SHORT, *TRUTH, "--method", "universal", "--learning-rate", 0.1)
     plain, half, mixed = (tmp_path / f"{name}.safetensors" for name in ("plain", "half", "half_mixed"))
     first = run(*train, "-o", plain)
@@ -235,8 +286,8 @@ def test_a_full_temporary_folder_gets_one_line(tmp_path, monkeypatch):
 
 
 def test_of_too_many_pairs_the_header_records_those_that_were_trained_on(tmp_path, monkeypatch):
-    monkeypatch.setattr("supcore.training.labels.MOST_PAIRS", 2)
-    monkeypatch.setattr("supcore.cli.defend._check.STEPS", 2)
+    for module in ("labels", "_defense"):
+        monkeypatch.setattr(f"supcore.training.{module}.MOST_PAIRS", 2)
     made = tmp_path / "made.safetensors"
     supcore("defend", *TOY, *SHORT, *TRUTH, "--method", "universal", "--held-out", 0, "-o", made)
     names = ["street_0.png", "street_2.png"]
@@ -246,9 +297,9 @@ def test_of_too_many_pairs_the_header_records_those_that_were_trained_on(tmp_pat
 
 @pytest.mark.slow
 def test_a_thorough_training_is_longer_and_has_stripes_also_with_ground_truth(tmp_path):
-    assert default_settings(build_toy(), is_thorough=True)["steps"] == 4 * default_settings(build_toy())["steps"]
-    common = ("defend", *TOY, *SHORT, *TRUTH, "--clean-share", 0)
-    supcore(*common, "--method", "universal", "-o", tmp_path / "usual.safetensors")
+    assert METHODS["universal"].defaults(100, thorough=True).steps == 4 * METHODS["universal"].defaults(100).steps
+    common = ("defend", *TOY, *SHORT, *TRUTH, "--clean-share", 0, "--method", "universal")
+    supcore(*common, "-o", tmp_path / "usual.safetensors")
     supcore(*common, "--thorough", "-o", tmp_path / "thorough.safetensors")
     (usual, _), (thorough, header) = (read_tensors(tmp_path / f"{name}.safetensors") for name in ("usual", "thorough"))
     assert not all(torch.equal(usual[name], thorough[name]) for name in usual)
@@ -256,8 +307,7 @@ def test_a_thorough_training_is_longer_and_has_stripes_also_with_ground_truth(tm
 
 
 @pytest.mark.promise
-def test_without_ground_truth_it_checks_its_work_and_says_when_it_has_done_harm(tmp_path, monkeypatch):
-    monkeypatch.setattr("supcore.cli.defend._check.STEPS", 8)
+def test_without_ground_truth_it_checks_its_work_and_says_when_it_has_done_harm(tmp_path):
     harmful = ("--image-size", "64x64", "--steps", 3, "--learning-rate", 0.03)
     said = run("defend", *DEMO, *PAIRS, *harmful, "-o", tmp_path / "a.safetensors").output
     before, after = map(float, re.search(r"D1 on clean images +([\d.]+) % +([\d.]+) %", said).groups())

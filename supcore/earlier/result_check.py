@@ -1,4 +1,4 @@
-"""Detect harmful or ineffective fine-tuning by comparing the clean errors before and after training."""
+"""The check of ``supcore defend --method stripes`` up to version 0.12.0, which compares only the clean errors."""
 
 import math
 

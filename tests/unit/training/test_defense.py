@@ -1,0 +1,154 @@
+"""``supcore.defend`` trains a user's model in place, and measures the result with attacks that matter."""
+
+import copy
+
+import pytest
+import torch
+from torch import nn
+
+from supcore import accelerate, defend, from_module, load_pretrained
+from supcore.checking.doubts import noting_doubts
+from supcore.data import StereoDataset, find_pairs
+from supcore.errors import SupError
+from supcore.files.tensors import read_tensors
+from supcore.networks import save_weights
+from supcore.training import _check_budget
+from supcore.training._methods import METHODS
+from tests.configurations import REPOSITORY
+from tests.toy_network import build_toy
+
+pytestmark = pytest.mark.thorough
+
+STREETS = REPOSITORY / "resources/streets"
+SIZE = (32, 64)
+
+
+@pytest.fixture(autouse=True)
+def _despite_doubts():
+    with noting_doubts(despite_doubts=True, warn=lambda text: None):
+        yield
+
+
+@pytest.fixture(scope="module")
+def items():
+    pairs = StereoDataset(find_pairs(STREETS / "left", STREETS / "right"), SIZE)
+    return [{"a": pairs[index].left, "b": pairs[index].right} for index in range(len(pairs))]
+
+
+def read(item):
+    return item["a"], item["b"]
+
+
+class Model(nn.Module):
+    def __init__(self):
+        super().__init__()
+        self.matcher = build_toy()
+
+    def forward(self, left, right):
+        return self.matcher(left, right).disparity
+
+
+def wrapped(model):
+    return from_module(model, values="0..1", output=0, factor=1, padding_unit=2)
+
+
+def test_a_users_model_is_trained_in_place_and_keeps_its_modes_and_flags(items, tmp_path):
+    model = Model().train()
+    frozen = model.matcher.aggregation.requires_grad_(False)
+    before = copy.deepcopy(model)
+    random_state = torch.get_rng_state()
+    network = wrapped(model)
+    with torch.inference_mode():
+        result = defend(network, items, read=read, steps=3)
+
+    assert (result.method, result.reference, result.pairs) == ("alternating", "clean", 1)
+    assert result.before.clean == 0
+    assert result.blends[0.0] == result.after
+    assert not model.matcher.features[0][0].weight.equal(before.matcher.features[0][0].weight)
+    torch.testing.assert_close(frozen.state_dict(), before.matcher.aggregation.state_dict(), rtol=0, atol=0)
+    assert all(module.training for module in model.modules())
+    assert [each.requires_grad for each in model.parameters()] == [each.requires_grad for each in before.parameters()]
+    assert all(parameter.grad is None for parameter in model.parameters())
+    assert torch.get_rng_state().equal(random_state)
+
+    save_weights(network, tmp_path / "robust.safetensors")
+    tensors, header = read_tensors(tmp_path / "robust.safetensors")
+    before.load_state_dict(tensors)
+    torch.testing.assert_close(before.state_dict(), model.state_dict(), rtol=0, atol=0)
+    assert (header["defense"], len(header["seen_pairs"])) == ("alternating", 3)
+
+
+class Interrupted(Model):
+    """Stops at its n-th pass in an attack."""
+
+    passes_left = None
+
+    def forward(self, left, right):
+        if left.requires_grad and self.passes_left is not None:
+            self.passes_left -= 1
+            if not self.passes_left:
+                raise KeyboardInterrupt
+        return super().forward(left, right)
+
+
+def test_a_run_that_stops_during_an_attack_resumes_to_the_same_weights(items, tmp_path, monkeypatch):
+    monkeypatch.setattr("supcore.training._methods.STEPS_PER_ATTACK", 11)
+    monkeypatch.setattr("supcore.training._check_budget.SHORT_TRAINING", 10_000)
+    # The attacks of 22 steps follow the training steps 11, 22 and 33, and the checkpoint follows step 30.
+    settings = {"read": read, "steps": 44, "batch": 1, "checkpoint": tmp_path / "work"}
+    whole, stopped, resumed = Interrupted(), Interrupted(), Interrupted()
+    defend(wrapped(whole), items, **settings)
+    stopped.passes_left = 2 * 22 + 5
+    with pytest.raises(KeyboardInterrupt):
+        defend(wrapped(stopped), items, **settings)
+    lines = []
+    defend(wrapped(resumed), items, **settings, log=lines.append)
+    assert "resuming from step 30" in lines
+    torch.testing.assert_close(resumed.state_dict(), whole.state_dict(), rtol=0, atol=0)
+    assert not list(tmp_path.iterdir())
+
+
+class WithoutImageGradients(Model):
+    def forward(self, left, right):
+        return super().forward(left.detach(), right.detach())
+
+
+def test_a_network_without_image_gradients_is_trained_against_stripes_with_a_warning(items):
+    model = WithoutImageGradients()
+    with noting_doubts() as doubts:
+        result = defend(wrapped(model), items, read=read, steps=2)
+    assert any("attacked only with stripes" in text for text in doubts)
+    assert not any("no weight has changed" in text for text in result.warnings)
+
+
+@pytest.mark.parametrize(
+    ("arguments", "message"),
+    [
+        ({"method": "best"}, "method must be one of alternating, universal, stripes"),
+        ({"method": "stripes"}, "needs ground truth; add it to the pairs"),
+        ({"method": "universal", "fgsm": 0.5}, "fgsm needs method='stripes'"),
+        ({"steps": 0}, "steps must be a positive integer"),
+        ({"epsilons": 0.02}, "epsilons must be a list"),
+        ({"held_out": 4}, "use a number from 0 to 3"),
+    ],
+)
+def test_invalid_arguments_are_named_in_the_words_of_python(items, arguments, message):
+    with pytest.raises(SupError, match=message):
+        defend(build_toy(), items, read=read, **arguments)
+
+
+def test_networks_that_cannot_be_trained_are_refused(items):
+    with pytest.raises(SupError, match="from_module"):
+        defend(Model(), items, read=read)
+    with pytest.raises(SupError, match="accelerate has folded"):
+        defend(accelerate(load_pretrained("psmnet", "demo")), items, read=read)
+
+
+def test_the_check_is_shortened_only_after_a_trial():
+    network = build_toy()
+    for method in METHODS.values():
+        efforts = _check_budget.check_efforts(network, (256, 640), 10, method.small.steps)
+        assert (efforts.result, efforts.is_shortened) == (1, False)
+    trial = _check_budget.check_efforts(network, (256, 640), 10, 15)
+    assert trial.is_shortened
+    assert trial.result == pytest.approx(0.1)
