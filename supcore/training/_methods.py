@@ -12,10 +12,10 @@ MOST_HELD_OUT = 10  # the largest default number of pairs on which the result is
 THOROUGH = 4  # `thorough` multiplies the number of steps by this factor
 
 # The attacks of the method `alternating`.
-STEPS_PER_ATTACK = 100  # the number of training steps between two attacks
-ATTACK_STEPS = 32  # the number of gradient steps of each SUP
-STRIPE_EFFORT = 0.2  # the effort of each stripe search, relative to the search of the template `compare`
-PREDICTIONS_PER_ATTACK = 150  # the approximate number of predictions in the stripe searches and the validations
+STEPS_PER_ATTACK = 50  # the number of training steps between two attacks; many short attacks beat a few long ones
+ATTACK_STEPS = 48  # the number of gradient steps of each SUP
+STRIPE_EFFORT = 0.2  # the effort of the stripe search, relative to that of the template `compare`
+PREDICTIONS_PER_ATTACK = 100  # the approximate number of predictions in the stripe search and the validations
 
 
 def attack_count(steps: int) -> int:
@@ -85,7 +85,7 @@ class Method:
         return settings
 
 
-ALTERNATING = Settings(steps=3600, batch=2, learning_rate=0.01, epsilons=(0.018, 0.021, 0.024), clean_share=0.2)
+ALTERNATING = Settings(steps=4000, batch=2, learning_rate=0.01, epsilons=(0.018, 0.021, 0.024), clean_share=0.15)
 _UNIVERSAL = Settings(steps=2100, batch=2, learning_rate=0.001, epsilons=(0.015, 0.02, 0.025), clean_share=0.5)
 _STRIPES = Settings(steps=150, batch=1, learning_rate=2e-4, epsilons=(0.01, 0.02, 0.03), original_share=0.25, fgsm=0.5)
 
@@ -94,7 +94,7 @@ METHODS = {
         "pauses the training regularly to attack the network, and trains against all attacks so far.",
         "AlternatingFinetuning",
         small=ALTERNATING,
-        large=replace(ALTERNATING, steps=1600),
+        large=replace(ALTERNATING, steps=2000),
         options=("clean_share", "thorough"),
         rate_scale=1.2,
         optimizer="soap",

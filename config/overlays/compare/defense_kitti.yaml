@@ -72,7 +72,7 @@ finetuning:
       batch: 2
       checkpoint_every: 300
     optimizer: soap
-    steps: 3600
+    steps: 4000
     learning_rate: 0.006
     alternating: {ground_truth: false}
   anynet_universal: &universal

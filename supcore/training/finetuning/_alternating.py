@@ -32,8 +32,7 @@ TILTED_SHARE = 0.5  # the fraction of crops whose right view is shifted by an am
 MOST_SLOPE = 0.12  # the largest change of that shift, in pixels per row
 DIMMED_SHARE = 0.3  # the fraction of crops whose contrast is reduced, so that the network also sees faint texture
 LEAST_CONTRAST = 0.5
-TILE_WIDTHS = (64, 48, 64, 96, 64, 80)  # px, for successive attacks; a tile contains only periods that divide its width
-STARTS = (0, 0, 2, 0, 1)  # for successive attacks, the index of the search whose stripes initialize the SUP
+TILE_WIDTHS = (64, 48, 64, 96, 64, 80, 64)  # px, for successive attacks; the periods in a tile divide its width
 ATTACKED_PAIRS = 16  # the number of pairs in one attack, including `SELECTING_PAIRS`
 SELECTING_PAIRS = 4  # the number of pairs on which an attack selects its strongest initialization
 THUMBNAIL = (8, 20)  # px; the size at which pairs are compared to find similar ones
@@ -54,7 +53,7 @@ class AlternatingFinetuning(SelfLabeledFinetuning):
             attacks use their median.
         probability: the probability that a crop is perturbed. Higher values reduce the worst-case error but increase
             the clean error.
-        attacks: the number of pauses. None selects one pause per 200 steps, and at least one.
+        attacks: the number of pauses. None selects one pause per 50 steps, and at least one.
         ground_truth: whether ground truth, where available, replaces the network's predictions as labels.
         validation: pairs whose clean errors are added to the history, if they have ground truth.
         seed: the random seed for the attacks and the perturbations.
@@ -143,16 +142,17 @@ class AlternatingFinetuning(SelfLabeledFinetuning):
         effort = min(1.0, self._steps / (2 * ATTACK_STEPS))
         pairs = self._attacked_pairs(numpy_generator(seed, "pairs"))
 
+        search = WIDE_SEARCHES[number % len(WIDE_SEARCHES)]
         with frozen(network), torch.no_grad():
             scenes = Scenes(network, pairs[:SEARCHED_PAIRS], epsilon)
             profile = scenes.profile()
-            found = scene_candidates(scenes, profile, seed, WIDE_SEARCHES, effort * STRIPE_EFFORT)
+            found = scene_candidates(scenes, profile, seed, [search], effort * STRIPE_EFFORT)
         self._profile = torch.tensor(profile)
 
         # The strongest SUPs are often refined stripes, which a short optimization from zero does not reach.
         height, crop_width = scenes.size
         width = min(TILE_WIDTHS[number % len(TILE_WIDTHS)], crop_width)
-        wave, follows_scene = found[STARTS[number % len(STARTS)]]
+        ((wave, follows_scene),) = found
         start = repeating(wave, width).tiles((height, width), epsilon, profile if follows_scene else None)
         options = SupOptions(step_rule="multistart", steps=scaled(ATTACK_STEPS, effort), batch=1, seed=seed)
         selecting = pairs[: scaled(SELECTING_PAIRS, effort)]

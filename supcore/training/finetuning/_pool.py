@@ -15,7 +15,7 @@ from supcore.training.finetuning._adversaries import COLORED_SHARE, FADING, LEAD
 
 # The sources of the perturbations, with their fractions of the perturbed crops: a SUP of the pool, a variation of the
 # pool's stripes, a variation of the stripes that caused the most errors in recent crops, and random stripes.
-SHARES = {"sup": 0.3, "found": 0.15, "recent": 0.25, "random": 0.3}
+SHARES = {"sup": 0.55, "found": 0.1, "recent": 0.15, "random": 0.2}
 MARGIN = 0.2  # random stripes exceed the ranges of the stripe search by this fraction on both sides
 FIRST_ERROR = 0.6  # the assumed fraction of wrong pixels under a new attack, which is therefore drawn often
 ERROR_RATE = 0.1  # the weight of the latest crop in the moving average of a SUP's errors
