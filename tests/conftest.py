@@ -17,6 +17,7 @@ from supcore.data.image_io import write_disparity, write_image
 from supcore.data.manifest import StereoSample
 from supcore.evaluation.labels import print_miniatures
 from supcore.networks import build_network
+from supcore.running.device import seed_everything
 from tests.toy_network import build_toy
 
 # Before any test imports ONNX Runtime, whose official builds would report to their maker.
@@ -28,6 +29,8 @@ sys.dont_write_bytecode = False
 
 # With PyTorch and thousands of tests in memory, collecting garbage as often as by default takes a tenth of the time.
 gc.set_threshold(100_000)
+
+torch.manual_seed(0)  # for the constants of test modules, and for fixtures that several tests share
 
 # No result may need a certain number; several processes of tests are faster with one thread each.
 torch.set_num_threads(int(os.environ.get("TEST_THREADS", "1")))
@@ -82,6 +85,12 @@ SMALL = {
 def _published_names():
     """The miniatures of a run that an earlier test has printed are not those of this one."""
     print_miniatures({})
+
+
+@pytest.fixture(autouse=True)
+def _same_random_numbers():
+    """A test that draws from a global generator receives the same numbers in every run, whichever tests precede it."""
+    seed_everything(0, torch.device("cpu"))
 
 
 @pytest.fixture(scope="session")

@@ -32,7 +32,7 @@ def test_sums_in_a_fixed_order_are_switched_on_and_off(arithmetic_as_before, mon
     assert torch.are_deterministic_algorithms_enabled() is deterministic
     assert torch.is_deterministic_algorithms_warn_only_enabled() is deterministic
     assert not torch.backends.cudnn.allow_tf32
-    assert not torch.empty(1000).isnan().all()  # new tensors are not filled
+    assert not torch.utils.deterministic.fill_uninitialized_memory
 
 
 @pytest.mark.parametrize(
