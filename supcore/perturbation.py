@@ -72,9 +72,11 @@ class StereoPerturbation:
 
     @classmethod
     def random_signs(
-        cls, size: Size, image_size: tuple[int, int], epsilon: float, generator: torch.Generator
+        cls, size: Size, image_size: tuple[int, int], epsilon: float, generator: torch.Generator | None
     ) -> "StereoPerturbation":
         """Create random noise as a baseline for SUPs: each element is +epsilon or -epsilon.
+
+        If ``generator`` is None, the signs come from PyTorch's global random number generator.
 
         Examples:
             >>> generator = torch.Generator().manual_seed(0)
@@ -83,8 +85,9 @@ class StereoPerturbation:
             [-0.5, 0.5]
         """
         noise = cls(size, image_size, epsilon)
+        device = None if generator is None else generator.device
         for name in ("left", "right"):
-            signs = torch.randint(0, 2, (3, *noise.size), generator=generator, device=generator.device) * 2 - 1
+            signs = torch.randint(0, 2, (3, *noise.size), generator=generator, device=device) * 2 - 1
             setattr(noise, name, noise.epsilon * signs.to(noise.left.device, torch.float32))
         return noise
 

@@ -145,7 +145,7 @@ def digest_of(pairs: StereoDataset | Sequence[StereoPair]) -> str:
     digest = hashlib.sha256()
     for pair in pairs:
         for part in (pair.left, pair.right, pair.disparity):
-            digest.update(part.numpy().tobytes())
+            digest.update(part.numpy(force=True).tobytes())
     return digest.hexdigest()
 
 

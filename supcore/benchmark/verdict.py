@@ -39,7 +39,7 @@ from supcore.benchmark.version import PROTOCOLS
 from supcore.benchmark.version import VERSION as VERSION
 from supcore.checking.doubts import Doubt, noting_doubts, report
 from supcore.data._given_pairs import GivenPairs, doubt_truth, given_pairs
-from supcore.data.dataset import stack_pairs
+from supcore.data.dataset import StereoPair, stack_pairs
 from supcore.earlier.benchmark_2 import Version2
 from supcore.errors import NotFiniteError, SupError
 from supcore.evaluation.disparity_range import check_range
@@ -215,7 +215,9 @@ def _chosen_pairs(pairs: Any, read: Callable[[Any], Sequence[Any]] | None) -> Be
     with forked_random_state(torch.device("cpu"), 0):  # a subclass of StereoDataset may draw random numbers
         chosen = divided(dataset)
     if isinstance(dataset, GivenPairs):
-        doubt_truth(chosen.tested)
+        # The ground truth of a StereoPair is in pixels by definition, so a failed check causes only a warning.
+        with noting_doubts(despite_doubts=isinstance(dataset.first_item, StereoPair)):
+            doubt_truth(chosen.tested)
     return chosen
 
 

@@ -1,17 +1,19 @@
 """Convert the stereo pairs that users pass to ``make_sup``, ``evaluate_pairs`` and ``benchmark`` into datasets."""
 
 import os
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from hashlib import sha256
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 import torch
+from torch import Tensor
 
 from supcore.checking.inputs import InputError
 from supcore.data._items import READ_ADVICE, described, pair_of
 from supcore.data.dataset import StereoDataset, StereoPair, _resized_pair, load_pair, stored_pair
-from supcore.data.manifest import StereoSample
+from supcore.data.image_io import read_image_size
+from supcore.data.manifest import CROP, StereoSample
 from supcore.data.plausibility import CHECKED_PAIRS, _doubt_truth_in_memory, warn_of_doubts
 from supcore.errors import SupError
 from supcore.running.device import forked_random_state
@@ -26,7 +28,7 @@ _KEPT_BYTES = 2**30  # training items beyond this size are read again for every 
 def given_pairs(
     items: Any, read: Read | None = None, image_size: tuple[int, int] | None = None, seed: int = 0
 ) -> StereoDataset:
-    """Return a user's list or dataset as a ``StereoDataset``. No item of a dataset is read yet.
+    """Return a user's list or dataset as a ``StereoDataset``. Of a dataset of images, only the first item is read.
 
     Args:
         items: the list or dataset.
@@ -39,6 +41,8 @@ def given_pairs(
     """
     if read is not None and not callable(read):
         raise InputError(f"read: must be a function that maps an item to a stereo pair, got {described(read)}")
+    if _is_unindexed_collection(items):
+        items = list(items)
     is_indexed = hasattr(items, "__len__") and hasattr(items, "__getitem__")
     if not is_indexed or isinstance(items, str | Mapping):
         remedy = "pass its attribute dataset" if hasattr(items, "dataset") else _REMEDY
@@ -46,17 +50,28 @@ def given_pairs(
     if not len(items):
         raise InputError(f"pairs: is empty; {_REMEDY}")
 
-    # Files keep their names and occlusion masks.
-    if read is None and isinstance(items, StereoDataset) and image_size in (None, items.image_size):
-        return items
+    # A subclass of StereoDataset keeps its own methods, unless it has skipped the constructor of its base class.
     if read is None and type(items) is StereoDataset:
-        return StereoDataset(items.samples, image_size)
-    if read is None and isinstance(items, list | tuple) and all(map(_files_of, items)):
-        samples = [sample for sample in map(_files_of, items) if sample]
-        if not isinstance(items[0], StereoSample):  # `find_pairs` has checked its own results
-            warn_of_doubts(samples, stored_pair)
-        return StereoDataset(samples, image_size)
-    return GivenPairs(items, read, image_size, seed)
+        return items if image_size in (None, items.image_size) else StereoDataset(items.samples, image_size)
+    is_complete = isinstance(items, StereoDataset) and {"samples", "image_size"} <= set(dir(items))
+    if read is None and is_complete and image_size in (None, items.image_size):
+        return cast(StereoDataset, items)
+
+    # Items that name files are identified and checked like files, whichever container holds them.
+    pairs = GivenPairs(items, read, image_size, seed)
+    samples = pairs.all_files()
+    if samples is None:
+        return pairs
+    if not isinstance(pairs.first_item, StereoSample):  # `find_pairs` has checked its own results
+        warn_of_doubts(samples, stored_pair)
+    return StereoDataset(samples, image_size)
+
+
+def _is_unindexed_collection(items: Any) -> bool:
+    """Return whether the items can be listed repeatedly but not by position, as in a set or in a pandas series."""
+    if not isinstance(items, Iterable) or isinstance(items, Iterator) or hasattr(items, "dataset"):
+        return False
+    return not hasattr(items, "__getitem__") or hasattr(items, "iloc")
 
 
 class GivenPairs(StereoDataset):
@@ -67,6 +82,8 @@ class GivenPairs(StereoDataset):
         self._items = items
         self._read = read
         self._seed = seed
+        self._files: dict[int, StereoSample | None] = {}  # for each item that has been read
+        self._first: tuple[Any, Any] | None = None
 
     def __len__(self) -> int:
         return len(self._items)
@@ -77,24 +94,55 @@ class GivenPairs(StereoDataset):
             return load_pair(original, self.image_size)
         return original if self.image_size is None else _resized_pair(original, self.image_size)
 
-    def visible(self, index: int) -> None:
-        """Return None, because items in memory have no occlusion masks."""
+    def visible(self, index: int) -> Tensor | None:
+        """Return the occlusion mask of an item that names files. Items in memory have none."""
+        files = self.files(index)
+        return None if files is None else StereoDataset([files], self.image_size).visible(0)
+
+    def files(self, index: int) -> StereoSample | None:
+        """Return the files that an item names, or None if it contains images."""
+        if index not in self._files:
+            self._item(index)
+        return self._files[index]
+
+    def all_files(self) -> list[StereoSample] | None:
+        """Return the files of all items, or None as soon as an item contains images."""
+        samples = []
+        for index in range(len(self)):
+            files = self.files(index)
+            if files is None:
+                return None
+            samples.append(files)
+        return samples
 
     def original(self, index: int) -> StereoSample | StereoPair:
-        """Read an item, and return its files or its images at their own size."""
-        # With a fixed seed, a dataset's random crop is the same on every access, and the user's random state is kept.
-        with forked_random_state(torch.device("cpu"), derived_seed(self._seed, "item", index)):
-            item = self._items[index]
-            parts = item if self._read is None else self._parts(item, index)
-        if isinstance(parts, StereoPair):
-            return parts
+        """Read an item, and return its files or its images at their own size, on the CPU."""
+        item, parts = self._item(index)
         try:
-            return _files_of(parts) or pair_of(parts)
+            return _converted(parts)
         except InputError as error:
             received = described(item)
             if self._read is not None:
                 received += f", for which read returned {described(parts)}"
             raise InputError(f"pairs[{index}]: {error}; the item is {received}; {READ_ADVICE}") from None
+
+    @property
+    def first_item(self) -> Any:
+        """The first item, after ``read`` has been applied."""
+        return self._item(0)[1]
+
+    def _item(self, index: int) -> tuple[Any, Any]:
+        """Return an item, and the result of ``read`` for it. The first item is kept, because it is inspected early."""
+        if index == 0 and self._first is not None:
+            return self._first
+        # With a fixed seed, a dataset's random crop is the same on every access, and the user's random state is kept.
+        with forked_random_state(torch.device("cpu"), derived_seed(self._seed, "item", index)):
+            item = self._items[index]
+            parts = item if self._read is None else self._parts(item, index)
+        self._files[index] = _files_of(parts)
+        if index == 0:
+            self._first = item, parts
+        return item, parts
 
     def _parts(self, item: Any, index: int) -> Any:
         assert self._read is not None
@@ -177,18 +225,34 @@ def chosen_pairs(pairs: StereoDataset, validation: Sequence[int], training: Sequ
 
 def _read_once(pairs: StereoDataset, index: int) -> tuple[StereoSample | StereoPair, StereoPair]:
     """Return the :func:`original_of` a pair and the pair itself, with one access to the user's item."""
-    if not isinstance(pairs, GivenPairs):
-        pair = pairs[index]
-        return _file_in(pairs, index) or pair, pair
-    original = pairs.original(index)
-    return original, load_pair(original) if isinstance(original, StereoSample) else original
+    original = pairs.original(index) if isinstance(pairs, GivenPairs) else _converted(pairs[index])
+    pair = load_pair(original) if isinstance(original, StereoSample) else original
+    return _file_in(pairs, index) or original, pair
+
+
+def _converted(item: Any) -> StereoSample | StereoPair:
+    """Return the files that an item names, or else its images on the CPU."""
+    if isinstance(item, StereoPair):
+        return StereoPair(*(tensor.detach().cpu() for tensor in (item.left, item.right, item.disparity, item.classes)))
+    return _files_of(item) or pair_of(item)
 
 
 def original_of(pairs: StereoDataset, index: int) -> StereoSample | StereoPair:
     """Return the files of a dataset's pair or, if it has none, its images."""
     if isinstance(pairs, GivenPairs | ChosenPairs):
         return pairs.original(index)
-    return _file_in(pairs, index) or pairs[index]
+    return _file_in(pairs, index) or _converted(pairs[index])
+
+
+def stretch_of(pairs: StereoDataset | Sequence[StereoPair], index: int) -> float:
+    """Return the vertical resizing factor of a dataset's pair divided by its horizontal one; 1 without resizing."""
+    if not isinstance(pairs, StereoDataset) or pairs.image_size is None:
+        return 1.0
+    original = original_of(pairs, index)
+    if isinstance(original, StereoSample) and original.fit == CROP:
+        return 1.0
+    height, width = read_image_size(original.left) if isinstance(original, StereoSample) else original.left.shape[1:]
+    return (pairs.image_size[0] / height) / (pairs.image_size[1] / width)
 
 
 def _file_in(pairs: StereoDataset, index: int) -> StereoSample | None:

@@ -9,6 +9,7 @@ import torch
 from PIL import Image
 from torch import Tensor
 
+from supcore.checking.doubts import Doubt, report
 from supcore.checking.inputs import InputError, PairCheck
 from supcore.data.dataset import StereoPair
 from supcore.errors import sanitized
@@ -79,13 +80,17 @@ def _disparity(given: Any, height: int, width: int) -> Tensor:
     """Convert ground truth to 1×H×W float32 in pixels, with 0 where it is unknown. None means no ground truth."""
     if given is None:
         return torch.zeros(1, height, width, device="cpu")
+    if isinstance(given, np.ma.MaskedArray):
+        given = given.filled(0)
     stored = _tensor("the disparity", np.asarray(given) if isinstance(given, Image.Image) else given)
     has_sides = stored.shape[-2:] == (height, width) or stored.shape == (height, width, 1)
     if not has_sides or stored.numel() != height * width:
         raise InputError(f"the disparity must be a map of {height}x{width} pixels, or be omitted")
     truth = stored.float().reshape(1, height, width).nan_to_num(0, 0, 0)
-    if (truth < 0).any() and not (truth > 0).any():
-        raise InputError("no disparity is positive, so change the sign, as for an optical flow")
+    # A single negative value, such as -1, marks missing ground truth.
+    if not (truth > 0).any() and len(truth[truth < 0].unique()) > 1:
+        text = "pairs: no disparity of a map is positive, so it is not used; change the sign, as for an optical flow"
+        report(Doubt(text, is_strong=True, topic="negative disparities"))
 
     # As in files, a single value beyond the width marks missing ground truth.
     beyond = truth[truth >= width]

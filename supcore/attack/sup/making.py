@@ -15,8 +15,9 @@ from supcore.attack.options import Goal, SupOptions, multistart_batches
 from supcore.attack.predictions import spread
 from supcore.attack.sup.optimization import optimize_sup
 from supcore.attack.sup.optimization_state import Row
+from supcore.checking.doubts import noting_doubts
 from supcore.checking.inputs import InputError
-from supcore.data._given_pairs import chosen_pairs, given_pairs
+from supcore.data._given_pairs import Read, chosen_pairs, given_pairs
 from supcore.data.dataset import StereoDataset
 from supcore.networks import StereoNetwork
 from supcore.networks.modes import evaluation_mode
@@ -92,15 +93,22 @@ def make_sup(
 
     # The seed also covers a dataset or a network that draws from the global random number generators.
     with forked_random_state(networks[0].device, derived_seed(seed, "make_sup")), evaluation_mode(*networks):
-        # Read only the pairs that the optimization uses, because the dataset may be large.
-        dataset = given_pairs(pairs, read, seed=seed)
-        most_training_pairs = options.batch * multistart_batches(options.length(0))
-        training_indices, validation_indices = _split(len(dataset), most_training_pairs, seed)
-        validation, training = chosen_pairs(dataset, validation_indices, training_indices)
+        training, validation = _read_pairs(pairs, read, options)
         assert training.image_size is not None
         sup = StereoPerturbation(plain(size), training.image_size, epsilon)
         _optimize(networks, sup, training, validation, options, checkpoint, progress)
     return sup.cpu()
+
+
+def _read_pairs(pairs: Any, read: Read | None, options: SupOptions) -> tuple[StereoDataset, StereoDataset]:
+    """Read only the training and validation pairs that the optimization uses, because the dataset may be large."""
+    # Implausible ground truth causes only a warning here, because no error is reported against it.
+    with noting_doubts(despite_doubts=True):
+        dataset = given_pairs(pairs, read, seed=options.seed)
+        most_training_pairs = options.batch * multistart_batches(options.length(0))
+        training_indices, validation_indices = _split(len(dataset), most_training_pairs, options.seed)
+        validation, training = chosen_pairs(dataset, validation_indices, training_indices)
+    return training, validation
 
 
 def _optimize(

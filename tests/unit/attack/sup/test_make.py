@@ -91,7 +91,6 @@ def test_an_interrupted_call_resumes_from_its_checkpoint(pairs, tmp_path, monkey
         ([{"a": IMAGE, "b": "c"}], {}, r"{'a': Tensor 1×3×32×64 float32, 'b': str}; .* read"),
         ([{"a": IMAGE}], {"read": lambda item: item["b"]}, r"read raised KeyError.*{'a': Tensor"),
         ([(IMAGE.long(), IMAGE)], {}, "left must be uint8, or floating point"),
-        ([(IMAGE, IMAGE, -IMAGE[0, 0])], {}, "change the sign"),
         ([(IMAGE.repeat(2, 1, 1, 1),) * 2], {}, "batch of 2 pairs"),
         ([(IMAGE, IMAGE, IMAGE)], {}, "the disparity must be a map of 32x64"),
         ([("missing.png", "missing.png")], {}, "missing.png"),
