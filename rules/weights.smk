@@ -21,7 +21,10 @@ rule bundled_weights:
         result=kind("user's weights"),
         versions=versions("networks"),
         network=lambda wc: PLAN.built(wc.network, wc.weights),
-        places=lambda wc, output: {"file": weights_entry(wc)["bundled"]},
+        places=lambda wc, output: {
+            "file": weights_entry(wc)["bundled"],
+            "image_unit": IMAGE_UNIT,
+        },
         content=lambda wc: file_content(weights_entry(wc)["bundled"]),
         reading=reading_options,
     script:
@@ -96,6 +99,7 @@ rule released_weights:
         network=lambda wc: PLAN.built(wc.network, wc.weights),
         parameters=lambda wc: released_weights_entry(wc).parameters,
         difference=weights_difference,
+        places=lambda wc, output: {"image_unit": IMAGE_UNIT},
     script:
         "../workflow_scripts/convert_weights.py"
 
@@ -226,6 +230,7 @@ rule untrained_weights:
         versions=versions("networks"),
         seed=config["seed"],
         network=lambda wc: PLAN.built(wc.network, wc.weights),
+        places=lambda wc, output: {"image_unit": IMAGE_UNIT},
     script:
         "../workflow_scripts/untrained_weights.py"
 

@@ -5,6 +5,7 @@ from collections.abc import Hashable, Iterable, Mapping, Sequence
 from numbers import Integral, Real
 from typing import Any, Literal, Union, get_args, get_origin
 
+from supcore._numbers import plain
 from supcore.errors import SupError, known_names
 
 _WORDS = {bool: "true or false", int: "a whole number", float: "a number", str: "text", types.NoneType: "null"}
@@ -32,6 +33,15 @@ def check_options(owner: str, known: Mapping[str, Any], options: Mapping[str, An
         if isinstance(value, str) and value.lstrip().startswith(("[", "(")):
             message += f"""; write lists in JSON, and keep the shell from removing its quotes: '{name}=["a", "b"]'"""
         raise SupError(message)
+
+
+def _as_annotated(known: Mapping[str, Any], options: Mapping[str, Any]) -> dict[str, Any]:
+    """Convert only those NumPy values to Python values that :func:`check_options` would otherwise reject."""
+    converted = dict(options)
+    for name, value in options.items():
+        if _words(known.get(name)) is not None and not _fits(value, known[name]):
+            converted[name] = plain(value)
+    return converted
 
 
 def _fits(value: Any, annotation: Any) -> bool:

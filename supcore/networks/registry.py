@@ -9,7 +9,7 @@ from importlib.util import find_spec
 from inspect import signature
 from typing import Any, get_type_hints
 
-from supcore.checking.options import check_options
+from supcore.checking.options import _as_annotated, check_options
 from supcore.errors import SupError, known_names
 from supcore.imports import is_import_path
 from supcore.imports.own_sources import located
@@ -205,6 +205,7 @@ def make_options(name: str, entry: NetworkEntry, class_of_options: Any, options:
         types = {}
     declared = fields(class_of_options)
     known = {option.name: types.get(option.name, option.type) for option in declared}
+    options = _as_annotated(known, options)
     check_options(f"network {name}", known, options)
 
     # YAML has lists where the options are tuples.

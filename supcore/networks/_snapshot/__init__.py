@@ -3,10 +3,10 @@
 A state dict is not enough, because a user's code can also change attributes, lists, and unregistered tensors.
 """
 
-import sys
 from argparse import Namespace
 from collections import deque
 from collections.abc import Iterator
+from contextlib import suppress
 from types import SimpleNamespace
 from typing import Any
 
@@ -19,7 +19,10 @@ _PLAIN_TYPES = (type(None), bool, int, float, complex, str, bytes, np.generic, t
 
 
 class Snapshot:
-    """The state of everything that a module refers to: its layers, containers, tensors, arrays and plain objects."""
+    """The attributes of a module and its submodules: their containers, tensors, arrays and plain values.
+
+    Other objects that the module refers to, such as a trainer with its optimizer and its data, are not included.
+    """
 
     def __init__(self, module: nn.Module) -> None:
         self._containers: list[tuple[Any, Any]] = []  # each mutable container, with a shallow copy
@@ -40,8 +43,10 @@ class Snapshot:
             self._containers.append((value, list(value)))
         elif isinstance(value, _LAZY_TYPES):
             self._lazy.append((value, type(value), value.data))
-        elif isinstance(value, Tensor) and value.layout == torch.strided and not (value.is_quantized or value.is_meta):
-            self._tensors.append((value, value.detach().to("cpu", copy=True)))
+        elif isinstance(value, Tensor):
+            # Some tensors have no plain array of values, such as sparse, nested, quantized and sharded tensors.
+            with suppress(RuntimeError, TypeError):
+                self._tensors.append((value, _plain_copy(value)))
         elif isinstance(value, np.ndarray) and value.flags.writeable and not isinstance(value, np.memmap):
             self._arrays.append((value, value.copy()))
         elif isinstance(value, torch.Generator):
@@ -58,8 +63,8 @@ class Snapshot:
         for tensor, value in self._tensors:
             if tensor.shape != value.shape or tensor.dtype != value.dtype:
                 tensor.data = value.to(tensor.device, copy=True)
-            elif not _have_same_bytes(tensor, value):
-                tensor.copy_(value)
+            elif not _have_same_bytes(_plain_copy(tensor), value):
+                _overwrite(tensor, value)
         for array, values in self._arrays:
             if array.shape == values.shape and array.tobytes() != values.tobytes():
                 array[...] = values
@@ -77,7 +82,8 @@ class Snapshot:
 
 
 def _reachable(module: nn.Module) -> Iterator[Any]:
-    """Yield the values that a module refers to, in a fixed order. Each container and object is entered only once."""
+    """Yield the attributes of a module and its submodules, and the contents of containers, in a fixed order."""
+    layers = {id(layer) for layer in module.modules()}
     waiting: deque[Any] = deque([module])
     visited: dict[int, Any] = {}  # holds on to the objects, so that no id is reused
     while waiting:
@@ -91,17 +97,8 @@ def _reachable(module: nn.Module) -> Iterator[Any]:
             waiting.extend(dict.values(value))
         elif isinstance(value, list | tuple | set | deque):
             waiting.extend(value)
-        elif _holds_state(value):
+        elif isinstance(value, SimpleNamespace | Namespace) or id(value) in layers:
             waiting.append(vars(value))
-
-
-def _holds_state(value: Any) -> bool:
-    """Return whether the attributes of an object belong to the module, unlike those of a class, a logger or a lock."""
-    if isinstance(value, nn.Module | SimpleNamespace | Namespace):
-        return True
-    package = str(type(value).__module__).partition(".")[0]
-    is_users = package == "__main__" or package not in (*sys.stdlib_module_names, "torch", "numpy", "supcore")
-    return is_users and not isinstance(value, type | Tensor) and isinstance(getattr(value, "__dict__", None), dict)
 
 
 def _refill(container: Any, content: Any) -> None:
@@ -119,9 +116,23 @@ def _refill(container: Any, content: Any) -> None:
         container.extend(content)
 
 
+def _plain_copy(tensor: Tensor) -> Tensor:
+    """Copy a tensor into a contiguous, ordinary tensor on the CPU, whatever its strides and its class are."""
+    if tensor.layout != torch.strided or tensor.is_quantized:
+        raise TypeError(tensor.layout)
+    with torch.inference_mode(False):
+        return torch.empty(tensor.shape, dtype=tensor.dtype, device="cpu").copy_(tensor.detach())
+
+
+def _overwrite(tensor: Tensor, values: Tensor) -> None:
+    """Write values into a tensor, even if it was created in inference mode or its elements share memory."""
+    distinct = tuple(slice(None) if stride else slice(1) for stride in tensor.stride())
+    with torch.inference_mode(tensor.is_inference()), torch.no_grad():
+        tensor[distinct].copy_(values[distinct])
+
+
 def _have_same_bytes(first: Tensor, second: Tensor) -> bool:
-    """Compare two dense tensors by their bytes, so that NaN equals NaN."""
+    """Compare two results of :func:`_plain_copy` by their bytes, so that NaN equals NaN."""
     if first.shape != second.shape or first.dtype != second.dtype:
         return False
-    first, second = (each.detach().cpu().resolve_conj().resolve_neg().reshape(-1) for each in (first, second))
-    return first.contiguous().view(torch.uint8).equal(second.contiguous().view(torch.uint8))
+    return first.view(-1).view(torch.uint8).equal(second.view(-1).view(torch.uint8))

@@ -20,7 +20,9 @@ DEMO = "demo"
 DEMO_FOLDER = "resources/demo_weights"
 # Metadata key that marks converted weights as having loaded correctly. It is not part of the fingerprint.
 VERIFIED = "verified"
-VERIFICATION = 2  # the value of that setting; version 0.11.0 stored True, and could discard a module's own load
+# The value of that setting. Version 0.11.0 stored True, and could discard a module's own load. Version 0.12.0 stored 2,
+# and could detect a padding unit that was too small.
+VERIFICATION = 3
 
 
 class Source(Enum):

@@ -45,13 +45,12 @@ def build_network(name: str, **options: Any) -> Any:
         >>> network.options.deformable_layers
         (3, 4)
     """
-    options = plain(options)
     if is_own(name):
         from supcore.networks.own.builders import build_own
 
         network = build_own(name, options)
     else:
-        network = network_of_classes(name, *_classes(name, find_network(name)), options)
+        network = network_of_classes(name, *_classes(name, find_network(name)), plain(options))
     record_chosen_options(network, options)
     return network
 
@@ -81,15 +80,15 @@ def check_network_options(name: str, options: Mapping[str, Any]) -> None:
 
     For a user's network, only the option names are checked, and only if they can be read from its source code.
     """
-    from supcore.networks.own.declared_options import declared_options, forward_arguments
+    from supcore.networks.own.declared_options import _forward_takes_all, declared_options, forward_arguments
 
     entry = find_network(name)
     if entry.module.startswith("supcore."):
         make_options(name, entry, own_options(entry), options)
         return
     names = declared_options(name)
-    if names is not None and not options.keys() <= set(names):
-        names += forward_arguments(name) if "arguments" in names else []
+    if names is not None and "arguments" in names and not options.keys() <= set(names):
+        names += options if _forward_takes_all(name) else forward_arguments(name)
     if names is not None:
         check_options(f"network {name}", dict.fromkeys(names), options)
 

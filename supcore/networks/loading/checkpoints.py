@@ -10,6 +10,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+import numpy as np
 from torch import Tensor, nn
 
 from supcore.checking.doubts import Doubt, report
@@ -83,9 +84,15 @@ def _storable(options: Any) -> dict[str, Any]:
     storable = {}
     for name, value in asdict(options).items():
         with suppress(TypeError):
-            json.dumps(value)
-            storable[name] = value
+            storable[name] = json.loads(json.dumps(value, default=_python_number))
     return storable
+
+
+def _python_number(value: Any) -> Any:
+    """Convert a NumPy scalar. An array is not stored, because the user's code would receive a list after loading."""
+    if not isinstance(value, np.generic):
+        raise TypeError(type(value))
+    return value.item()
 
 
 def load_weights(

@@ -60,9 +60,10 @@ def load_pretrained(
     """
     from supcore.networks._spec.loader import load  # imported late, because it imports PyTorch
 
-    options = plain(options)
     find_network(name)  # reject an unknown name before anything is downloaded
     architecture = Architecture(name)
+    if not architecture.runs_user_code:
+        options = plain(options)
     releases = Releases(registry or shipped_file(REGISTRY))
     chosen = named_weights(architecture, weights, releases)
     # Ignore `key` and `prefix` for pretrained weights, because a command passes the same key for all weights.

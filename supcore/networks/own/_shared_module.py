@@ -7,11 +7,13 @@ from itertools import chain
 from typing import Any
 
 import torch
+import torch.distributed as dist
 from torch import Tensor, nn
 
 from supcore.networks._snapshot import Snapshot
 from supcore.networks.modes import evaluation_mode
 from supcore.networks.own._authors_order import _has_own_modes
+from supcore.networks.own._wrappers import on_this_rank
 from supcore.networks.own.module_network import ModuleNetwork
 
 
@@ -27,6 +29,13 @@ class SharedModule(ModuleNetwork):
     def _run(self, left: Tensor, right: Tensor, extra_block: bool, **options: Any) -> list[Tensor]:
         with nullcontext() if self.training else evaluation_mode(self):
             return super()._run(left, right, extra_block, **options)
+
+    def _forward(self, views: tuple[Tensor, ...]) -> Any:
+        # A tensor that the module caches in inference mode would break its training and every attack.
+        needs_gradients = torch.is_grad_enabled()
+        alone = on_this_rank(self.net) if dist.is_available() and dist.is_initialized() else nullcontext()
+        with torch.inference_mode(False), torch.set_grad_enabled(needs_gradients), alone:
+            return super()._forward(tuple(view.clone() if view.is_inference() else view for view in views))
 
     def _complete_options(self) -> None:
         # This method is called before every use of the module, which its user may have moved or converted since.

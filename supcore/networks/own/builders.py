@@ -10,11 +10,12 @@ from types import ModuleType
 from typing import Any, TypeVar
 
 import numpy as np
+import torch
 from torch import Tensor, nn
 
 from supcore._numbers import plain
 from supcore._process.torch_settings import restoring_torch_settings
-from supcore.checking.options import check_options
+from supcore.checking.options import _as_annotated, check_options
 from supcore.errors import SupError
 from supcore.imports.opened_files import noting_opened_files, opened_files
 from supcore.imports.own_code import files_of_layers, own_code_hash
@@ -22,6 +23,7 @@ from supcore.imports.own_sources import located, own_sources
 from supcore.networks.base import StereoNetwork
 from supcore.networks.own._authors_order import AuthorsOrder
 from supcore.networks.own._shared_module import SharedModule, sources_of_classes
+from supcore.networks.own._wrappers import forward_parameters, unwrapped
 from supcore.networks.own.declared_options import MODULE_OPTIONS, ModuleOptions, forward_arguments
 from supcore.networks.own.module_network import ModuleNetwork
 from supcore.networks.own.module_probe import check_declarations
@@ -75,7 +77,8 @@ def from_module(module: nn.Module, **options: Any) -> StereoNetwork:
     The module's conventions, such as its input range, are auto-detected on first use, which requires trained weights.
 
     Args:
-        module: accepts a batch of left images and a batch of right images, and returns disparities.
+        module: accepts a batch of left images and a batch of right images, and returns disparities. The network calls
+            the module inside any ``DataParallel``, ``DistributedDataParallel`` or ``torch.compile`` wrappers directly.
         **options: the options of ``load_pretrained("mine.py:build")``: conventions such as ``values``, ``output`` and
             ``factor``, and additional arguments of the module's ``forward``.
 
@@ -97,12 +100,12 @@ def from_module(module: nn.Module, **options: Any) -> StereoNetwork:
             f"from_module: got a {type(module).__name__}; pass a torch.nn.Module, or load a network by its name with "
             "load_pretrained"
         )
-    while isinstance(module, nn.DataParallel | nn.parallel.DistributedDataParallel):
-        module = module.module
-    kind = type(getattr(module, "_orig_mod", module))
+    module = unwrapped(module)
+    kind = type(module)
     name = f"{kind.__module__}:{kind.__name__}"
     repository = Repository._at(None, kind.__module__)
-    network = _around_module(name, repository, lambda: module, plain(options), SharedModule)
+    with torch.inference_mode(False):  # the buffers of the wrapper must support gradients
+        network = _around_module(name, repository, lambda: module, options, SharedModule)
     network.training = False
     _surround(network, name, repository, options, files_of_layers(network), sources_of_classes(network))
     return network
@@ -205,7 +208,9 @@ def _around_module(
     types = {key: parameter.annotation for key, parameter in signature.parameters.items()}
     for_builder = {key: value for key, value in arguments.items() if takes_all or key in types}
     if not takes_all:
+        for_builder = _as_annotated(types, for_builder)
         check_options(f"network {name}", types, for_builder)
+        arguments |= for_builder
     try:
         signature.bind(**for_builder)
     except TypeError as error:
@@ -231,11 +236,12 @@ def _around_module(
     # A builder with **kwargs may ignore arguments that are meant for `forward`, so pass them to `forward` as well.
     _, for_forward = _divided(name, stated)
     network._stated_arguments = dict(for_forward)
-    of_forward = _arguments_after_images(network.net) if arguments or for_forward else []
+    of_forward, forward_takes_all = forward_parameters(network.net) if arguments or for_forward else ([], False)
     for key, value in arguments.items():
         if key in for_forward or key not in for_builder or (key not in types and key in of_forward):
             for_forward[key] = value
-    check_options(f"network {name}", dict.fromkeys([*MODULE_OPTIONS, *types, *of_forward]), for_forward)
+    if not forward_takes_all:
+        check_options(f"network {name}", dict.fromkeys([*MODULE_OPTIONS, *types, *of_forward]), for_forward)
     network._forward_arguments = for_forward
     if isinstance(module, StereoNetwork):  # a StereoNetwork declares its conventions, so auto-detection is skipped
         network._fill({"values": "0..1", "output": 0, "factor": 1.0, "padding_unit": 1})
@@ -243,16 +249,9 @@ def _around_module(
     return network
 
 
-def _arguments_after_images(module: nn.Module) -> list[str]:
-    module = getattr(module, "_orig_mod", module)  # the wrapper of torch.compile accepts any arguments
-    try:
-        return list(inspect.signature(module.forward).parameters)[2:]
-    except ValueError:  # compiled code has no signature
-        return []
-
-
 def _divided(name: str, options: Mapping[str, Any]) -> tuple[ModuleOptions, dict[str, Any]]:
     """Split options into the validated conventions and the arguments for the builder or ``forward``."""
-    own = {key: value for key, value in options.items() if key in MODULE_OPTIONS}
+    # The values in `arguments` belong to the user's code, which receives them unchanged.
+    own = {key: options[key] if key == "arguments" else plain(options[key]) for key in MODULE_OPTIONS if key in options}
     settings = make_options(name, find_network(name), ModuleOptions, own)
     return settings, settings.arguments | {key: value for key, value in options.items() if key not in own}

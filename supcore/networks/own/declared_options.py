@@ -1,6 +1,7 @@
 """Read a network's option names from the user's source code, so that an invalid option fails before any job starts."""
 
 import ast
+from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field, fields
 from typing import Any
@@ -67,12 +68,22 @@ def declared_options(name: str) -> list[str] | None:
 def forward_arguments(name: str) -> list[str]:
     """Return the parameters that follow the two images in any ``forward`` method in a user's source files."""
     names = set()
+    for arguments in _forward_signatures(name):
+        names |= {argument.arg for argument in (*arguments.args[3:], *arguments.kwonlyargs)}
+    return sorted(names)
+
+
+def _forward_takes_all(name: str) -> bool:
+    """Return whether any ``forward`` method in a user's source files has ``**kwargs``."""
+    return any(arguments.kwarg for arguments in _forward_signatures(name))
+
+
+def _forward_signatures(name: str) -> Iterator[ast.arguments]:
     for file in own_sources(name):
         with suppress(SyntaxError):
             for node in ast.walk(ast.parse(file.read_bytes())):
                 if isinstance(node, ast.FunctionDef) and node.name == "forward":
-                    names |= {argument.arg for argument in (*node.args.args[3:], *node.args.kwonlyargs)}
-    return sorted(names)
+                    yield node.args
 
 
 def _by_name(block: ast.Module | ast.ClassDef) -> dict[str, ast.stmt]:

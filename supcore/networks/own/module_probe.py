@@ -1,6 +1,7 @@
 """Adapt PyTorch code to auto-detection: find the input sizes of a plain module, and check a subclass's conventions."""
 
 import logging
+import math
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import is_dataclass, replace
@@ -37,6 +38,9 @@ UNITS = {
 SMALLEST_JUDGED_SIDE = 128  # px; a smaller crop of the test image cannot reveal a wrong scale
 MOST_SCALE = 1.25  # largest tolerated scale error of the disparities at a new image size
 MOST_DIFFERENCE_IN_A_BATCH = 0.01  # tolerated mean difference in px between batched and single predictions
+# A smaller padding unit is rejected if it changes the predictions by this multiple of the change under any larger unit.
+_MOST_CHANGE_BY_PADDING = 1.5
+_NEGLIGIBLE_CHANGE = 0.01  # the mean change in px that is always tolerated
 Size = tuple[int, int]
 
 
@@ -108,18 +112,28 @@ class ProbedCode:
         return [0] * len(self.run([pair.left, pair.right]))
 
     def padding_unit(self, feeding: Feeding, reading: Reading) -> int:
-        """Find the smallest padding unit with which the module runs and keeps its output scale and accuracy."""
+        """Find the smallest padding unit with which the module runs and keeps its output scale and its predictions.
+
+        A narrower border changes the predictions less than a wider one, as long as the module supports its size. A
+        module that accepts any size, but misaligns or stretches its feature maps, reveals this by a larger change.
+        """
         pair, _ = known_pairs(self.size)
-        error, share = self._padded_by(0, pair, feeding, reading)
-        unit, *smaller = UNITS[self.size]
-        for pixels in smaller:
+        unpadded, share = self._padded_by(0, pair, feeding, reading)
+        unit = UNITS[self.size][0]
+        least_change = math.inf
+        for pixels in UNITS[self.size]:
             try:
-                padded_error, padded_share = self._padded_by(pixels, pair, feeding, reading)
+                padded, padded_share = self._padded_by(pixels, pair, feeding, reading)
             except CallError:
                 break
-            if padded_share != share or padded_error > SAME_OUTPUT * error:
+            change = float((padded - unpadded).abs().nan_to_num(0, 0, 0).mean())
+            is_less_accurate = pair.error(padded) > SAME_OUTPUT * pair.error(unpadded)
+            is_misaligned = change > _MOST_CHANGE_BY_PADDING * least_change + _NEGLIGIBLE_CHANGE
+            # The largest unit is the fallback, and only provides the first change to compare with.
+            if pixels < unit and (padded_share != share or is_less_accurate or is_misaligned):
                 break
             unit = pixels
+            least_change = min(least_change, change)
         return unit
 
     def size_for(self, size: Size, feeding: Feeding, reading: Reading) -> Size:
@@ -178,12 +192,12 @@ class ProbedCode:
             return False
         return together.shape == alone.shape and bool((together - alone).abs().mean() <= MOST_DIFFERENCE_IN_A_BATCH)
 
-    def _padded_by(self, pixels: int, pair: KnownPair, feeding: Feeding, reading: Reading) -> tuple[float, float]:
-        """Pad a pair by ``pixels`` rows and columns; return the error and the number of output values per pixel."""
+    def _padded_by(self, pixels: int, pair: KnownPair, feeding: Feeding, reading: Reading) -> tuple[Tensor, float]:
+        """Pad a pair by ``pixels`` rows and columns; return the cropped disparities and the output values per pixel."""
         left, right = (F.pad(view, (0, pixels, 0, pixels), "replicate") for view in (pair.left, pair.right))
         outputs = self.run(feeding.tensors(INPUTS, left, right))
         disparity = reading.disparity(outputs, left.shape[2:])[..., : self.size[0], : self.size[1]]
-        return pair.error(disparity), outputs[reading.output].numel() / left[0, 0].numel()
+        return disparity, outputs[reading.output].numel() / left[0, 0].numel()
 
 
 def _advice(error: Exception) -> str:

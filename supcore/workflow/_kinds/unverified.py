@@ -1,6 +1,7 @@
-"""Find the weights of users' networks that version 0.10.0 or 0.11.0 may have loaded incorrectly.
+"""Find the weights of users' networks that earlier versions may have converted incorrectly.
 
 Version 0.10.0 did not verify the load. Version 0.11.0 could discard the load of a module that has its own loading code.
+Versions up to 0.12.0 could detect a padding unit that was too small.
 
 Such weights are converted again if their original files still exist. Only their recorded fingerprint is changed, not
 the current one, so downstream results remain valid if the new conversion gives the same weights.
@@ -15,10 +16,13 @@ from supcore._store.result import Result
 from supcore.files import read_json
 from supcore.imports.own_sources import own_sources
 from supcore.networks._spec.architecture import Architecture
+from supcore.networks._spec.header import read_entries
 from supcore.networks._spec.weights import VERIFICATION, VERIFIED
 from supcore.workflow._kinds.networks import networks_of
 
 _AFFECTED_VERSIONS = ("0.10.", "0.11.0.dev")
+_WITH_OWN_LOADS = (2, VERIFICATION)  # the verifications that keep the result of a module's own loading code
+_SAFE_UNIT = 32  # px; images whose sides are multiples of this value need no padding in most networks
 _CONVERSIONS = ("user's weights", "converted weights")
 _LOAD_HOOKS = re.compile(rb"def load_state_dict|load_state_dict *=|_load_from_state_dict|load_state_dict_\w+_hook")
 _CALLS_OF_LOADER = re.compile(rb"load_weights|load_pretrained")
@@ -26,7 +30,24 @@ _CALLS_OF_LOADER = re.compile(rb"load_weights|load_pretrained")
 
 def needs_conversion(result: Result, record: Record, record_file: Path) -> bool:
     """Return whether the weights described by ``record`` are unverified, and their original files still exist."""
-    return _is_unverified(result, record, record_file) and not _missing_originals(result, record)
+    is_doubtful = _is_unverified(result, record, record_file) or may_pad_too_little(result, record_file)
+    return is_doubtful and not _missing_originals(result, record)
+
+
+def may_pad_too_little(result: Result, record_file: Path) -> bool:
+    """Return whether an earlier version detected a small padding unit that matters at the image sizes of this run."""
+    if result.kind.name not in _CONVERSIONS or result.places.get("places", {}).get("image_unit", 0) % _SAFE_UNIT == 0:
+        return False
+    (network,) = networks_of(result)
+    if not Architecture(network["architecture"]).runs_user_code or network["options"].get("padding_unit"):
+        return False
+    try:
+        verification = read_json(record_file)["settings"].get(VERIFIED)
+        with record_file.with_suffix(".safetensors").open("rb") as stream:
+            header, _ = read_entries(stream) or ({}, {})
+        return bool(verification != VERIFICATION and header["options"]["padding_unit"] < _SAFE_UNIT)
+    except (OSError, ValueError, LookupError, TypeError, AttributeError):
+        return False
 
 
 def has_load_hooks(result: Result) -> bool:
@@ -69,7 +90,7 @@ def _is_unverified(result: Result, record: Record, record_file: Path) -> bool:
         return False
     if not verification and not is_of_affected_version:
         return False
-    if verification and (verification == VERIFICATION or not has_load_hooks(result)):
+    if verification and (verification in _WITH_OWN_LOADS or not has_load_hooks(result)):
         return False
     has_checkpoint = bool(result.kind.source) or "checkpoint" in result.inputs
     return has_checkpoint or _source_matches(result, _CALLS_OF_LOADER)

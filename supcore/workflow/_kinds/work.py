@@ -16,7 +16,7 @@ from supcore._store.shelf import MOST_REPLACED
 from supcore.files import read_json
 from supcore.networks._spec.weights import VERIFIED
 from supcore.workflow._kinds.networks import StereoKind, networks_of
-from supcore.workflow._kinds.unverified import has_load_hooks, needs_conversion
+from supcore.workflow._kinds.unverified import has_load_hooks, may_pad_too_little, needs_conversion
 
 
 class _Work(StereoKind):
@@ -73,7 +73,8 @@ class Weights(_Work):
         if change.setting == VERIFIED:
             # With `is_damage`, the job is expected to reproduce the same bytes, so downstream jobs are not scheduled.
             words = "the weights from an earlier version were not verified"
-            return replace(change, words=words, is_damage=not has_load_hooks(result))
+            may_change = has_load_hooks(result) or may_pad_too_little(result, result.record_file)
+            return replace(change, words=words, is_damage=not may_change)
         if self.source and change.setting == self.source:
             return replace(change, words=str(result.places["places"]["file"]))
         return super().reworded(result, change)
