@@ -24,9 +24,23 @@ worst:
 
 defense_kitti:
   about: Two methods of `supcore defend` on AnyNet and RTStereoNet, attacked with that template and the benchmark
-  data: KITTI raw and 2015, DrivingStereo
-  time: 3 hours
+  data: KITTI raw and 2015
+  time: 2 hours
   files: [../examples/compare.yaml, overlays/compare/measured.yaml, overlays/frames/kitti_raw.yaml, overlays/compare/defense_kitti.yaml]
+  makes: [tables/transfer.csv, tables/ranking.csv, tables/overlap.csv, leaderboard.json]
+
+defense_kitti/nvresnet2d:
+  about: The default method on ResNet-18 2D, attacked in the same way; not stored
+  data: KITTI raw and 2015
+  time: 3 hours
+  files: [../examples/compare.yaml, overlays/compare/measured.yaml, overlays/frames/kitti_raw.yaml, overlays/compare/defense_kitti.yaml, overlays/compare/defense_kitti_nvresnet2d.yaml]
+  makes: [tables/transfer.csv, tables/ranking.csv, tables/overlap.csv, leaderboard.json]
+
+defense_kitti/driving_stereo:
+  about: The default method on AnyNet, with additional pairs from another camera; not stored
+  data: KITTI raw and 2015, DrivingStereo
+  time: 40 minutes
+  files: [../examples/compare.yaml, overlays/compare/measured.yaml, overlays/frames/kitti_raw.yaml, overlays/compare/defense_kitti.yaml, overlays/compare/defense_kitti_driving.yaml]
   makes: [tables/transfer.csv, tables/ranking.csv, tables/overlap.csv, leaderboard.json]
 
 rig:

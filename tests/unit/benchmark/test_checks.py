@@ -9,6 +9,7 @@ from examples.defense import Rounded
 from supcore.benchmark import checks
 from supcore.data import StereoDataset, find_pairs
 from supcore.earlier import benchmark_2
+from supcore.evaluation._following import following_tilt
 from supcore.files import read_json
 from tests.configurations import REPOSITORY
 from tests.unit.attack.streets import streets
@@ -189,3 +190,13 @@ def test_guessing_is_told_from_a_bias_of_scale():
     biased, guessing = (checks.following(network().eval(), [pair]) for network in (Biased, Guessing))
     assert biased["lagging"] < checks.MOST_LAGGING < guessing["lagging"]
     assert biased["scale"] == pytest.approx(0.65, abs=0.05)
+
+    class Level(defenses.Plain):
+        """Follows only the shift that all rows share, as a network does that has memorized the slope of the road."""
+
+        def estimate(self, left, right, **options):
+            return [truth[None] + (super().estimate(left, right, **options)[0] - truth)[..., :24, :].median()]
+
+    assert checks.following(Level().eval(), [pair])["lagging"] < checks.MOST_LAGGING
+    matching, level = (following_tilt(network().eval(), [pair])["lagging"] for network in (defenses.Plain, Level))
+    assert matching < checks.MOST_LAGGING < 50 < level

@@ -6,13 +6,15 @@ import pytest
 import torch
 from torch import nn
 
+from docs.extensions.stored_runs import RUNS, plan_of
 from supcore import accelerate, defend, from_module, load_pretrained
 from supcore.checking.doubts import noting_doubts
 from supcore.data import StereoDataset, find_pairs
 from supcore.errors import SupError
 from supcore.files.tensors import read_tensors
-from supcore.networks import save_weights
-from supcore.training import _check_budget
+from supcore.networks import build_network, save_weights
+from supcore.training import TrainingOptions, _check_budget
+from supcore.training._defense import _training_options
 from supcore.training._methods import METHODS
 from tests.configurations import REPOSITORY
 from tests.toy_network import build_toy
@@ -152,3 +154,15 @@ def test_the_check_is_shortened_only_after_a_trial():
     trial = _check_budget.check_efforts(network, (256, 640), 10, 15)
     assert trial.is_shortened
     assert trial.result == pytest.approx(0.1)
+
+
+@pytest.mark.parametrize("experiment", ["defense_kitti", "defense_kitti/nvresnet2d"])
+def test_the_recipes_of_the_experiment_are_the_defaults(experiment):
+    plan = plan_of(*RUNS[experiment])
+    for network in plan.networks:
+        recipe = plan.recipe(network, "tuned")
+        (method,) = (METHODS[name] for name in METHODS if name in recipe)
+        count = sum(weight.numel() for weight in build_network(plan.architecture(network)).parameters())
+        defaults = method.defaults(count)
+        options = _training_options(build_toy(), method, defaults, method.crop_sizes[0], seed=0)
+        assert TrainingOptions.of_recipe(recipe | {"checkpoint_every": method.checkpoint_every}) == options
