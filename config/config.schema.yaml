@@ -4,7 +4,8 @@ title: Configuration of the SUP pipeline
 # registry: the value must be a name in this registry of the library. A keyword of supcore/workflow/config/schema.py only.
 type: object
 additionalProperties: false
-required: [mode, image_size, datasets, networks, sups, evaluation]
+required: [mode, image_size, datasets, networks, evaluation]
+dependentRequired: {benchmark: [sups]}
 
 properties:
   mode:
@@ -163,7 +164,9 @@ properties:
     additionalProperties: {$ref: "#/$defs/network"}
 
   sups:
-    description: Which SUPs to compute, and how to optimize them.
+    description: >-
+      Which SUPs to compute, and how to optimize them. Without this section, the run computes only the studies, or the
+      clean errors if it has no study.
     type: object
     additionalProperties: false
     required: [training, validation, sizes, epsilons]
@@ -191,7 +194,6 @@ properties:
           networks unless the source sets `stripes`. Set an entry to `null` to remove the source.
         type: object
         default: {each_network: {}}
-        minProperties: 1
         propertyNames: {$ref: "#/$defs/name"}
         additionalProperties:
           type: object

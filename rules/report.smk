@@ -165,6 +165,49 @@ rule landing_page:
         "../workflow_scripts/landing_page.py"
 
 
+# The overview page of a run without SUPs, which shows the tables and figures of its studies.
+if not PLAN.sources:
+
+    ruleorder: studies_page > landing_page
+
+    rule studies_page:
+        input:
+            tables=expand("<results>/tables/{name}.md", name=TABLES),
+            figures=expand("<results>/figures/{name}.png", name=FIGURES),
+            reads=expand("<results>/tables/{name}.csv", name=TOLERANCE_READS),
+            stamp=stamp(),
+        output:
+            page=report(
+                "<results>/index.html",
+                caption="../report/landing_page.rst",
+                category="Overview",
+                labels={"page": "main results"},
+            ),
+            provenance="<results>/index.json",
+        log:
+            "<logs>/pages/studies_page.log",
+        benchmark:
+            "<benchmarks>/pages/studies_page.tsv"
+        conda:
+            "../envs/jobs.yaml"
+        params:
+            result=kind("summary"),
+            versions=versions("figures"),
+            attacked=list(PLAN.names.items()),
+            miniatures=MINIATURES,
+            published=PUBLISHED,
+            tolerance=settings_of(*TOLERANCE),
+            study_reads=settings_of(*TOLERANCE_READS),
+            captions={
+                study: {name: each.caption for name, each in figures.items()}
+                for study, figures in STUDIES.figures.items()
+                if study in TABLES and study != "transfer"
+            },
+            mode=config["mode"],
+        script:
+            "../workflow_scripts/studies_page.py"
+
+
 # Collect the provenance records of all results in one file.
 rule collect_provenance:
     input:

@@ -53,7 +53,7 @@ with job(snakemake) as running:
     # warnings.
     if isinstance(study, Transfer):
         folders = params.places["shared"]
-        running.settings["recorded"] = recorded_facts(table, study.settings["methods"], files.records, folders)
+        running.settings["recorded"] = recorded_facts(table, study.settings.get("methods", {}), files.records, folders)
     elif isinstance(study, Ranking):
         of_transfer = settings_of_table(files.reads[0])
         running.settings |= {key: of_transfer[key] for key in ("recorded", "warnings") if key in of_transfer}

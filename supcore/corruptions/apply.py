@@ -5,12 +5,18 @@ import torch
 from torch import Tensor
 
 from supcore.checking.inputs import InputError, check_tensor
+from supcore.corruptions import _rig
 from supcore.corruptions.registry import find_corruption
 from supcore.errors import SupError
 
 
 def corrupt(
-    image: Tensor, name: str, severity: int | None = None, *, generator: torch.Generator | None = None
+    image: Tensor,
+    name: str,
+    severity: int | None = None,
+    *,
+    generator: torch.Generator | None = None,
+    stretch: float = 1.0,
 ) -> Tensor:
     """Corrupt one image or each image of a batch.
 
@@ -21,6 +27,8 @@ def corrupt(
             the default is the published setting.
         generator: the source of random numbers. One seed is drawn per image, in order, so corrupting a batch gives the
             same result as corrupting its images one at a time.
+        stretch: if the image was resized, its vertical resizing factor divided by its horizontal one. A roll of the
+            camera needs this value, because its angle refers to the original image.
 
     Returns:
         float32 of the same shape in [0, 1], on the same device, without a gradient. The work is done on the CPU.
@@ -47,6 +55,8 @@ def corrupt(
     for number, clean in enumerate(batch):
         # The arguments of the corruption: the parameters of the severity, and a generator if it is random.
         arguments = entry.severities[int(severity) - 1]
+        if entry.function is _rig.roll:
+            arguments = (*arguments, stretch)
         if generator is not None and entry.random:
             seed = torch.randint(2**63 - 1, (), generator=generator, device=generator.device)
             arguments = (*arguments, np.random.default_rng(int(seed)))
@@ -67,6 +77,7 @@ def corrupt_pair(
     *,
     generator: torch.Generator | None = None,
     shared_draws: bool = False,
+    stretch: float = 1.0,
 ) -> tuple[Tensor, Tensor]:
     """Corrupt one stereo pair or a batch of pairs: both views, unless the corruption is ``right_only``.
 
@@ -78,6 +89,7 @@ def corrupt_pair(
         generator: the source of random numbers. Seeds are drawn pair by pair, left view first.
         shared_draws: whether both views get the same random numbers, such as one direction of motion. By default, as in
             the paper, the views are corrupted independently, even for effects that real stereo cameras would share.
+        stretch: as for :func:`corrupt`.
 
     Returns:
         The corrupted pair, as :func:`corrupt` returns it.
@@ -107,7 +119,7 @@ def corrupt_pair(
 
     if find_corruption(name).right_only:
         corrupted_left = left_images.clone()
-        corrupted_right = corrupt(right_images, name, severity, generator=generator)
+        corrupted_right = corrupt(right_images, name, severity, generator=generator, stretch=stretch)
     elif shared_draws:
         # Corrupt the left views with a copy of the generator, so that the right views get the same random numbers.
         generator_copy = None

@@ -223,6 +223,12 @@ def chosen_corruptions(wanted: str | Sequence[str]) -> tuple[str, ...]:
     return tuple(dict.fromkeys(names))
 
 
+def _default_severities(name: str) -> list[int]:
+    """Return the severities that a study or a group evaluates: all of a rig fault, and otherwise the default one."""
+    corruption = find_corruption(name)
+    return list(range(1, len(corruption.severities) + 1)) if is_rig(name) else [corruption.default_severity]
+
+
 def find_corruption(name: str) -> Corruption:
     """Look up a corruption by name.
 

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 import torch
 from torch import Tensor
 
+from supcore._rig_faults import is_rig
 from supcore.perturbation import StereoPerturbation
 from supcore.running.seeding import torch_generator
 from supcore.sup_names import tile_size
@@ -32,6 +33,7 @@ class Batch:
         right: the same shape.
         truth: N×1×H×W ground truth in pixels; 0 where unknown.
         classes: N×1×H×W uint8 train ids; 255 where unknown.
+        stretch_of: maps the index of a pair to its vertical resizing factor divided by its horizontal one.
     """
 
     images: Sequence[int]
@@ -39,6 +41,7 @@ class Batch:
     right: Tensor
     truth: Tensor
     classes: Tensor
+    stretch_of: Callable[[int], float] = field(default=lambda index: 1.0, repr=False, compare=False)
 
 
 Perturb = Callable[[Batch], Views]
@@ -114,7 +117,10 @@ def corrupted(
         right_images = []
         for left, right, index in zip(*perturb(batch), batch.images, strict=True):
             generator = torch_generator(seed, "corruption", name, index)
-            views = corrupt_pair(left, right, name, severity, generator=generator, shared_draws=shared_draws)
+            stretch = batch.stretch_of(index) if is_rig(name) else 1.0
+            views = corrupt_pair(
+                left, right, name, severity, generator=generator, shared_draws=shared_draws, stretch=stretch
+            )
             left_images.append(views[0])
             right_images.append(views[1])
         return torch.stack(left_images), torch.stack(right_images)

@@ -180,7 +180,13 @@ def _summary(rows: Sequence[Row]) -> tuple[str, dict[str, str]]:
 
 
 def closing_lines(results: str | Path) -> list[str]:
-    """Return the final lines that ``supcore run`` prints: the leaderboard's error ranges and the pages to open."""
+    """Return the final lines that ``supcore run`` prints: the main errors, and the pages to open."""
+    overview = Path(results, "index.json")
+    first_table = read_json(overview).get("settings", {}).get("first_table") if overview.exists() else None
+    if first_table:  # the run has no SUPs
+        table = Path(results, first_table).read_text(encoding="utf-8")
+        return [*table.strip().splitlines(), f"Open {Path(results, 'index.html')}"]
+
     lines = []
     leaderboard = Path(results, "leaderboard.json")
     rows = read_json(leaderboard) if leaderboard.exists() else []

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+import math
+import textwrap
+from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 import pandas as pd
@@ -11,6 +13,7 @@ from supcore import reporting
 from supcore._rig_faults import DEFAULT_TOLERANCE, FAULTS, Fault, is_rig, rig_magnitudes
 from supcore.evaluation.columns import CLEAN, NO_CORRUPTION, SETTING
 from supcore.evaluation.labels import attack_words, label, ordered
+from supcore.evaluation.own_pairs_summary import CONDITIONS
 from supcore.reporting.tabular.printed_tables import count_range
 from supcore.reproduction.published import PublishedResults
 from supcore.studies._captions import listed
@@ -21,6 +24,7 @@ if TYPE_CHECKING:  # writing tables does not need Matplotlib
     from matplotlib.figure import Figure
 
 _CONDITION = [*SETTING, "target"]
+_LINE_LENGTH = 100
 _ONE_DIRECTION = "one direction"
 
 
@@ -49,12 +53,7 @@ class RigTolerance(RigTolerancePlan, DerivedStudy):
         """Select the rows without a corruption and with a rig fault, and add their ``fault`` and signed magnitude."""
         table = reporting.by_best_reference(pd.concat([tables[name] for name in self.reads], ignore_index=True))
         is_selected = (table["corruption"] == NO_CORRUPTION) | table["corruption"].map(is_rig)
-        rows = table[is_selected & (table["n_images"] > 0)].assign(fault="", magnitude=0.0)
-        with_fault = rows.loc[rows["corruption"] != NO_CORRUPTION, ["corruption", "severity"]]
-        for row, name, severity in with_fault.itertuples():
-            fault, magnitudes = rig_magnitudes(name)
-            rows.loc[row, "fault"] = fault.name
-            rows.loc[row, "magnitude"] = magnitudes[int(severity) - 1]
+        rows = _with_magnitudes(table[is_selected & (table["n_images"] > 0)])
         return rows.drop_duplicates([*_CONDITION, "fault", "magnitude"])
 
     def _tolerances(self, errors: pd.DataFrame) -> pd.DataFrame:
@@ -70,6 +69,8 @@ class RigTolerance(RigTolerancePlan, DerivedStudy):
                 increases = measured[measured["fault"] == fault.name].set_index("magnitude")["d1_mean"] - row["d1"]
                 if len(increases):
                     row[fault.column], row[f"{fault.name}_mark"] = _tolerated(fault, increases, self._tolerance)
+            if row["reference"] == "clean":  # a prediction has no error against itself
+                row["d1"] = math.nan
             rows.append(row)
         return pd.DataFrame(rows, columns=self.columns())
 
@@ -83,21 +84,18 @@ class RigTolerance(RigTolerancePlan, DerivedStudy):
         dataset, reference, source, size, epsilon = errors[SETTING].iloc[0]
         table = self._tolerances(errors).set_index("target").loc[ordered(errors["target"])]
         faults = [fault for fault in FAULTS if fault.name in set(errors["fault"])]
-        cells = pd.DataFrame({"D1 (%)": table["d1"].map("{:.1f}".format)})
+        cells = pd.DataFrame(index=table.index)
+        if reference != "clean":
+            cells["D1 (%)"] = table["d1"].map("{:.1f}".format)
         for fault in faults:
             texts = map(_cell, table[fault.column], table[f"{fault.name}_mark"])
-            cells[f"{fault.name} ({fault.unit.replace('degrees', '°')})"] = list(texts)
+            cells[_heading(fault)] = list(texts)
 
         name, attack = attack_words(source, size, epsilon)
         condition = "" if source == CLEAN else f" ({attack})"
-        against = " against the clean prediction" if reference == "clean" else ""
-        points = f"{self._tolerance:g} percentage point{'' if self._tolerance == 1 else 's'}"
         matrix = reporting.Matrix(
             label=f"rig-tolerance-{name}-{dataset}-{reference}".replace("_", "-"),
-            caption=(
-                f"Tolerance of simulated faults of the right camera on {label(dataset)}{condition}: the largest tested "
-                f"magnitude up to which D1{against} rises by at most {points} in both directions."
-            ),
+            caption=_caption(f" on {label(dataset)}{condition}", reference, self._tolerance),
             corner="network",
             cells=cells,
             bold=pd.DataFrame(False, index=cells.index, columns=cells.columns),
@@ -105,7 +103,7 @@ class RigTolerance(RigTolerancePlan, DerivedStudy):
             _reference=reference,
             _is_compact=True,
         )
-        return matrix.with_note(_note(errors, faults, cells))
+        return matrix.with_note(_note(errors, faults, cells, self.settings.get("sizes", {}).get(dataset)))
 
     def draw(self, shown: pd.DataFrame, tables: Mapping[str, pd.DataFrame], **options: Any) -> Figure:
         """Plot D1 against the signed magnitude on one dataset, with one panel per fault and one curve per network."""
@@ -120,6 +118,56 @@ class RigTolerance(RigTolerancePlan, DerivedStudy):
             title += ", against the clean prediction"
         with figure_style():
             return _figure(rows, title)
+
+
+def tolerance_text(records: pd.DataFrame, image_size: tuple[int, int] | None) -> str:
+    """Format the tolerance table of one network for a terminal, with one row per perturbation.
+
+    Args:
+        records: the errors under rig faults that :func:`~supcore.evaluation.evaluate_pairs` returns.
+        image_size: (H, W) to which the pairs were resized, if they were.
+    """
+    measured = records[records["n_valid"] > 0]
+    reference = "ground_truth" if (measured["reference"] == "ground_truth").any() else "clean"
+    measured = measured[measured["reference"] == reference].astype({"d1": float, "severity": int})
+    by_condition = measured.groupby(["source", "corruption", "severity"], sort=False)["d1"]
+    errors = _with_magnitudes(by_condition.agg(d1_mean="mean", n_images="size").reset_index())
+
+    cells = pd.DataFrame()
+    for source, rows in errors.groupby("source", sort=False):
+        condition = CONDITIONS[str(source)]
+        without_fault = rows.loc[rows["fault"] == "", "d1_mean"].sum()  # clean images have no error against themselves
+        if reference != "clean":
+            cells.loc[condition, "D1 (%)"] = f"{without_fault:.1f}"
+        for fault in FAULTS:
+            increases = rows[rows["fault"] == fault.name].set_index("magnitude")["d1_mean"] - without_fault
+            cells.loc[condition, _heading(fault)] = _cell(*_tolerated(fault, increases, DEFAULT_TOLERANCE))
+    caption, note = _caption("", reference, DEFAULT_TOLERANCE), _note(errors, list(FAULTS), cells, image_size)
+    return "\n\n".join([textwrap.fill(caption, _LINE_LENGTH), cells.to_string(), textwrap.fill(note, _LINE_LENGTH)])
+
+
+def _with_magnitudes(rows: pd.DataFrame) -> pd.DataFrame:
+    """Add the ``fault`` and the signed ``magnitude`` of each row's corruption; empty and 0 without a corruption."""
+    rows = rows.assign(fault="", magnitude=0.0)
+    with_fault = rows.loc[rows["corruption"] != NO_CORRUPTION, ["corruption", "severity"]]
+    for row, name, severity in with_fault.itertuples():
+        fault, magnitudes = rig_magnitudes(name)
+        rows.loc[row, "fault"] = fault.name
+        rows.loc[row, "magnitude"] = magnitudes[int(severity) - 1]
+    return rows
+
+
+def _caption(place: str, reference: str, tolerance: float) -> str:
+    against = " against the clean prediction" if reference == "clean" else ""
+    points = f"{tolerance:g} percentage point{'' if tolerance == 1 else 's'}"
+    return (
+        f"Tolerance of simulated faults of the right camera{place}: the largest tested magnitude up to which "
+        f"D1{against} rises by at most {points} in both directions."
+    )
+
+
+def _heading(fault: Fault) -> str:
+    return f"{fault.name} ({fault.unit.replace('degrees', '°')})"
 
 
 def _tolerated(fault: Fault, increases: pd.Series[float], tolerance: float) -> tuple[float, str]:
@@ -161,15 +209,19 @@ def _cell(magnitude: float, mark: Any) -> str:
     return f"{text}†" if mark.endswith(_ONE_DIRECTION) else text
 
 
-def _note(errors: pd.DataFrame, faults: list[Fault], cells: pd.DataFrame) -> str:
-    """List the tested magnitudes, and explain the marks that occur in the cells."""
+def _note(errors: pd.DataFrame, faults: list[Fault], cells: pd.DataFrame, size: Sequence[int] | None) -> str:
+    """List the tested magnitudes, and explain the marks in the cells. ``size`` is (H, W) of the evaluated images."""
     images = count_range(errors["n_images"])
     tested = []
     for fault in faults:
         magnitudes = sorted(set(errors.loc[errors["fault"] == fault.name, "magnitude"].abs()))
         tested.append(f"{fault.name} {fault.in_words(magnitudes)}")
-    sentences = [f"D1: without a fault. Means over {images} image{'' if images == '1' else 's'}."]
+    sentences = ["D1: without a fault."] if "D1 (%)" in cells else []
+    sentences.append(f"Means over {images} image{'' if images == '1' else 's'}.")
     sentences.append(f"Tested: {'; '.join(tested)}.")
+    if any(fault.unit == "px" for fault in faults):
+        resized = "evaluated images" if size is None else "resized images of {} × {} px".format(*size)
+        sentences.append(f"Pixels refer to the {resized}.")
     legends = {
         "≥": "≥: all tested magnitudes are tolerated.",
         "none": "None: no tested magnitude is tolerated.",

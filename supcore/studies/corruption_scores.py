@@ -161,6 +161,9 @@ def score_matrices(scores: pd.DataFrame, baseline: str | None = None) -> Iterato
             "that increase is small. mRR is the percentage of the clean accuracy that is retained. The last column "
             "measures how much the predictions change, and needs no ground truth."
         )
+        if numbers.iloc[:, :-1].isna().all(axis=None):  # only the last score exists without ground truth
+            numbers = numbers.iloc[:, -1:]
+            caption = f"Mean change of the predictions under {corruption_count} corruptions on {label(dataset)}."
         yield reporting.Matrix(
             label=f"corruption-scores-{dataset}".replace("_", "-"),
             caption=caption,

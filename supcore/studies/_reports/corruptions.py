@@ -52,6 +52,7 @@ class CorruptionsReport(CorruptionsPlan, Study):
 
     def matrices(self, shown: pd.DataFrame) -> Iterator[reporting.Matrix]:
         """Yield tables of D1 and of the changes in D1 and EPE, by corruption and network, for each attack."""
+        shown = _without_self_comparison(shown)
         layout = reporting.TableLayout("corruption", "target", ("corruption", "network"), reporting.LOWEST_IN_ROW)
         for (_, _, source, size, epsilon), rows in reporting.groups(named_corruptions(shown), SETTING):
             name, description = attack_words(source, size, epsilon)
@@ -65,6 +66,7 @@ class CorruptionsReport(CorruptionsPlan, Study):
 
         The first two panels show the changes in D1 and EPE, or the errors themselves if there is no ground truth.
         """
+        shown = _without_self_comparison(shown)
         # If all corruptions share one list of severities, show only the mean over severities.
         if not isinstance(self.settings.get("severities"), dict):
             shown = _average_severities(shown)
@@ -94,6 +96,12 @@ class CorruptionsReport(CorruptionsPlan, Study):
             conditions.append(published.get((corruption, int(severity)), ""))
         rows = table.assign(condition=conditions)
         return rows[(rows["source"] == CLEAN) & (rows["condition"] != "")]
+
+
+def _without_self_comparison(table: pd.DataFrame) -> pd.DataFrame:
+    """Remove the rows that compare the clean prediction with itself, whose errors of 0 are not measurements."""
+    is_unchanged = (table["corruption"] == NO_CORRUPTION) & (table["source"] == CLEAN)
+    return table[~(is_unchanged & (table["reference"] == "clean"))]
 
 
 def _average_severities(table: pd.DataFrame) -> pd.DataFrame:

@@ -1,6 +1,7 @@
 """The settings, jobs and figures of the study of image corruptions."""
 
 from collections.abc import Iterable
+from dataclasses import replace
 from typing import Any
 
 from supcore._rig_faults import is_rig
@@ -8,7 +9,8 @@ from supcore.checking.options import check_names
 from supcore.errors import SupError
 from supcore.evaluation.columns import NO_CORRUPTION, PaperCell
 from supcore.imports import is_import_path
-from supcore.studies.plans.base import COMMON_KEYS, StudyPlan
+from supcore.running.stage_versions import VERSIONS
+from supcore.studies.plans.base import COMMON_KEYS, Drawing, StudyPlan
 from supcore.workflow.planning.plan import Plan
 
 # supcore.corruptions is imported where it is needed: it loads SciPy, and most runs have no study of corruptions.
@@ -73,25 +75,31 @@ class CorruptionsPlan(StudyPlan):
     }
     required = ("corruptions",)
     caption = (
-        "Errors under image corruptions, with one bar per network. The first two panels show the change in D1 and EPE "
-        "relative to clean images (%). Any other panels show D1 under random noise and SUPs. Error bars are 95 % "
-        "confidence intervals over images, and diamonds mark the published changes."
+        "Errors under image corruptions, with one bar per network. The first two panels show D1 and EPE without an "
+        "attack. Their axes state whether a bar is the error itself, or its change relative to clean images (%). Any "
+        "other panels show D1 under random noise and SUPs. Error bars are 95 % confidence intervals over images, and "
+        "diamonds mark published values."
     )
     resists = True
+
+    def figures(self, plan: Plan) -> dict[str, Drawing]:
+        """Declare one figure per dataset. The caption states whether its bars average several severities."""
+        names = [name for name, _ in self.chosen()]
+        figures = super().figures(plan)
+        if len(set(names)) == len(names) or isinstance(self.settings.get("severities"), dict):
+            return figures
+        caption = f"{self.caption} Each bar is the mean over the severities of its corruption."
+        return {name: replace(drawing, caption=caption) for name, drawing in figures.items()}
 
     def chosen(self) -> list[tuple[str, int]]:
         """Return each selected (corruption, severity) pair, preceded by the uncorrupted case with severity 0."""
         from supcore.corruptions import chosen_corruptions, find_corruption
+        from supcore.corruptions.registry import _default_severities
 
         chosen = [(NO_CORRUPTION, 0)]
         for name in chosen_corruptions(self.settings["corruptions"]):
             corruption = find_corruption(name)
-            severities = self._given_severities(name)
-            if not severities and is_rig(name):
-                severities = list(range(1, len(corruption.severities) + 1))
-            elif not severities:
-                severities = [corruption.default_severity]
-            for severity in severities:
+            for severity in self._given_severities(name) or _default_severities(name):
                 if 1 <= severity <= len(corruption.severities):
                     chosen.append((name, severity))
         return chosen
@@ -111,7 +119,10 @@ class CorruptionsPlan(StudyPlan):
 
     def job_settings(self, network: str) -> dict[str, Any]:
         """Return the settings without ``tolerance``, so that changing the threshold repeats no evaluation."""
-        return {key: value for key, value in self.settings.items() if key != "tolerance"}
+        settings = {key: value for key, value in self.settings.items() if key != "tolerance"}
+        if any(is_rig(name) for name, _ in self.chosen()):  # the results of other corruptions do not depend on it
+            settings["rig_version"] = VERSIONS["rig"]
+        return settings
 
     def check(self, plan: Plan) -> None:
         """Check that the corruptions exist, and that the baseline is evaluated on every dataset."""

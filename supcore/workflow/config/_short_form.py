@@ -50,7 +50,9 @@ def expand_networks(config: dict[str, Any], removed: Removed) -> None:
         _complete_weights_list(config, f"evaluation.datasets.{dataset}", evaluation, labels.values())
     for network in labels:
         _add_to_evaluations(config, "networks", network)
-        if not config["networks"][network]["target_only"] and removed.sources.isdisjoint({network, EACH_NETWORK}):
+        has_sups = config["sups"]["sources"] or removed.sources  # a run without any source stays without SUPs
+        is_removed = not removed.sources.isdisjoint({network, EACH_NETWORK})
+        if has_sups and not is_removed and not config["networks"][network]["target_only"]:
             _add_source(config, network)
 
 

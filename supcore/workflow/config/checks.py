@@ -216,7 +216,7 @@ def _check_sups(plan: Plan) -> None:
     sups = plan.config["sups"]
     _check_split(plan, "sups.training", sups["training"])
     _check_split(plan, "sups.validation", sups["validation"])
-    if not plan.sources:
+    if sups["sources"] and not plan.sources and not plan.config.get("studies"):
         raise SupError(
             "config key networks: every network is target_only, so no SUP can be optimized; remove target_only from "
             "one network, or set stripes for a source"
@@ -360,7 +360,7 @@ def _check_evaluation(plan: Plan) -> None:
             _check_applied(plan, f"{key}.network_epsilons.{network}", "epsilon", epsilons)
         for network in plan.targets(name):
             plan.evaluation_weights(name, network)  # raises if the network has none of the listed weights
-            if plan.perturbations(name, network):
+            if not plan.sources or plan.perturbations(name, network):
                 continue
             if not any(plan._fits(sup["source"], sup["size"], name) for sup in plan.all_sups):
                 raise SupError(

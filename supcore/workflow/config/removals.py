@@ -77,6 +77,7 @@ def remove_dependents(config: dict[str, Any], removed: Removed) -> None:
 
     # Remember the explicitly removed sources before the sources of removed networks are added.
     removed_by_name = sorted(removed.sources)
+    had_sources = bool(config["sups"]["sources"])
     _remove_weights(config, removed)
     # Repeat until stable: a fine-tuned network depends on a source's SUPs, and another source may attack that network.
     count = None
@@ -85,9 +86,11 @@ def remove_dependents(config: dict[str, Any], removed: Removed) -> None:
         _remove_sources(config, removed)
         _remove_recipes(config, removed)
     _remove_evaluations(config, removed)
-    if removed_by_name and not config["sups"]["sources"]:
+    lacks_sources = (had_sources or removed_by_name) and not config["sups"]["sources"]
+    if removed_by_name and lacks_sources and not config.get("studies"):
         raise SupError(f"sups.sources: without {', '.join(removed_by_name)}, no source is left; keep one of these")
-    if not config["sups"]["sources"] or not config["evaluation"]["datasets"] or not config["networks"]:
+    has_lost_sups = lacks_sources and not (removed_by_name and config.get("studies"))
+    if has_lost_sups or not config["evaluation"]["datasets"] or not config["networks"]:
         weights = {f"the weights {name} of {network}" for network, name in removed.weights}
         names = ", ".join(sorted(removed.networks | removed.datasets | weights))
         raise SupError(f"configuration: without {names}, there is nothing to measure; keep one of these")

@@ -107,11 +107,10 @@ def complete_config(
         read_as_yaml(config, typed, validator)
         _take_out(config, removed)
     _take_out_optional(config, validator, blank, removed)
-    violation = first_violation(validator, config)
-    if violation is not None:
-        key, explanation = violation
-        place = f"config key {key}" if key else "configuration"
-        raise SupError(f"{place}: {explanation}")
+    _validate(config, validator)
+    if "sups" not in config:
+        config["sups"] = _without_sources(config)
+        _validate(config, validator)  # fills in the defaults of the new section
 
     expand_networks(config, removed)
     remove_dependents(config, removed)
@@ -126,6 +125,26 @@ def complete_config(
     for sizes in _tile_sizes(config):
         names = [canonical_size(size, image_size) for size in sizes]
         sizes[:] = dict.fromkeys(names)
+
+
+def _validate(config: dict[str, Any], validator: Any) -> None:
+    violation = first_violation(validator, config)
+    if violation is not None:
+        key, explanation = violation
+        place = f"config key {key}" if key else "configuration"
+        raise SupError(f"{place}: {explanation}")
+
+
+def _without_sources(config: dict[str, Any]) -> dict[str, Any]:
+    """Return the section ``sups`` of a run without SUPs. Only its epsilon is used, as the default of some studies."""
+    dataset, entry = next(iter(config["evaluation"]["datasets"].items()))
+    pairs = {"dataset": dataset, "split": entry["split"]}
+    weights = []
+    for network in config["networks"].values():
+        if isinstance(network.get("weights"), dict):  # the names of the short form are added later
+            weights += network["weights"]
+    section = {"training": pairs, "validation": dict(pairs), "sizes": ["full"], "epsilons": [0.02], "sources": {}}
+    return section | ({"weights": list(dict.fromkeys(weights))} if weights else {})
 
 
 def _take_out(config: dict[str, Any], removed: Removed) -> None:

@@ -6,8 +6,12 @@ import pytest
 import torch
 
 from supcore.corruptions import GROUPS, chosen_corruptions, corrupt, corrupt_pair
+from supcore.data._given_pairs import given_pairs
 from supcore.errors import SupError
+from supcore.evaluation.conditions import corrupted, unperturbed
+from supcore.evaluation.predictions import Target
 from supcore.studies.plans.corruptions import CorruptionsPlan
+from tests.toy_network import build_toy
 
 HEIGHT, WIDTH = 81, 161
 IMAGE = torch.randint(0, 256, (3, HEIGHT, WIDTH), generator=torch.Generator().manual_seed(0)) / 255
@@ -50,6 +54,36 @@ def test_exposure_scales_linear_light_and_blur_adds_its_variance():
     for name, gain in (("rig_exposure_brighter_1", 2), ("rig_exposure_darker_2", 0.25)):
         assert float(corrupt(gray, name).mean()) ** 2.2 / 0.6**2.2 == pytest.approx(gain, rel=0.02)
     assert mean(COLUMNS**2, corrupt(spot(0, 0), "rig_blur_2")) == pytest.approx(9 + 4, rel=0.04)
+
+
+@pytest.mark.parametrize(
+    ("name", "down"),
+    [
+        ("rig_offset_down_0.01", 0.01),
+        ("rig_offset_up_0.05", -0.05),
+        ("rig_scale_larger_0.05", 0.01),
+        ("rig_roll_clockwise_0.01", 60 * math.radians(0.01)),
+    ],
+)
+def test_a_tiny_geometric_fault_has_its_magnitude(name, down):
+    image = spot(60, 20)
+    assert mean(ROWS.double(), corrupt(image, name)) - mean(ROWS.double(), image) == pytest.approx(down, rel=0.03)
+
+
+@pytest.mark.parametrize("sigma", [0.05, 0.25, 0.5, 0.99, 1])
+def test_a_narrow_blur_has_its_standard_deviation(sigma):
+    line = (COLUMNS == 0).float().expand(3, -1, -1)
+    assert mean(COLUMNS**2, corrupt(line, f"rig_blur_{sigma}")) ** 0.5 == pytest.approx(sigma, rel=0.01)
+
+
+def test_a_roll_of_a_resized_pair_is_that_of_the_camera():
+    image = spot(60, 20)
+    pairs = given_pairs([(image, image)], image_size=(HEIGHT, WIDTH // 2))
+    (batch,) = Target(build_toy(), pairs).batches()
+    _, simulated = corrupted(unperturbed, "rig_roll_clockwise_3")(batch)
+    rolled = corrupt(image, "rig_roll_clockwise_3")
+    _, expected = given_pairs([(rolled, rolled)], image_size=(HEIGHT, WIDTH // 2))[0].views()
+    torch.testing.assert_close(simulated, expected, atol=0.02, rtol=0)
 
 
 @pytest.mark.parametrize("name", GROUPS["rig"])
