@@ -80,6 +80,7 @@ nav:
           - NVTiny and ResNet-18 2D: reference/networks/redtail.md
           - RAFT small: reference/networks/raft_small.md
       - Conventions of your network: reference/conventions.md
+      - Older methods of the defense: reference/defense-methods.md
       - Dataset layouts: reference/layouts.md
       - Other runs: reference/runs.md
       - The paper's grid: reference/paper-grid.md

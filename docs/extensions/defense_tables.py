@@ -22,7 +22,7 @@ NETWORKS = ["anynet", "anynet_defended", "rtstereonet", "rtstereonet_defended"]
 # The fine-tunings of claims/defense.yaml, with what the names of their networks end in.
 METHODS = {
     "none": [""],
-    "`supcore defend`": ["_defended0", "_defended1", "_defended2"],
+    "`--method universal`": ["_defended0", "_defended1", "_defended2"],
     "with `--thorough`": ["_thorough0", "_thorough1", "_thorough2"],
     "with `--clean-share 0.75`": ["_cleaner"],
     "with deformable layers": ["_learned"],
@@ -145,7 +145,7 @@ def attacks(folder: str) -> str:
 
     columns = {}
     for network in ("anynet", "rtstereonet"):
-        first, *twins = (network + ending for ending in METHODS["`supcore defend`"])
+        first, *twins = (network + ending for ending in METHODS["`--method universal`"])
         for target, title in ((network, label(network)), (first, f"{label(network)}, defended")):
             cells = {"benchmark": f"{benchmarks.loc[target, 'worst']:.1f}", "benchmark, effort 10": ""}
             if target == first:

@@ -57,7 +57,7 @@ def check_efforts(network: StereoNetwork, size: tuple[int, int], pairs: int, ste
 
     # The work of the check: three to five predictions per pair for each set of weights, and the attacks.
     measuring = (16 * pairs + 8 * FOLLOWED_PAIRS) * math.prod(size)
-    attack = (stripes + VALIDATIONS * SELECTING_PAIRS) * height * min(width, MOST_WIDTH)
+    attack: float = (stripes + VALIDATIONS * SELECTING_PAIRS) * height * min(width, MOST_WIDTH)
     attack += MULTISTART_STEPS * attack_step * height * min(width, CROP_WIDTH)
     affordable = (SHARE_OF_TRAINING * training - measuring) / attack
 

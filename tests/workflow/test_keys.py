@@ -87,6 +87,7 @@ FINETUNINGS = {
     "stripes": ({"fgsm": 0.5}, {"fgsm": 0.25}, True),
     "sups": (ONE_SUP | {"sources": ["seeds"]}, ONE_SUP | {"sources": ["sizes"]}, True),
     "universal": ({"gray_share": 0.5}, {"gray_share": 0.25}, True),
+    "alternating": ({"attacks": 1}, {"attacks": 0}, True),
     "probability": (0.5, 0.6, True),
     "selection": ("last", "best", True),
 }
@@ -101,6 +102,7 @@ NEEDED = {
     "second_start": {"validation": {"dataset": "others", "split": "all"}},
     "sups": {"stripes": None},
     "universal": {"stripes": None},
+    "alternating": {"stripes": None},
 }
 
 SUP = "results/sups/{}/demo/tile32_eps0.02/seed0/sup.safetensors"

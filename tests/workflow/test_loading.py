@@ -222,3 +222,21 @@ def test_results_of_unverified_weights_are_recomputed_only_if_these_change(tmp_p
     workspace.make(CLEAN, config=config, cores=1)
     assert read_tensors(tmp_path / CONVERTED)[0]["sharpness"] == sharpness
     assert (read_json((tmp_path / CLEAN).with_suffix(".json")) == before) == (sharpness == 500)
+
+
+@pytest.mark.parametrize(("image_size", "is_converted_again"), [([60, 120], True), ([64, 128], False)])
+def test_a_small_padding_unit_of_0_12_0_is_detected_again_if_images_need_padding(
+    tmp_path, image_size, is_converted_again
+):
+    workspace = Workspace(tmp_path)
+    (tmp_path / "mine.py").write_text(MODULE)
+    torch.save({"sharpness": torch.tensor(500.0)}, tmp_path / "module.pth")
+    network = {"architecture": "mine.py:build", "weights": {"demo": {"bundled": "module.pth"}}}
+    config = workspace.changed_config(networks={"mine": network}, image_size=image_size)
+    workspace.make(CONVERTED, config=config, cores=1)
+
+    file = (tmp_path / CONVERTED).with_suffix(".json")
+    metadata = read_json(file)
+    metadata["settings"]["verified"] = 2
+    write_json(file, metadata)
+    assert bool(workspace.plan(CONVERTED, config=config).rules) == is_converted_again

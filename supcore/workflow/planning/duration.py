@@ -145,7 +145,7 @@ class Duration:
         on_crop = sum(self._time(network, "prediction", crop) for network in source.networks)
         if source.stripes == "quick":
             return _CHOOSING_PREDICTIONS * on_crop
-        if source.stripes in _SCENE_BUDGETS:
+        if isinstance(source.stripes, str):
             return _SCENE_BUDGETS[source.stripes] * on_crop
         if source.stripes:
             return source.stripes * on_crop / len(source.networks)

@@ -3,7 +3,7 @@
 import pytest
 import torch
 
-from supcore.attack.options import SCENE_PREDICTIONS
+from supcore.attack.options import _SCENE_BUDGETS, SCENE_PREDICTIONS
 from supcore.attack.stripe.race import Scenes
 from supcore.attack.stripe.stripe_run import search_scene_stripes
 from supcore.compact_sups import Wave
@@ -67,6 +67,16 @@ def test_it_finds_the_kind_of_stripes_that_fools_a_network_within_its_budget(
     assert header["scene_stripes"]["follows_scene"] is follows_scene
     assert sup.size == sup.image_size == SIZE
     assert (network.predict(*sup(*gray_pairs[0].views())) > ROAD.view(-1, 1)).all()
+
+
+def test_a_wide_search_keeps_its_budget_and_is_at_least_as_strong(toy_network, make_pairs, tmp_path):
+    pairs, counts = make_pairs(2), []
+    _, narrow = search_scene_stripes([toy_network], pairs, 0.02, checkpoint=tmp_path / "narrow")
+    _, wide = search_scene_stripes(
+        [toy_network], pairs, 0.02, checkpoint=tmp_path / "wide", progress=counts.append, wide=True
+    )
+    assert narrow["predictions"] < counts[-1] <= _SCENE_BUDGETS["wide"]
+    assert wide["scene_stripes"]["search_error"] >= narrow["scene_stripes"]["search_error"]
 
 
 def test_an_interrupted_search_on_two_networks_repeats_no_prediction_of_stripes(toy_network, make_pairs, tmp_path):

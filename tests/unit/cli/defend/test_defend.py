@@ -59,16 +59,18 @@ def test_other_options_give_other_weights(tmp_path):
     assert len(set(sums)) == 4
 
 
-def test_an_interrupted_run_gives_the_same_bytes(weights, tmp_path, monkeypatch):
+def test_an_interrupted_run_gives_the_same_bytes(tmp_path, tmp_path_factory, monkeypatch):
     def stop(self, step, note=""):
         raise KeyboardInterrupt
 
+    weights = tmp_path_factory.mktemp("uninterrupted") / "made.safetensors"
+    supcore(*ON_TOY, "-o", weights)
     made = tmp_path / "made.safetensors"
     with monkeypatch.context() as patch:
         patch.setattr(StepProgress, "__call__", stop)
-        assert run(*DEFEND, "-o", made).exit_code == 1
+        assert run(*ON_TOY, "-o", made).exit_code == 1
     assert [file.name for file in tmp_path.iterdir()] == [".made.safetensors.unfinished"]
-    assert "resuming from step 10" in run(*DEFEND, "-o", made).stderr
+    assert "resuming from step 10" in run(*ON_TOY, "-o", made).stderr
     assert made.read_bytes() == weights.read_bytes()
     assert [file.name for file in tmp_path.iterdir()] == ["made.safetensors"]
 
