@@ -167,6 +167,10 @@ rule landing_page:
 
 # The overview page of a run without SUPs, which shows the tables and figures of its studies.
 if not PLAN.sources:
+    # The short tables, which the page shows in full, and the tables that they are computed from.
+    SHOWN, SHOWN_READS = TOLERANCE, TOLERANCE_READS
+    if TABLES == ["transfer"]:
+        SHOWN = SHOWN_READS = TABLES
 
     ruleorder: studies_page > landing_page
 
@@ -174,7 +178,7 @@ if not PLAN.sources:
         input:
             tables=expand("<results>/tables/{name}.md", name=TABLES),
             figures=expand("<results>/figures/{name}.png", name=FIGURES),
-            reads=expand("<results>/tables/{name}.csv", name=TOLERANCE_READS),
+            reads=expand("<results>/tables/{name}.csv", name=SHOWN_READS),
             stamp=stamp(),
         output:
             page=report(
@@ -196,8 +200,8 @@ if not PLAN.sources:
             attacked=list(PLAN.names.items()),
             miniatures=MINIATURES,
             published=PUBLISHED,
-            tolerance=settings_of(*TOLERANCE),
-            study_reads=settings_of(*TOLERANCE_READS),
+            shown=settings_of(*SHOWN),
+            study_reads=settings_of(*SHOWN_READS),
             captions={
                 study: {name: each.caption for name, each in figures.items()}
                 for study, figures in STUDIES.figures.items()

@@ -16,11 +16,12 @@ with job(snakemake) as running:
     params = snakemake.params
     print_run(params.attacked)
 
-    # The tolerance table is short enough to be shown, and comes first. The other tables are linked.
+    # The short tables are shown, and come first. The other tables are linked.
+    tables = read_tables(snakemake)
     matrices = {}
-    for name, settings in params.tolerance:
+    for name, settings in params.shown:
         study = make_report(name, settings)
-        errors = study.shown(pd.DataFrame(), read_tables(snakemake), published_numbers(snakemake))
+        errors = study.shown(tables.get(name, pd.DataFrame()), tables, published_numbers(snakemake))
         matrices[name] = list(study.matrices(errors))
     names = list(dict.fromkeys([*matrices, *(Path(table).stem for table in snakemake.input.tables)]))
 

@@ -2,6 +2,7 @@
 
 from pathlib import Path
 
+from supcore.evaluation.columns import CLEAN
 from supcore.evaluation.labels import print_run
 from supcore.files import write_text
 from supcore.reporting.statistics.summary import write_csv
@@ -48,6 +49,8 @@ with job(snakemake) as running:
         running.settings["failed_attacks"] = study.failed_attacks(table)
         for warning in running.settings["failed_attacks"]:
             running.warn(warning)
+        if (table["source"] == CLEAN).all() and not table["n_images"].any():
+            running.warn("no error can be measured on clean images alone; add `sups`, a study or disparity maps")
 
     # Collect the jobs' metadata for the protocol description. The ranking reuses the transfer table's, with its
     # warnings.

@@ -163,7 +163,7 @@ def score_matrices(scores: pd.DataFrame, baseline: str | None = None) -> Iterato
         )
         if numbers.iloc[:, :-1].isna().all(axis=None):  # only the last score exists without ground truth
             numbers = numbers.iloc[:, -1:]
-            caption = f"Mean change of the predictions under {corruption_count} corruptions on {label(dataset)}."
+            caption = f"Change of the predictions on {label(dataset)}, averaged over the corruptions."
         yield reporting.Matrix(
             label=f"corruption-scores-{dataset}".replace("_", "-"),
             caption=caption,

@@ -25,7 +25,7 @@ def test_rig_faults_need_neither_a_sup_nor_ground_truth(tmp_path):
     project.more = {"studies": {"corruptions": {"datasets": ["mine"], "corruptions": ["rig_blur"]}}}
     said = project.make()
     assert "train_sup" not in jobs(said)
-    assert "Tolerance of simulated faults" in said
+    assert b"tables/rig_tolerance.md" in project.read("results/index.json")  # `supcore run` prints this table
 
     (row,) = pd.read_csv(tmp_path / "results/tables/rig_tolerance.csv").itertuples()
     assert row.reference == "clean"
@@ -42,4 +42,5 @@ def test_a_run_without_sups_and_studies_reports_the_clean_error(tmp_path):
     project.make()
     table = pd.read_csv(tmp_path / "results/tables/transfer.csv").query("reference == 'ground_truth'")
     assert table["source"].tolist() == ["none"]
-    assert f"{table['d1_mean'].item():.1f}" in project.read("results/tables/transfer.md").decode()
+    for file in ("tables/transfer.md", "index.html"):
+        assert f"{table['epe_mean'].item():.2f}" in project.read(f"results/{file}").decode()

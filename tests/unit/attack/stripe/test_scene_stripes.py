@@ -69,11 +69,11 @@ def test_it_finds_the_kind_of_stripes_that_fools_a_network_within_its_budget(
     assert (network.predict(*sup(*gray_pairs[0].views())) > ROAD.view(-1, 1)).all()
 
 
-def test_a_wide_search_keeps_its_budget_and_is_at_least_as_strong(toy_network, make_pairs, tmp_path):
-    pairs, counts = make_pairs(2), []
-    _, narrow = search_scene_stripes([toy_network], pairs, 0.02, checkpoint=tmp_path / "narrow")
+def test_a_wide_search_keeps_its_budget_and_is_at_least_as_strong(make_pairs, tmp_path):
+    network, pairs, counts = Credulous(ROAD), make_pairs(2), []
+    _, narrow = search_scene_stripes([network], pairs, 0.02, checkpoint=tmp_path / "narrow")
     _, wide = search_scene_stripes(
-        [toy_network], pairs, 0.02, checkpoint=tmp_path / "wide", progress=counts.append, wide=True
+        [network], pairs, 0.02, checkpoint=tmp_path / "wide", progress=counts.append, wide=True
     )
     assert narrow["predictions"] < counts[-1] <= _SCENE_BUDGETS["wide"]
     assert wide["scene_stripes"]["search_error"] >= narrow["scene_stripes"]["search_error"]
