@@ -109,7 +109,8 @@ def test_every_experiment_makes_files_that_are_stored():
     made = [STORED / name / file.rpartition("/")[2] for name in RUNS for file in EXPERIMENTS[name]["makes"]]
     tables = [file for file in made if file.suffix not in (".png", ".html")]
     elsewhere = {str(file.parent.relative_to(STORED)) for file in tables if not file.is_file()}
-    assert elsewhere == {"released/transfer", "sensor/waves", "distillation", "released_finetuning"}
+    not_stored = {name for name, entry in EXPERIMENTS.items() if entry["about"].endswith("; not stored")}
+    assert elsewhere == {"released/transfer", "sensor/waves", *not_stored}
 
 
 OTHER_RESULTS = {

@@ -216,7 +216,7 @@ def _check_sups(plan: Plan) -> None:
     sups = plan.config["sups"]
     _check_split(plan, "sups.training", sups["training"])
     _check_split(plan, "sups.validation", sups["validation"])
-    if sups["sources"] and not plan.sources and not plan.config.get("studies"):
+    if sups.get("sources") != {} and not plan.sources and not plan.config.get("studies"):
         raise SupError(
             "config key networks: every network is target_only, so no SUP can be optimized; remove target_only from "
             "one network, or set stripes for a source"

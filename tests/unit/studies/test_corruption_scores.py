@@ -97,7 +97,7 @@ def test_without_ground_truth_only_the_distances_to_the_clean_prediction_are_sco
     assert scores["d1_change"].to_list() == [12, 20, 16, 10, 10, 10]
     assert scores[["d1", "epe", "d1_ce", "d1_resilience"]].isna().all(axis=None)
     (matrix,) = make_study("corruption_scores", {}).matrices(scores)
-    assert matrix.cells.loc["aanet"].to_list() == ["-"] * 6 + ["10.00"]
+    assert matrix.cells.loc["aanet"].to_list() == ["10.00"]
 
 
 def test_conditions_without_a_usable_image_give_no_score():

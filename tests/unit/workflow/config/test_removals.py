@@ -1,5 +1,7 @@
 """Whatever is optional can be removed by a later file, and takes along all that needs it."""
 
+from copy import deepcopy
+
 import pytest
 
 from supcore.corruptions.registry import GROUPS
@@ -46,8 +48,11 @@ def test_the_removal_of_the_last_source_is_blamed_on_it_and_not_on_the_networks(
         "config/distilled.yaml",
         *(f"config/overlays/distilled/{name}.yaml" for name in ("one_seed", "corruptions")),
     ]
+    config = merged(files, sups={"sources": {"psmnet_distilled_halfway": None}})
+    assert not planned(deepcopy(config)).sources  # the study of corruptions needs no SUP
+    del config["studies"]
     with pytest.raises(SupError, match=r"^sups.sources: without .*psmnet_distilled_halfway, no source is left"):
-        planned(merged(files, sups={"sources": {"psmnet_distilled_halfway": None}}))
+        planned(config)
 
 
 PAPER = "config/paper.yaml"
