@@ -809,6 +809,10 @@ weights:
       difference: &anynet_difference {path: resources/defended_weights/anynet.safetensors, sha256: "3097893dc8151154"}
       trained_on: {kitti2015: ":", middlebury2006: ":", middeval3: ":"}
     balanced: {<<: *anynet_defended, difference: {<<: *anynet_difference, original_share: 0.9}}
+    defended_kitti:
+      <<: *anynet_pretrained
+      difference: {path: resources/defended_weights/anynet_kitti.safetensors, sha256: "dc446389e2c06ca2"}
+      trained_on: {kitti2015: ":"}  # and KITTI raw
   rtstereonet:
     kitti15:  # the split is unknown
       file: rtstereonet_kitti2015.tar

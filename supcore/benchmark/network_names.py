@@ -11,7 +11,7 @@ from supcore.networks._spec.architecture import Architecture
 # The display names of stereo methods that occur in stored results, but are not built-in networks.
 _NAMES = {"hitnet.onnx": "HITNet", "hitnet_int8.onnx": "HITNet int8", "SemiGlobalMatching": "SGM"}
 # The names of weights that were not trained by the network's authors.
-_RETRAINED = ("balanced", "defended", "distilled", "zerostereo")
+_RETRAINED = ("balanced", "defended", "defended_kitti", "distilled", "zerostereo")
 
 
 def matcher_name(row: Row) -> str:

@@ -27,7 +27,7 @@ from supcore.benchmark.errors import (
     reference_for,
     single_pairs,
 )
-from supcore.benchmark.network_names import origin_name
+from supcore.benchmark.network_names import origin_name, retraining
 from supcore.benchmark.open_data import IDENTITY as OPEN_DATA
 from supcore.benchmark.pairs import BenchmarkPairs, affordable, digest_of, divided, street_scenes
 from supcore.benchmark.pool import given_entries
@@ -250,7 +250,7 @@ def _description(network: StereoNetwork, identity: dict[str, Any], name: str, we
     origin = origin_of(network) if weights else WeightsOrigin()
     if origin.shipped:
         description["shipped"] = True
-        description["recipe"] = "balanced" if origin.original_share else "defended"
+        description["recipe"] = retraining(description) or ("balanced" if origin.original_share else "defended")
     if origin.original_hash is not None:
         description["original_hash"] = str(origin.original_hash)
     return description

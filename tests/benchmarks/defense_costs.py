@@ -3,6 +3,7 @@
 Run it after the experiment, in the same folder. It writes reference_results/EXPERIMENT/costs.csv, with D1 in percent:
 
 - ``kitti``: on the clean test frames.
+- ``benchmark``: under the benchmark's worst perturbation, on all test frames; the benchmark itself tests only 16.
 - ``tilted``: the same frames, with a shift of the right view that grows from 0 px at the top to 30 px at the bottom.
 - ``driving_stereo``: the last 13 of our 25 pairs, in rows 130 to 385 and columns 120 to 759, without resizing.
 - ``driving_stereo_resized``: the same pairs, resized as a whole.
@@ -29,7 +30,10 @@ from supcore.data._given_pairs import given_pairs
 from supcore.data.dataset import StereoPair
 from supcore.data.indexing import index_pairs
 from supcore.data.manifest import StereoSample, read_manifest
+from supcore.files import read_json
 from supcore.files.yaml_files import read_yaml
+from supcore.networks.loading.pretrained import weights_by_network
+from supcore.perturbation import StereoPerturbation
 from supcore.training import validate
 from supcore.training._attacks import attack_target
 from supcore.training._before_after import DefenseCheck
@@ -37,6 +41,7 @@ from supcore.training._check_budget import check_efforts
 
 SIZE = (256, 640)
 MOST_TILT = 30
+INCLUDED = "defended_kitti"  # the rounded weights of seed 0
 
 
 def tilted(pair):
@@ -91,6 +96,15 @@ def measure(experiment, driving_root):
             rows[architecture] = clean_errors(load_pretrained(architecture, start), sets)
         tuned = load_pretrained(architecture, results / f"weights/{name}/tuned.safetensors")
         row = rows[name] = clean_errors(tuned, sets)
+
+        folder = results / f"leaderboard/kitti2015/{name}/tuned"
+        (proof,) = read_json(folder / "row.json")["proofs"]
+        sup = StereoPerturbation.load(folder / "proofs" / proof["file"], image_size=SIZE)
+        row["benchmark"] = validate(attack_target(tuned), test_frames, perturbation=sup)["d1"]
+        if name.endswith("_alternating0") and INCLUDED in weights_by_network()[architecture]:
+            included = load_pretrained(architecture, INCLUDED)
+            rows[f"{architecture}_{INCLUDED}"] = clean_errors(included, sets)
+            rows[f"{architecture}_{INCLUDED}"]["benchmark"] = validate(included, test_frames, perturbation=sup)["d1"]
 
         samples = []
         for split in recipe["datasets"]:

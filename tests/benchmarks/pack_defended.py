@@ -1,4 +1,4 @@
-"""Store weights of config/defense.yaml in resources/defended_weights, as differences from the pretrained weights.
+"""Store fine-tuned weights in resources/defended_weights, as differences from the pretrained weights.
 
 It prints the hash of each new file, which belongs into config/weights.yaml.
 """
@@ -16,13 +16,15 @@ from supcore.networks.loading.differences import save_difference
 RECIPES = Path("config/defense.yaml")
 
 
-def pack(file, cache):
+def pack(file, cache, suffix):
     _, header = read_tensors(file)
     name = header["architecture"]
     start = read_yaml(RECIPES)["networks"][name]["weights"]["released"]["registry"]
     checkpoint_hash = load_registry("config/weights.yaml").entry(name, start).sha256
     metadata = {"architecture": name, "seen_pairs": header["seen_pairs"], "before_rounding": sha256(file)}
-    packed = Path(f"resources/defended_weights/{name}.safetensors")
+    if "defense" in header:
+        metadata["defense"] = header["defense"]
+    packed = Path(f"resources/defended_weights/{name}{suffix}.safetensors")
     pretrained = load_pretrained(name, start, cache=cache)
     save_difference(load_pretrained(name, file), pretrained, checkpoint_hash, packed, metadata)
     print(packed, sha256(packed))
@@ -32,6 +34,7 @@ if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("weights", nargs="+", type=Path)
     parser.add_argument("--cache", default="downloads", help="folder with the pretrained checkpoints")
+    parser.add_argument("--suffix", default="", help="text after the network's name in the new file name")
     arguments = parser.parse_args()
     for weights in arguments.weights:
-        pack(weights, arguments.cache)
+        pack(weights, arguments.cache, arguments.suffix)
