@@ -283,6 +283,7 @@ COMMON = [
     (
         {
             "benchmark": "mine 1",
+            "benchmark_effort": 2,
             "studies": {"corruptions": {"corruptions": ["jpeg"]}},
             "datasets__streets__root": "moved",
             "evaluation__paired_seeds": True,  # no weights here have a seed
