@@ -60,6 +60,7 @@ nav:
           - reference_results/paper_psmnet/README.md
           - reference_results/distilled/README.md
           - reference_results/benchmark/README.md
+          - reference_results/defense_kitti/README.md
           - reference_results/sensor/README.md
           - reference_results/released/README.md
           - reference_results/stripes/README.md

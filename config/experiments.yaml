@@ -23,7 +23,7 @@ worst:
   makes: [tables/transfer.csv, tables/ranking.csv, tables/overlap.csv, index.html]
 
 defense_kitti:
-  about: Two methods of `supcore defend` on AnyNet and RTStereoNet, attacked with that template and the benchmark; not stored
+  about: Two methods of `supcore defend` on AnyNet and RTStereoNet, attacked with that template and the benchmark
   data: KITTI raw and 2015
   time: 2 hours
   files: [../examples/compare.yaml, overlays/compare/measured.yaml, overlays/frames/kitti_raw.yaml, overlays/compare/defense_kitti.yaml]

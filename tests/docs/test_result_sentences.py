@@ -116,6 +116,7 @@ def test_every_experiment_makes_files_that_are_stored():
 OTHER_RESULTS = {
     "compare",
     "worst",
+    "defense_kitti",
     "paper_psmnet",
     "paper_psmnet_longer",
     "released_eth3d",

@@ -1,0 +1,68 @@
+"""The tables of the experiment ``defense_kitti``, for the marks of ``result_tables.py``.
+
+- ``<!-- defended: FOLDER -->`` contains the medians over the training runs of each network and method.
+- ``<!-- runs: FOLDER -->`` contains the errors of each training run under each tool.
+- ``<!-- effects: FOLDER -->`` contains the clean errors on other data, and the CPU times.
+"""
+
+import pandas as pd
+
+from docs.extensions.stored_runs import STORED
+from supcore.evaluation.labels import label
+from supcore.files import read_json
+
+PRETRAINED = "none"  # the method of the pretrained weights
+
+
+def _runs(folder: str) -> pd.DataFrame:
+    """Return one row per set of weights, with D1 in percent. The experiment ``worst`` provides the pretrained rows."""
+    runs = pd.read_csv(STORED / folder / "costs.csv", index_col="target")
+    rankings = pd.concat([pd.read_csv(STORED / name / "ranking.csv") for name in ("worst", folder)])
+    runs["template"] = rankings.query("metric == 'd1' and reference == 'ground_truth'").set_index("target")["worst"]
+    runs["benchmark_on_16"] = pd.Series(
+        {row["target"]: row["worst"] for row in read_json(STORED / folder / "leaderboard.json")}
+    )
+    runs["worst"] = runs[["template", "benchmark"]].max(axis="columns")
+    runs["share"] = (runs["check"] - runs["kitti"]) / (runs["template"] - runs["kitti"])
+
+    runs = runs[~runs.index.str.endswith("_defended_kitti")]
+    names = runs.index.to_series().str.extract(r"(?P<network>[^_]+)(?:_(?P<method>\D+)(?P<seed>\d))?")
+    runs = runs.join(names.fillna({"method": PRETRAINED}))
+    runs["method"] = pd.Categorical(runs["method"], [PRETRAINED, "universal", "alternating"])
+    return runs.sort_values(["network", "method", "seed"])
+
+
+def _table(runs: pd.DataFrame, columns: dict[str, str], lists_runs: bool) -> str:
+    """Format one row per network and method. A cell is the median over the training runs, or lists all of them."""
+    printed = []
+    for (network, method), rows in runs.groupby(["network", "method"], observed=True):
+        cells = {"network": label(str(network)), "method": method if method == PRETRAINED else f"`{method}`"}
+        for heading, column in columns.items():
+            values = rows[column].dropna()
+            shown = values if lists_runs or values.empty else [values.median()]
+            digits = 2 if column == "share" else 1
+            cells[heading] = " / ".join(f"{value:.{digits}f}" for value in shown)
+        printed.append(cells)
+    return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))
+
+
+def medians(folder: str) -> str:
+    """The table for the mark ``defended``."""
+    columns = {"clean": "kitti", "worst": "worst", "clean, DrivingStereo": "driving_stereo"}
+    return _table(_runs(folder), columns, lists_runs=False)
+
+
+def each_run(folder: str) -> str:
+    """The table for the mark ``runs``."""
+    columns = {"clean": "kitti", "template": "template", "benchmark": "benchmark"}
+    columns |= {"benchmark, 16 frames": "benchmark_on_16", "closing check": "check", "check's share": "share"}
+    runs = _runs(folder)
+    return _table(runs[runs["method"] != PRETRAINED], columns, lists_runs=True)
+
+
+def effects(folder: str) -> str:
+    """The table for the mark ``effects``."""
+    columns = {"tilted": "tilted", "DrivingStereo, cropped": "driving_stereo"}
+    columns |= {"DrivingStereo, resized": "driving_stereo_resized"}
+    columns |= {"training (CPU minutes)": "training_minutes", "check (CPU minutes)": "check_minutes"}
+    return _table(_runs(folder), columns, lists_runs=True)
