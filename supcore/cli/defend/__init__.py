@@ -61,7 +61,8 @@ def _listed(defaults: dict[str, str]) -> str:
 
 
 def _accepted_by(setting: str) -> str:
-    return f"Only for the methods {' and '.join(name for name in METHODS if setting in METHODS[name].options)}."
+    names = [name for name, method in METHODS.items() if setting in method.options]
+    return f"Only for the methods {' and '.join(names)}."
 
 
 @click.command(

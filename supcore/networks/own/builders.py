@@ -251,7 +251,8 @@ def _around_module(
 
 def _divided(name: str, options: Mapping[str, Any]) -> tuple[ModuleOptions, dict[str, Any]]:
     """Split options into the validated conventions and the arguments for the builder or ``forward``."""
-    # The values in `arguments` belong to the user's code, which receives them unchanged.
-    own = {key: options[key] if key == "arguments" else plain(options[key]) for key in MODULE_OPTIONS if key in options}
+    own = {key: options[key] for key in MODULE_OPTIONS if key in options}
+    for key in own.keys() - {"arguments"}:  # the user's code receives the values in `arguments` unchanged
+        own[key] = plain(own[key])
     settings = make_options(name, find_network(name), ModuleOptions, own)
     return settings, settings.arguments | {key: value for key, value in options.items() if key not in own}
