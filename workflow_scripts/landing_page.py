@@ -7,7 +7,7 @@ from supcore.evaluation.columns import CLEAN
 from supcore.evaluation.labels import print_run
 from supcore.files import write_text
 from supcore.leaderboard.ranking import leaderboard
-from supcore.pages.rendering import landing_page
+from supcore.pages.rendering import _landing_page
 from supcore.reporting.statistics.summary import read_table
 from supcore.reporting.tabular.printed_tables import Matrix
 from supcore.reporting.tabular.selection import chosen_scenes
@@ -67,7 +67,7 @@ with job(snakemake):
         errors = tolerance.shown(transfer, read_tables(snakemake), published)
         tolerances += map(study._with_evaluation, tolerance.matrices(errors[errors["source"] == CLEAN]))
 
-    page = landing_page(
+    page = _landing_page(
         leaderboard(transfer, dict(params.attacked), stripes=settings["searches"]),
         read_csv(files.comparison, COLUMNS),
         read_csv(files.claims, [*CLAIM_COLUMNS, *FURTHER_COLUMNS, *DETAIL_COLUMNS]),
@@ -76,13 +76,13 @@ with job(snakemake):
         pictures=pictures,
         resists=resists,
         failed_attacks=study.failed_attacks(transfer),
-        _rankings=Ranking("ranking", settings)._overview(transfer),
-        _protocol=study._protocol(transfer),
-        _matrices=list(study._overview(study.shown(transfer, {}, published))),
-        _tolerances=tolerances,
-        _rig_figures=files.rig,
-        _caveat=params.caveat,
-        _is_optimized=bool(files.histories),
+        rankings=Ranking("ranking", settings)._overview(transfer),
+        protocol=study._protocol(transfer),
+        matrices=list(study._overview(study.shown(transfer, {}, published))),
+        tolerances=tolerances,
+        rig_figures=files.rig,
+        caveat=params.caveat,
+        is_optimized=bool(files.histories),
         tables=params.tables,
         figures=params.figures,
         folder=str(folder),

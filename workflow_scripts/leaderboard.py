@@ -4,7 +4,7 @@ from supcore.evaluation.labels import print_run
 from supcore.files import write_json, write_text
 from supcore.leaderboard.merging import merged_leaderboard
 from supcore.leaderboard.ranking import leaderboard
-from supcore.pages.rendering import to_html
+from supcore.pages.rendering import _leaderboard_page
 from supcore.reporting.statistics.summary import read_table
 from supcore.running.provenance import code_version
 from supcore.studies._reports.network_facts import network_facts
@@ -24,5 +24,7 @@ with job(snakemake) as running:
 
     rows = merged_leaderboard(files.rows) if files.rows else rows_of_transfer_table(files.transfer, params)
     write_json(snakemake.output.json, rows)
-    write_text(snakemake.output.page, to_html(rows, {"Mode": params.mode, **code_version()}, _caveat=params.caveat))
+    write_text(
+        snakemake.output.page, _leaderboard_page(rows, {"Mode": params.mode, **code_version()}, caveat=params.caveat)
+    )
     running.log.info("%d rows", len(rows))

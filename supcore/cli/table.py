@@ -82,7 +82,7 @@ def print_tables(
     from supcore.evaluation.labels import print_names
     from supcore.files import write_text
     from supcore.reporting.tabular.latex_tables import to_latex
-    from supcore.reporting.tabular.printed_tables import document, to_markdown
+    from supcore.reporting.tabular.printed_tables import _with_protocol, document, to_markdown
     from supcore.reporting.tabular.selection import only_named
 
     # Select the requested rows. Always keep the clean and noise controls, which are needed to interpret SUP errors.
@@ -117,9 +117,9 @@ def print_tables(
     # A paper needs the protocol description only once, so omit it when tables are selected by label.
     protocol = study._protocol(rows) if label is None else ""
     if output and output.suffix == ".md":
-        text = document(matrices, to_markdown, _protocol=protocol)
+        text = _with_protocol(document(matrices, to_markdown), protocol)
     else:
-        text = document(matrices, partial(to_latex, intervals=intervals, caption=caption), _protocol=protocol)
+        text = _with_protocol(document(matrices, partial(to_latex, intervals=intervals, caption=caption)), protocol)
     if output is None:
         click.echo(text, nl=False)
     else:

@@ -180,6 +180,7 @@ _WRAPPED = {
     "reporting.landing_page.Featured": "summaries.Featured",
     "reporting.landing_page.Pictures": "summaries.Pictures",
     "reporting.landing_page.landing_page": "summaries.page_of_table",
+    "pages.rendering.landing_page": "summaries.landing_page",
     "reporting.run_summary.agreement": "summaries.agreement",
     "reporting.run_summary.headline": "summaries.headline",
     "reporting.run_summary.resistance": "summaries.resistance",

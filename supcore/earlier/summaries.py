@@ -275,8 +275,8 @@ def page_of_table(
     files: Mapping[str, Any],
     about: Mapping[str, str],
 ) -> str:
-    """Now ``supcore.pages.rendering.landing_page(rows, comparison, claims, …)``, with the rows of the leaderboard."""
-    return rendering.landing_page(
+    """Now ``supcore run results/index.html``."""
+    return landing_page(
         leaderboard(table, attacked),
         comparison,
         pd.DataFrame(columns=CLAIM_COLUMNS) if claims is None else claims,
@@ -287,6 +287,11 @@ def page_of_table(
         about=about,
         **files,
     )
+
+
+def landing_page(rows: Sequence[Any], comparison: pd.DataFrame, claims: pd.DataFrame, **contents: Any) -> str:
+    """Now ``supcore run results/index.html``."""
+    return rendering._landing_page(rows, comparison, claims, **contents)
 
 
 def agreement(comparison: pd.DataFrame) -> _Facts:

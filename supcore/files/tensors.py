@@ -44,10 +44,15 @@ def write_tensors(path: str | Path, tensors: Mapping[str, Tensor], metadata: Map
         temporary.write_bytes(content)
 
 
-def read_tensors(
-    path: str | Path, *, only_header: bool = False, _as_weights: bool = False
-) -> tuple[dict[str, Tensor], dict[str, Any]]:
+def read_tensors(path: str | Path, *, only_header: bool = False) -> tuple[dict[str, Tensor], dict[str, Any]]:
     """Read the tensors of a safetensors file, unless ``only_header``, and the metadata from :func:`write_tensors`."""
+    tensors, header = _read_unchecked_tensors(path, only_header=only_header)
+    check_tensors(existing(path), tensors)
+    return tensors, header
+
+
+def _read_unchecked_tensors(path: str | Path, *, only_header: bool = False) -> tuple[dict[str, Tensor], dict[str, Any]]:
+    """Like :func:`read_tensors`, but leave the validation of the tensors to the caller."""
     path = existing(path)
     try:
         with safe_open(path, framework="pt") as file:
@@ -59,13 +64,10 @@ def read_tensors(
         raise SupError(
             f"{path}: damaged safetensors file ({first_line(error)}); create or download it again"
         ) from error
-    # With `_as_weights`, the network loader validates the tensors itself.
-    if not _as_weights:
-        check_tensors(path, tensors)
     return tensors, header
 
 
-def read_torch(path: str | Path, *, _as_weights: bool = False) -> Any:
+def read_torch(path: str | Path) -> Any:
     """Safely load a file written by ``torch.save``, which may contain only tensors and plain values.
 
     Both of PyTorch's formats are supported with every PyTorch version, and all tensors are loaded onto the CPU.
@@ -73,8 +75,17 @@ def read_torch(path: str | Path, *, _as_weights: bool = False) -> Any:
     Raises:
         SupError: the file is missing or damaged, or contains objects that could run code or unsupported tensor types.
     """
-    # `_as_weights` is for the network loader, which needs only part of the content and validates that part itself. It
-    # receives placeholders for unknown objects, and tensors of any type. Other callers never receive placeholders.
+    content = _read_unchecked_torch(path, placeholders=False)
+    check_tensors(existing(path), content)
+    return content
+
+
+def _read_unchecked_torch(path: str | Path, *, placeholders: bool) -> Any:
+    """Like :func:`read_torch`, but leave the validation of the tensors to the caller.
+
+    With ``placeholders``, unknown objects are replaced instead of refused. The network loader uses this option, because
+    it needs only part of the content.
+    """
     path = existing(path)
     with path.open("rb") as stream:
         begin = stream.read(512)
@@ -85,7 +96,7 @@ def read_torch(path: str | Path, *, _as_weights: bool = False) -> Any:
         if begin.startswith(_ZIP) and _is_other_zip(path):
             raise _foreign(path, begin)
         read = read_archive if begin.startswith(_ZIP) else read_pickles
-        content = read(path, placeholders=_as_weights)
+        return read(path, placeholders=placeholders)
     except SupError:
         raise
     except ForbiddenError as error:
@@ -98,9 +109,6 @@ def read_torch(path: str | Path, *, _as_weights: bool = False) -> Any:
         raise _unusual(path, str(error)) from error
     except Exception as error:  # damaged bytes surface as almost any exception
         raise SupError(f"{path}: damaged or not a PyTorch file ({first_line(error)}); download it again") from error
-    if not _as_weights:
-        check_tensors(path, content)
-    return content
 
 
 def _foreign(path: Path, begin: bytes) -> SupError:

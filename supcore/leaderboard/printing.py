@@ -93,11 +93,7 @@ def printed(rows: Sequence[Row]) -> dict[str, pd.DataFrame]:
 
 
 def ranking_matrices(
-    rows: Sequence[Row],
-    metric: str = "d1",
-    failed: Collection[tuple[str, float, str]] = (),
-    *,
-    _objective: str = "D1",
+    rows: Sequence[Row], metric: str = "d1", failed: Collection[tuple[str, float, str]] = ()
 ) -> dict[tuple[str, float], Matrix]:
     """Format a ranking as compact tables for a paper, with one row per network.
 
@@ -105,18 +101,24 @@ def ranking_matrices(
         rows: the result of :func:`~supcore.leaderboard.ranking.leaderboard`.
         metric: the metric of the errors in ``rows``.
         failed: the dataset, epsilon and network of each white-box attack that another perturbation clearly beats.
-        _objective: what the SUPs maximize, in words; empty if unknown.
 
     Returns:
         One table for each dataset and epsilon, in the order of the rows.
     """
+    return _ranking_matrices(rows, metric, failed, objective="D1")
+
+
+def _ranking_matrices(
+    rows: Sequence[Row], metric: str, failed: Collection[tuple[str, float, str]], objective: str
+) -> dict[tuple[str, float], Matrix]:
+    """Like :func:`ranking_matrices`. ``objective`` is what the SUPs maximize, in words, or empty if it is unknown."""
     rows_by_place: dict[tuple[str, float], list[Row]] = {}
     for row in rows:
         rows_by_place.setdefault((row["dataset"], float(row["epsilon"])), []).append(row)
     matrices = {}
     for place, board in rows_by_place.items():
         beaten = [row["target"] for row in board if (*place, row["target"]) in failed and not standing(row)]
-        matrices[place] = _ranking_matrix(board, metric, beaten, _objective)
+        matrices[place] = _ranking_matrix(board, metric, beaten, objective)
     return matrices
 
 

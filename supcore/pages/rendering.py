@@ -88,15 +88,21 @@ def names_width(heatmap: str | Path) -> int:
     return int(is_colored.argmax())
 
 
-def to_html(rows: list[Row], about: Mapping[str, str], *, stands_alone: bool = False, _caveat: str = "") -> str:
+def to_html(rows: list[Row], about: Mapping[str, str], *, stands_alone: bool = False) -> str:
     """Render the leaderboard as a single HTML file.
 
     Args:
         rows: rows of the leaderboard.
         about: facts about the run, such as mode and commit.
         stands_alone: whether the page is saved outside a run's results folder, and therefore links to no other page.
-        _caveat: a warning about the weights, for the top of the page.
     """
+    return _leaderboard_page(rows, about, stands_alone=stands_alone)
+
+
+def _leaderboard_page(
+    rows: list[Row], about: Mapping[str, str], *, stands_alone: bool = False, caveat: str = ""
+) -> str:
+    """Like :func:`to_html`, with a warning about the weights, ``caveat``, at the top of the page."""
     return render(
         "leaderboard.html.j2",
         boards=printed(rows),
@@ -112,7 +118,7 @@ def to_html(rows: list[Row], about: Mapping[str, str], *, stands_alone: bool = F
         is_benchmark=is_benchmark(rows),
         weaker_test=WEAKER_TEST.replace("`", ""),
         stands_alone=stands_alone,
-        caveat=_caveat,
+        caveat=caveat,
     )
 
 
@@ -205,7 +211,7 @@ def closing_lines(results: str | Path) -> list[str]:
     return lines
 
 
-def landing_page(
+def _landing_page(
     rows: Sequence[Row],
     comparison: pd.DataFrame,
     claims: pd.DataFrame,
@@ -216,13 +222,13 @@ def landing_page(
     resists: Sequence[tuple[str, str, str | Path]],
     failed_attacks: Sequence[str] = (),
     experiment: str | None = None,
-    _rankings: "Sequence[Matrix]" = (),
-    _matrices: "Sequence[Matrix]" = (),
-    _tolerances: "Sequence[Matrix]" = (),
-    _rig_figures: Sequence[str | Path] = (),
-    _protocol: str = "",
-    _caveat: str = "",
-    _is_optimized: bool = False,
+    rankings: "Sequence[Matrix]" = (),
+    matrices: "Sequence[Matrix]" = (),
+    tolerances: "Sequence[Matrix]" = (),
+    rig_figures: Sequence[str | Path] = (),
+    protocol: str = "",
+    caveat: str = "",
+    is_optimized: bool = False,
     **facts: Any,
 ) -> str:
     """Render the overview page of a run as a single HTML file.
@@ -242,13 +248,13 @@ def landing_page(
         resists: study, caption and PNG file of each figure about robustness.
         failed_attacks: a warning for each network whose white-box SUP is clearly weaker than another perturbation.
         experiment: the name of the experiment, if the run is one. Experiments have no report and may have no scene.
-        _rankings: the ranking on each dataset, shown at the top of the page; by default computed from ``rows``.
-        _matrices: the transfer table of each dataset.
-        _tolerances: the table of tolerated rig faults on each dataset.
-        _rig_figures: PNG files of the errors under rig faults.
-        _protocol: a paragraph that describes how the errors were measured.
-        _caveat: a warning about the weights, for the top of the page.
-        _is_optimized: whether any SUP of the run is optimized with gradients, and thus can have a convergence curve.
+        rankings: the ranking on each dataset, shown at the top of the page; by default computed from ``rows``.
+        matrices: the transfer table of each dataset.
+        tolerances: the table of tolerated rig faults on each dataset.
+        rig_figures: PNG files of the errors under rig faults.
+        protocol: a paragraph that describes how the errors were measured.
+        caveat: a warning about the weights, for the top of the page.
+        is_optimized: whether any SUP of the run is optimized with gradients, and thus can have a convergence curve.
         **facts: ``tables`` and ``figures``, to which the page links by relative paths; ``folder``, where the page is;
             and ``about``, facts about the run, such as mode and commit.
     """
@@ -267,17 +273,17 @@ def landing_page(
     return render(
         "index.html.j2",
         miniatures=miniature_notes(rows),
-        caveat=_caveat,
-        matrices=_matrices,
-        tolerances=_tolerances,
-        rig_figures=[picture(path) for path in _rig_figures],
-        is_optimized=_is_optimized,
+        caveat=caveat,
+        matrices=matrices,
+        tolerances=tolerances,
+        rig_figures=[picture(path) for path in rig_figures],
+        is_optimized=is_optimized,
         featured=featured,
         scenes=scenes,
         transfer=_summary(strongest(rows)),
         under=_UNDER,
-        rankings=_rankings or list(ranking_matrices(strongest(rows)).values()),
-        protocol=_protocol,
+        rankings=rankings or list(ranking_matrices(strongest(rows)).values()),
+        protocol=protocol,
         n_published=len(comparison),
         verdicts=comparison.loc[comparison["ours"].notna(), "verdict"].value_counts().to_dict(),
         claims=printed_claims(claims).to_dict("records"),

@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping
 import pandas as pd
 
 from supcore.attack.options import OPTIMIZERS
-from supcore.leaderboard.printing import ranking_matrices
+from supcore.leaderboard.printing import _ranking_matrices
 from supcore.leaderboard.ranking import leaderboard
 from supcore.leaderboard.row import Row, standing
 from supcore.reporting.tabular.printed_tables import Matrix
@@ -81,7 +81,7 @@ class Ranking(RankingPlan, DerivedStudy):
         """Yield (dataset, table) pairs for one metric, with the notes added to each table."""
         failures = self._transfer._failures(table)
         failed = {(failure.dataset, failure.epsilon, failure.target) for failure in failures}
-        matrices = ranking_matrices(self._ranked(table, metric), metric, failed, _objective=self._objective(table))
+        matrices = _ranking_matrices(self._ranked(table, metric), metric, failed, self._objective(table))
         for (dataset, epsilon), matrix in matrices.items():
             rows = table[(table["dataset"] == dataset) & (table["epsilon"] == epsilon)]
             matrix = with_images(matrix, self.settings.get("images", {}))

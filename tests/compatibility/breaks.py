@@ -100,6 +100,8 @@ def is_false_alarm(breakage):
     if breakage.kind is griffe.BreakageKind.CLASS_REMOVED_BASE:  # griffe compares only the direct bases
         ancestors = {ancestor.path for ancestor in breakage.obj.mro()}
         return all(todays_path(base.canonical_path) in ancestors for base in breakage.old_value)
+    if breakage.kind is griffe.BreakageKind.PARAMETER_REMOVED:
+        return breakage.old_value.name.startswith("_")  # a private argument
     return breakage.obj.path.endswith(".__getattr__")  # the names that it gave are found
 
 

@@ -72,7 +72,8 @@ def test_arguments_attributes_and_methods_are_still_there(release):
     for line in release.read_text(encoding="utf-8").splitlines():
         name, *earlier = line.split()
         module, _, last = name.rpartition(".")
-        lost = set(earlier) - members(getattr(importlib.import_module(module), last)) - RENAMED
+        promised = {member for member in earlier if not member.startswith("_")}
+        lost = promised - members(getattr(importlib.import_module(module), last)) - RENAMED
         assert lost == set(), f"{name}: bring them back; for an argument, use a decorator of supcore/earlier"
 
 

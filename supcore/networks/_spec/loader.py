@@ -26,7 +26,7 @@ from supcore.networks._spec.resolution import SAVED_WITH, NetworkSpec, examined
 from supcore.networks._spec.weights import Source
 from supcore.networks.base import StereoNetwork
 from supcore.networks.loading.building import build_network
-from supcore.networks.loading.checkpoints import load_weights
+from supcore.networks.loading.checkpoints import _load_as_built
 from supcore.networks.loading.differences import add_difference
 from supcore.networks.loading.students import obtain_weights
 from supcore.networks.own.builders import check_conventions
@@ -136,7 +136,7 @@ def _load_file(network: StereoNetwork, spec: NetworkSpec, path: Path) -> None:
     weights = spec.weights
     if spec.architecture.runs_user_code:
         vars(network)["_taken_from_file"] = sorted(spec.saved.keys() - spec.given.keys())
-    load_weights(network, path, key=weights.key, prefix=weights.prefix, _checks_options=False)
+    _load_as_built(network, path, weights.key, weights.prefix)
     if weights.source is not Source.RESULT:
         warn_of_lacking_options(network, path, exempt=spec.architecture)
     is_release = weights.source is Source.RELEASE

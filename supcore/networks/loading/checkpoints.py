@@ -95,9 +95,7 @@ def _python_number(value: Any) -> Any:
     return value.item()
 
 
-def load_weights(
-    network: nn.Module, path: str | Path, *, key: str | None = None, prefix: str = "", _checks_options: bool = True
-) -> list[str]:
+def load_weights(network: nn.Module, path: str | Path, *, key: str | None = None, prefix: str = "") -> list[str]:
     """Load weights into a network from a safetensors file or a PyTorch checkpoint (``.tar``, ``.pth``, ``.bin``).
 
     The file may be a state dict, a training checkpoint or a pickled module. Other objects in it are ignored, and none
@@ -137,12 +135,16 @@ def load_weights(
         >>> load_weights(build_network("psmnet", **options), "small.safetensors")
         []
     """
+    ignored = _load_as_built(network, path, key, prefix)
+    warn_of_lacking_options(network, Path(path))
+    return ignored
+
+
+def _load_as_built(network: nn.Module, path: str | Path, key: str | None, prefix: str) -> list[str]:
+    """Like :func:`load_weights`, but leave it to the caller to apply or report the options that the file needs."""
     order = getattr(network, "_foreign", Foreign()).order
     with nullcontext() if order is None else order.as_built(network):
-        ignored = _load(network, path, key, prefix)
-    if _checks_options:  # `load_pretrained` disables this check, because it applies or reports the options itself
-        warn_of_lacking_options(network, Path(path))
-    return ignored
+        return _load(network, path, key, prefix)
 
 
 def _load(network: nn.Module, path: str | Path, key: str | None, prefix: str) -> list[str]:

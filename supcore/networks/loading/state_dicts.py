@@ -12,7 +12,7 @@ from torch import Tensor
 from supcore.checking.doubts import Doubt, report
 from supcore.errors import SupError, sanitized
 from supcore.files.tensorrt_weights import is_tensorrt_weights, read_tensorrt_weights
-from supcore.files.tensors import is_safetensors, read_tensors, read_torch
+from supcore.files.tensors import _read_unchecked_tensors, _read_unchecked_torch, is_safetensors
 from supcore.networks._spec.entry_points import advice
 from supcore.networks.loading._checkpoint_search import USUAL_KEYS, Candidate, find_candidates, key_as_text
 from supcore.networks.loading._entries import (
@@ -86,13 +86,13 @@ def _read_saved_state(path: str | Path, key: str | None, expected: Mapping[str, 
     """Read a file as :func:`read_state_dict` does. The shapes in ``expected`` help to select among its state dicts."""
     header: dict[str, Any] = {}
     if Path(path).suffix == ".safetensors" or is_safetensors(path):
-        tensors, header = read_tensors(path, _as_weights=True)  # a network without weights has no tensors
+        tensors, header = _read_unchecked_tensors(path)  # a network without weights has no tensors
         whole = Candidate((), tensors | entries_in(path, header))
         chosen = _part(whole, key or "") or whole
     elif is_tensorrt_weights(path):
         chosen = Candidate((), read_tensorrt_weights(path))
     else:
-        chosen = _choose(path, read_torch(path, _as_weights=True), key, expected)
+        chosen = _choose(path, _read_unchecked_torch(path, placeholders=True), key, expected)
 
     weights = {}
     others = {}

@@ -47,6 +47,7 @@ _MINIATURES = {
 # LaTeX stops with an error if more than 52 floats wait for a page. The lower limit leaves room for the floats of the
 # surrounding document.
 _WAITING_FLOATS = 30
+_FLOAT = r"(?m)^\\begin\{table"
 
 
 @dataclass(frozen=True)
@@ -249,35 +250,38 @@ def to_markdown(matrix: Matrix) -> str:
     return "\n\n".join(filter(None, [markdown_text(caption), table, markdown_text(note)])) + "\n"
 
 
-def document(matrices: Iterable[Matrix], write: Callable[[Matrix], str], *, _protocol: str = "") -> str:
+def document(matrices: Iterable[Matrix], write: Callable[[Matrix], str]) -> str:
     """Join all matrices into one text. Page breaks are inserted in LaTeX, which fails with too many pending floats.
 
     Args:
         matrices: the tables.
         write: formats one table, in LaTeX or Markdown.
-        _protocol: a paragraph of plain text that follows the last table.
     """
     texts = []
     waiting = 0
     for text in map(write, matrices):
-        floats = len(re.findall(r"(?m)^\\begin\{table", text))
+        floats = len(re.findall(_FLOAT, text))
         if waiting and waiting + floats > _WAITING_FLOATS:
             texts.append("\\clearpage")
             waiting = 0
         texts.append(text)
         waiting += floats
-
-    is_latex = waiting > 0
-    if _protocol and is_latex:
-        # Several files of one run end with this paragraph. A paper that includes more than one prints it only once.
-        seen = f"\\csname supcore@protocol@{zlib.crc32(_protocol.encode()):x}\\endcsname"
-        texts.append(
-            f"\\expandafter\\ifx{seen}\\relax\\expandafter\\gdef{seen}{{}}%\n"
-            f"\\paragraph{{Protocol.}}\n{latex_text(_protocol)}\n\\fi"
-        )
-    elif _protocol and texts:
-        texts.append(f"## Protocol\n\n{markdown_text(_protocol)}")
     return "\n\n".join(texts) + "\n"
+
+
+def _with_protocol(tables: str, protocol: str) -> str:
+    """Append the protocol, a paragraph of plain text, to a :func:`document` in LaTeX or Markdown."""
+    if not protocol or not tables.strip():
+        return tables
+    if not re.search(_FLOAT, tables):
+        return f"{tables}\n## Protocol\n\n{markdown_text(protocol)}\n"
+
+    # Several files of one run end with this paragraph. A paper that includes more than one prints it only once.
+    seen = f"\\csname supcore@protocol@{zlib.crc32(protocol.encode()):x}\\endcsname"
+    return (
+        f"{tables}\n\\expandafter\\ifx{seen}\\relax\\expandafter\\gdef{seen}{{}}%\n"
+        f"\\paragraph{{Protocol.}}\n{latex_text(protocol)}\n\\fi\n"
+    )
 
 
 def distinct(shown: pd.DataFrame, column: str) -> list[str]:

@@ -9,7 +9,7 @@ from PIL import Image
 from supcore.errors import SupError
 from supcore.files import write_json
 from supcore.leaderboard.ranking import leaderboard
-from supcore.pages.rendering import closing_lines, landing_page, names_width, picture
+from supcore.pages.rendering import _landing_page, closing_lines, names_width, picture
 from supcore.reporting.plots.bars import transfer_heatmap
 from supcore.reporting.plots.pictures import Scene
 from supcore.reporting.plots.style import save_figure
@@ -54,7 +54,7 @@ def make_page(tmp_path_factory, published):
 
     def make(table=TABLE, comparison=nothing, featured=FEATURED, scenes=SCENES, curves=None):
         shown = file if featured else None
-        return landing_page(
+        return _landing_page(
             leaderboard(table, ATTACKED),
             comparison,
             CLAIMS,
@@ -66,8 +66,8 @@ def make_page(tmp_path_factory, published):
             figures=["figures/a.png"],
             folder="results",
             about={"Mode": "corrected"},
-            _matrices=list(make_study("transfer", {})._overview(table)),
-            _is_optimized=True,
+            matrices=list(make_study("transfer", {})._overview(table)),
+            is_optimized=True,
         )
 
     return make

@@ -11,7 +11,7 @@ from snakemake.utils import update_config
 from supcore import StereoPerturbation, __version__
 from supcore.evaluation import labels
 from supcore.files import sha256, write_json
-from supcore.reporting.tabular.printed_tables import document, to_markdown
+from supcore.reporting.tabular.printed_tables import _with_protocol, document, to_markdown
 from supcore.studies import make_study
 from supcore.studies._reports.recorded import recorded_facts
 from supcore.studies.plans import PLANS
@@ -72,7 +72,7 @@ def printed(monkeypatch, tmp_path):
         records = [tmp_path / network / "weights/clean.csv" for network in plan.networks]
         settings["recorded"] = recorded_facts(table, settings["methods"], records, [tmp_path / "absent", tmp_path])
         report = make_study(study, json.loads(json.dumps(settings, sort_keys=True)))
-        return document(report.all_matrices(table), to_markdown, _protocol=report._protocol(table))
+        return _with_protocol(document(report.all_matrices(table), to_markdown), report._protocol(table))
 
     return of
 

@@ -11,7 +11,7 @@ from supcore.leaderboard.merging import merged_leaderboard
 from supcore.leaderboard.ranking import leaderboard
 from supcore.reporting.statistics.summary import write_csv
 from supcore.reporting.tabular.latex_tables import to_latex
-from supcore.reporting.tabular.printed_tables import document, to_markdown
+from supcore.reporting.tabular.printed_tables import _with_protocol, document, to_markdown
 from supcore.studies import make_study
 from tests.unit.reporting.test_printed_tables import NAMES
 from tests.unit.studies.rows import frame, row
@@ -158,7 +158,7 @@ def test_many_networks_with_any_names_fit_one_column_without_scaling(monkeypatch
     for network in labels._CHOSEN:
         rows += [row(network, source, 100.0, epe_mean=54.32) for source in ("none", "noise", "net0", "net1")]
         rows.append(row(network, f"{network}_stripes", 100.0, epe_mean=54.32))
-    tables = document(STUDY.matrices(frame(rows)), to_latex, _protocol=" ".join(NAMES))
+    tables = _with_protocol(document(STUDY.matrices(frame(rows)), to_latex), " ".join(NAMES))
     assert "resizebox" not in tables
     paper = (
         f"\\documentclass[twocolumn]{{article}}\\usepackage{{booktabs}}\\begin{{document}}\n{tables}\\end{{document}}"
