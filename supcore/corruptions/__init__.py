@@ -28,11 +28,11 @@ only to the right view. Their magnitudes are in pixels of the given image, in de
 
 from typing import TYPE_CHECKING
 
-from supcore.corruptions.registry import CORRUPTIONS, GROUPS, Corruption, chosen_corruptions, find_corruption
 from supcore.imports import lazy_names
 
 if TYPE_CHECKING:
     from supcore.corruptions.apply import corrupt, corrupt_pair
+    from supcore.corruptions.registry import CORRUPTIONS, GROUPS, Corruption, chosen_corruptions, find_corruption
 
 __all__ = ["CORRUPTIONS", "GROUPS", "Corruption", "chosen_corruptions", "corrupt", "corrupt_pair", "find_corruption"]
 

@@ -1,12 +1,17 @@
 """Determine the frames of a split from the configuration alone, without reading image files."""
 
+from __future__ import annotations
+
 import re
 import sys
 from collections.abc import Sequence
 from itertools import groupby
+from typing import TYPE_CHECKING
 
 from supcore.data.layouts import find_layout
-from supcore.workflow.planning.plan import Plan
+
+if TYPE_CHECKING:
+    from supcore.workflow.planning.plan import Plan
 
 # A caption lists at most this many ranges of frame numbers.
 _MOST_RANGES = 6

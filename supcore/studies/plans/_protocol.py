@@ -4,10 +4,12 @@ All results are plain values, so that they can be stored with the table and read
 and datasets keep their configuration names, because display names are available only when a table is printed.
 """
 
+from __future__ import annotations
+
 import json
 import re
 from collections.abc import Iterator, Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from supcore.attack.options import _SCENE_BUDGETS, QUICK_PREDICTIONS
 from supcore.data.layouts import find_layout
@@ -15,9 +17,10 @@ from supcore.networks._spec.resolution import default_options
 from supcore.networks.registry import NETWORKS
 from supcore.studies.plans._frames import frames_in_words, share_frames, split_frames
 from supcore.sup_names import tile_size
-from supcore.workflow.planning.plan import Plan
-from supcore.workflow.planning.recipes import origins
-from supcore.workflow.planning.sources import Source
+
+if TYPE_CHECKING:
+    from supcore.workflow.planning.plan import Plan
+    from supcore.workflow.planning.sources import Source
 
 # The paper's image size, and its test frames for the dataset layouts that it evaluates only in part.
 _PAPER_SIZE = [256, 640]
@@ -248,7 +251,7 @@ def _findings(plan: Plan, dataset: str, network: str, weights: str) -> Iterator[
     elif "untrained" not in entry or not plan._architecture(network).is_built_in:
         yield "unknown"
 
-    for role, origin in origins(plan.config, network, weights).items():
+    for role, origin in plan.origins(network, weights).items():
         for finding in _findings(plan, dataset, *origin):
             yield "taught" if role == "teacher" and finding == "trained" else finding
 

@@ -1,10 +1,14 @@
 """The base class of the diagnostic studies, which evaluate each network under its white-box SUP and under controls."""
 
-from typing import Any
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
 
 from supcore.studies.plans.base import COMMON_KEYS, StudyPlan
 from supcore.sup_names import SupName
-from supcore.workflow.planning.plan import Plan
+
+if TYPE_CHECKING:
+    from supcore.workflow.planning.plan import Plan
 
 SOURCES = COMMON_KEYS["sources"] | {
     "description": "Sources whose strongest SUP is applied to every network. Each network is also evaluated under the "

@@ -1,10 +1,14 @@
 """The settings and the figure of the study of transfer across datasets."""
 
+from __future__ import annotations
+
 from collections.abc import Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from supcore.studies.plans.base import COMMON_KEYS, Drawing, StudyPlan
-from supcore.workflow.planning.plan import Plan
+
+if TYPE_CHECKING:
+    from supcore.workflow.planning.plan import Plan
 
 
 class AcrossDatasetsPlan(StudyPlan):

@@ -1,13 +1,17 @@
 """The base class of study plans, which declare a study's settings, jobs, SUPs and figures before any job runs."""
 
+from __future__ import annotations
+
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, ClassVar
+from typing import TYPE_CHECKING, Any, ClassVar
 
 from supcore.checking.options import check_names
 from supcore.evaluation.columns import PaperCell
 from supcore.sup_names import SupName
-from supcore.workflow.planning.plan import Plan
+
+if TYPE_CHECKING:
+    from supcore.workflow.planning.plan import Plan
 
 _NAMES = {"type": "array", "uniqueItems": True, "items": {"type": "string", "pattern": "^[A-Za-z0-9_-]+$"}}
 COMMON_KEYS: dict[str, dict[str, Any]] = {

@@ -1,11 +1,16 @@
 """The settings, jobs and figures of the study of semantic classes."""
 
+from __future__ import annotations
+
 from collections.abc import Iterable
+from typing import TYPE_CHECKING
 
 from supcore.errors import SupError
 from supcore.evaluation.columns import CLASSES, PaperCell
 from supcore.studies.plans.base import COMMON_KEYS, StudyPlan
-from supcore.workflow.planning.plan import Plan
+
+if TYPE_CHECKING:
+    from supcore.workflow.planning.plan import Plan
 
 _COUNT = {"type": "integer", "minimum": 1}
 

@@ -1,11 +1,15 @@
 """The settings of the study that summarizes each network's robustness over all image corruptions."""
 
+from __future__ import annotations
+
 from collections.abc import Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from supcore.studies.plans.base import Drawing, StudyPlan
 from supcore.studies.plans.corruptions import CorruptionsPlan
-from supcore.workflow.planning.plan import Plan
+
+if TYPE_CHECKING:
+    from supcore.workflow.planning.plan import Plan
 
 
 class CorruptionScoresPlan(StudyPlan):

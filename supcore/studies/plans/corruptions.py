@@ -1,8 +1,10 @@
 """The settings, jobs and figures of the study of image corruptions."""
 
+from __future__ import annotations
+
 from collections.abc import Iterable
 from dataclasses import replace
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from supcore._rig_faults import is_rig
 from supcore.checking.options import check_names
@@ -11,7 +13,9 @@ from supcore.evaluation.columns import NO_CORRUPTION, PaperCell
 from supcore.imports import is_import_path
 from supcore.running.stage_versions import VERSIONS
 from supcore.studies.plans.base import COMMON_KEYS, Drawing, StudyPlan
-from supcore.workflow.planning.plan import Plan
+
+if TYPE_CHECKING:
+    from supcore.workflow.planning.plan import Plan
 
 # supcore.corruptions is imported where it is needed: it loads SciPy, and most runs have no study of corruptions.
 

@@ -1,12 +1,16 @@
 """The settings, jobs and figures of the study of encoder feature correlations."""
 
+from __future__ import annotations
+
 from collections.abc import Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from supcore.checking.options import check_names
 from supcore.studies.plans._under_own_sups import SOURCES, UnderOwnSups
 from supcore.studies.plans.base import COMMON_KEYS
-from supcore.workflow.planning.plan import Plan
+
+if TYPE_CHECKING:
+    from supcore.workflow.planning.plan import Plan
 
 # Increase this version if the feature measurement of user-defined networks changes. Only their jobs are then rerun.
 _VERSION_FOR_MODULES = 2

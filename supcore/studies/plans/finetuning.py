@@ -1,12 +1,17 @@
 """The settings, jobs and figures of the study of adversarial fine-tuning."""
 
+from __future__ import annotations
+
 from collections.abc import Iterator
+from typing import TYPE_CHECKING
 
 from supcore.checking.options import check_names
 from supcore.evaluation.columns import CLEAN, PaperCell
 from supcore.studies.plans.base import StudyPlan
 from supcore.studies.plans.transfer import TransferPlan
-from supcore.workflow.planning.plan import Plan
+
+if TYPE_CHECKING:
+    from supcore.workflow.planning.plan import Plan
 
 
 class FinetuningPlan(StudyPlan):

@@ -1,7 +1,13 @@
 """The settings, jobs and figures of the study of the offsets of deformable convolutions."""
 
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
 from supcore.studies.plans.base import COMMON_KEYS, StudyPlan
-from supcore.workflow.planning.plan import Plan
+
+if TYPE_CHECKING:
+    from supcore.workflow.planning.plan import Plan
 
 
 class OffsetsPlan(StudyPlan):

@@ -1,8 +1,10 @@
 """The settings, jobs and figures of the study of per-image attacks."""
 
+from __future__ import annotations
+
 import math
 from collections.abc import Iterable, Mapping
-from typing import Any, get_args
+from typing import TYPE_CHECKING, Any, get_args
 
 from supcore.attack.options import PER_IMAGE_ATTACKS, Goal, Norm, PerImageOptions, per_image_options
 from supcore.checking.options import check_names
@@ -10,7 +12,9 @@ from supcore.errors import SupError
 from supcore.evaluation.columns import PaperCell
 from supcore.studies.plans.base import COMMON_KEYS, Drawing, StudyPlan
 from supcore.sup_names import SupName, epsilon_text
-from supcore.workflow.planning.plan import Plan
+
+if TYPE_CHECKING:
+    from supcore.workflow.planning.plan import Plan
 
 # The paper does not name the per-image attack of the prior work that it cites. FGSM matches the reported errors best.
 PUBLISHED_ATTACK = "fgsm"

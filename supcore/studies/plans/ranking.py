@@ -1,11 +1,15 @@
 """The settings of the ranking study, which prints one row per network."""
 
+from __future__ import annotations
+
 from collections.abc import Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from supcore.studies.plans.base import StudyPlan
 from supcore.studies.plans.transfer import TransferPlan
-from supcore.workflow.planning.plan import Plan
+
+if TYPE_CHECKING:
+    from supcore.workflow.planning.plan import Plan
 
 
 class RankingPlan(StudyPlan):

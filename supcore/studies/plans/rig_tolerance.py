@@ -1,13 +1,17 @@
 """The settings and figures of the tolerance table, which summarizes the rig faults of the corruption study."""
 
+from __future__ import annotations
+
 import re
 from collections.abc import Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from supcore._rig_faults import DEFAULT_TOLERANCE, is_rig
 from supcore.studies.plans.base import StudyPlan
 from supcore.studies.plans.corruptions import CorruptionsPlan
-from supcore.workflow.planning.plan import Plan
+
+if TYPE_CHECKING:
+    from supcore.workflow.planning.plan import Plan
 
 _CORRUPTION_STUDY = r"corruptions|supcore\.studies\..*:Corruptions"  # its name, or the import path of its class
 

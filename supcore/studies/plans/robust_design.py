@@ -1,9 +1,15 @@
 """The settings, jobs and figures of the study of robust network designs."""
 
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
 from supcore.checking.options import check_names
 from supcore.errors import SupError
 from supcore.studies.plans.base import StudyPlan
-from supcore.workflow.planning.plan import Plan
+
+if TYPE_CHECKING:
+    from supcore.workflow.planning.plan import Plan
 
 
 class RobustDesignPlan(StudyPlan):

@@ -1,12 +1,17 @@
 """The settings, jobs and figures of the study of sampling efficiency."""
 
+from __future__ import annotations
+
 from collections.abc import Iterable
+from typing import TYPE_CHECKING
 
 from supcore.errors import SupError
 from supcore.evaluation.columns import PaperCell
 from supcore.studies.plans.base import COMMON_KEYS, StudyPlan
 from supcore.sup_names import SupName
-from supcore.workflow.planning.plan import Plan
+
+if TYPE_CHECKING:
+    from supcore.workflow.planning.plan import Plan
 
 
 class SamplingEfficiencyPlan(StudyPlan):

@@ -1,8 +1,14 @@
 """The settings, jobs and figures of the study of stripes."""
 
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
 from supcore.studies.plans.base import COMMON_KEYS, StudyPlan
 from supcore.sup_names import check_tile
-from supcore.workflow.planning.plan import Plan
+
+if TYPE_CHECKING:
+    from supcore.workflow.planning.plan import Plan
 
 # A shift of the stripes between the two views acts as an apparent disparity. This many shifts are tested, evenly spaced
 # over one period.

@@ -1,11 +1,15 @@
 """The settings, jobs and figures of the study of targeted SUPs."""
 
+from __future__ import annotations
+
 from collections.abc import Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from supcore.studies.plans.base import StudyPlan
 from supcore.sup_names import SupName
-from supcore.workflow.planning.plan import Plan
+
+if TYPE_CHECKING:
+    from supcore.workflow.planning.plan import Plan
 
 
 class TargetedPlan(StudyPlan):

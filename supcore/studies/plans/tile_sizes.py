@@ -1,10 +1,14 @@
 """The settings, jobs and figures of the study of tile sizes."""
 
+from __future__ import annotations
+
 from collections.abc import Iterable, Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from supcore.studies.plans.base import StudyPlan
-from supcore.workflow.planning.plan import Plan
+
+if TYPE_CHECKING:
+    from supcore.workflow.planning.plan import Plan
 
 
 class TileSizesPlan(StudyPlan):

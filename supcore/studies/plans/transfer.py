@@ -1,7 +1,9 @@
 """The settings, jobs and figures of the transfer study, the paper's main experiment."""
 
+from __future__ import annotations
+
 from collections.abc import Iterable, Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from supcore.evaluation.columns import PaperCell
 from supcore.studies.plans._protocol import (
@@ -12,9 +14,10 @@ from supcore.studies.plans._protocol import (
     networks_in_mode,
 )
 from supcore.studies.plans.base import Drawing, StudyPlan
-from supcore.workflow.planning.plan import Plan
-from supcore.workflow.planning.sources import Source
-from supcore.workflow.planning.stand_ins import stand_ins
+
+if TYPE_CHECKING:
+    from supcore.workflow.planning.plan import Plan
+    from supcore.workflow.planning.sources import Source
 
 _BARS = (
     "D1 (%) of each attacked network on clean images, under random noise and under SUPs of the same size and epsilon. "
@@ -68,7 +71,7 @@ class TransferPlan(StudyPlan):
             "merged": _merged_searches(sources),
             "tall": {source.name: list(source.networks) for source in sources if source._is_for_ranking},
             "multistarts": [source.networks[0] for source in optimized if source._optimizer.rounds],
-            "stand_ins": stand_ins(plan),
+            "stand_ins": plan.stand_ins(),
         }
         settings |= cls._evaluation(plan) | describe_networks(plan)
         settings["training"] = {name: describe_training(plan, name) for name in sorted(plan.transfer_datasets)}

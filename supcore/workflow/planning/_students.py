@@ -4,11 +4,15 @@ A distilled network is trained on the disparities of a teacher network. It is *f
 continues its training; otherwise it is an intermediate stage.
 """
 
-import json
-from typing import Any
+from __future__ import annotations
 
-from supcore.workflow.planning.plan import Plan
+import json
+from typing import TYPE_CHECKING, Any
+
 from supcore.workflow.planning.recipes import start_of
+
+if TYPE_CHECKING:
+    from supcore.workflow.planning.plan import Plan
 
 # The recipe keys that must match for two distilled networks to differ only in their architectures.
 _SCHEDULE = ("teacher", "features", "datasets", "image_size", "crop_size", "batch", "steps", "epochs", "optimizer")

@@ -25,7 +25,7 @@ from supcore.networks._spec.resolution import resolve
 from supcore.networks._spec.weights import Releases, configured_weights
 from supcore.sup_names import SupName, epsilon_text
 from supcore.workflow.planning.configured_files import _declared_contents, _saved_options, file_content, onnx_content
-from supcore.workflow.planning.recipes import SECTIONS, start_of
+from supcore.workflow.planning.recipes import SECTIONS, origins, start_of
 from supcore.workflow.planning.sources import (
     CONTROLS,
     EACH_NETWORK,
@@ -34,6 +34,7 @@ from supcore.workflow.planning.sources import (
     source_networks,
     source_settings,
 )
+from supcore.workflow.planning.stand_ins import stand_ins
 
 # The wildcard values that a rule substitutes into one path.
 Row = dict[str, Any]
@@ -286,6 +287,14 @@ class Plan:
     def start(self, network: str, weights: str) -> tuple[str, str] | None:
         """Return the (network, weights) from which these weights are initialized for training, or None."""
         return start_of(self.config, network, weights)
+
+    def origins(self, network: str, weights: str) -> dict[str, tuple[str, str]]:
+        """Map the recipe keys ``start``, ``teacher`` and ``features`` to the (network, weights) that they refer to."""
+        return origins(self.config, network, weights)
+
+    def stand_ins(self) -> dict[str, str]:
+        """Map each distilled network that substitutes for one of the paper's networks to that architecture."""
+        return stand_ins(self)
 
     def is_trained(self, network: str, weights: str) -> bool:
         """Return whether the workflow trains or fine-tunes these weights."""

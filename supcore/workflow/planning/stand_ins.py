@@ -1,8 +1,14 @@
 """Find the distilled networks that substitute for the paper's networks when a run lacks the authors' weights."""
 
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
 from supcore.evaluation.miniatures import find_miniature
 from supcore.workflow.planning._students import distilled_networks, finished_students
-from supcore.workflow.planning.plan import Plan
+
+if TYPE_CHECKING:
+    from supcore.workflow.planning.plan import Plan
 
 
 def stand_ins(plan: Plan) -> dict[str, str]:
