@@ -18,7 +18,7 @@ conda: "envs/planning.yaml"
 
 try:
     import supcore.workflow.config.configuration
-    from supcore.files.package_files import SHIPPED, resolve_path
+    from supcore.utils.files.package_files import SHIPPED, resolve_path
     from supcore.workflow.launch.preparation import Preparation
     from supcore.workflow.snakemake_internals import Invocation, untested_version
 except ModuleNotFoundError as error:

@@ -16,7 +16,7 @@ from typing import Any
 from setuptools import Extension, setup
 from setuptools.command.build_py import build_py
 
-# What the workflow, the commands and `load_pretrained` need beside the package; supcore/files/package_files.py
+# What the workflow, the commands and `load_pretrained` need beside the package; supcore/utils/files/package_files.py
 # finds it.
 SHIPPED = (
     "Snakefile",
@@ -53,7 +53,7 @@ class BuildWithFiles(build_py):
         super().run()
         if self.editable_mode:
             return
-        runpy.run_path("supcore/earlier/_stubs.py")["write_stubs"](Path(self.build_lib), of_wheel=True)
+        runpy.run_path("supcore/compat/_stubs.py")["write_stubs"](Path(self.build_lib), of_wheel=True)
         copies = Path(self.build_lib, "supcore/shipped_files")
         shutil.rmtree(copies, ignore_errors=True)  # of an earlier build
         for file in shipped_files():

@@ -425,7 +425,7 @@ files:
     sha256: 61fca7415763af9e4a2a68060466f470d2ca1dbf3b3aa4fc82124bc696c97e54
     size: 3891197
 
-  # Data sets that need no account; see supcore/download/datasets.py. These addresses are untested. The publishers state no
+  # Data sets that need no account; see supcore/data/download/datasets.py. These addresses are untested. The publishers state no
   # hashes: these are what other projects record, and none was found for Middlebury 2005 and 2006.
   two_view_training.7z:
     url: https://www.eth3d.net/data/two_view_training.7z

@@ -1,12 +1,12 @@
 # Backward compatibility: file names, targets and rule names of earlier releases, and targets that the current
 # configuration writes to another folder.
 
-from supcore.earlier.rule_names import (
+from supcore.compat.rule_names import (
     refuse_choices,
     set_resources,
     todays_rules,
 )
-from supcore.earlier.targets import find_targets
+from supcore.compat.targets import find_targets
 
 # The per-image metrics files of two studies were renamed after 0.1.0. This maps the old names to the current ones.
 RENAMED_RECORDS = {"corrupted": "corruptions", "snapshots": "sampling_efficiency"}

@@ -1,6 +1,6 @@
 # Rules for the benchmark, the HTML pages, the collected provenance, the shareable archive and the cost estimate.
 
-from supcore.workflow.launch.going_on import left_out
+from supcore.workflow.launch.skip_unavailable import left_out
 
 
 # Benchmark one network as `supcore benchmark` does. row.json is its leaderboard entry. The rule runs only if the

@@ -5,15 +5,15 @@ import os
 import sys
 from typing import TYPE_CHECKING
 
-from supcore.earlier.modules import EarlierModules
-from supcore.imports import lazy_names
+from supcore.compat.import_hook import EarlierModules
+from supcore.utils.imports import lazy_names
 
 if TYPE_CHECKING:
     from supcore.attack import UniversalAttack, make_sup
     from supcore.data import read_pair
     from supcore.networks import load_pretrained
     from supcore.networks.acceleration import accelerate
-    from supcore.networks.own.builders import from_module
+    from supcore.networks.custom.builders import from_module
     from supcore.perturbation import StereoPerturbation
     from supcore.training import defend
 

@@ -3,7 +3,7 @@
 import torch
 from torch import Tensor
 
-from supcore.checking.inputs import check_maps
+from supcore.utils.validation.inputs import check_maps
 
 __all__ = ["bad_pixels", "d1_error", "end_point_error", "mean_over_pixels", "target_success", "valid_pixels"]
 

@@ -6,7 +6,7 @@ from pathlib import Path
 import yaml
 from snakemake.utils import update_config
 
-from supcore.files.yaml_files import read_yaml
+from supcore.utils.files.yaml_files import read_yaml
 from supcore.workflow.config.configuration import checked_plan
 from supcore.workflow.config.schema import complete_config
 

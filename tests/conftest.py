@@ -15,9 +15,9 @@ from hypothesis import settings
 from supcore.data.dataset import StereoDataset
 from supcore.data.image_io import write_disparity, write_image
 from supcore.data.manifest import StereoSample
-from supcore.evaluation.labels import print_miniatures
+from supcore.evaluation.display_names import print_miniatures
 from supcore.networks import build_network
-from supcore.running.device import seed_everything
+from supcore.utils.runtime.device import seed_everything
 from tests.toy_network import build_toy
 
 # Before any test imports ONNX Runtime, whose official builds would report to their maker.

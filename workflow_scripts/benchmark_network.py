@@ -7,7 +7,7 @@ from supcore.benchmark import benchmark
 from supcore.benchmark.open_data import in_folds, is_open_data
 from supcore.benchmark.pairs import STREETS, are_street_scenes, selected
 from supcore.benchmark.version import PROTOCOLS
-from supcore.files import write_json
+from supcore.utils.files import write_json
 from supcore.workflow.jobs.device import prepare_device
 from supcore.workflow.jobs.job import job
 from supcore.workflow.jobs.networks import load_network

@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from supcore.sharing import write_bundle
+from supcore.reporting.sharing import write_bundle
 from supcore.workflow.jobs.job import job
 
 with job(snakemake) as running:

@@ -3,7 +3,7 @@
 import shutil
 from pathlib import Path
 
-from supcore.files import atomic_path
+from supcore.utils.files import atomic_path
 from supcore.workflow.jobs.job import job
 
 with job(snakemake) as running:

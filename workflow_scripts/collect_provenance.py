@@ -3,7 +3,7 @@
 import json
 from pathlib import Path
 
-from supcore.files import write_json
+from supcore.utils.files import write_json
 from supcore.workflow.jobs.job import job
 
 with job(snakemake) as running:

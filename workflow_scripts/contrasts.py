@@ -2,12 +2,12 @@
 
 import pandas as pd
 
-from supcore.files import read_json
+from supcore.reporting.reproduction.contrasts import COLUMNS, design_contrasts, design_records, tile_contrasts
+from supcore.reporting.reproduction.image_errors import usable
 from supcore.reporting.statistics.summary import write_csv
 from supcore.reporting.tabular.stored_tables import read_records
-from supcore.reproduction.contrasts import COLUMNS, design_contrasts, design_records, tile_contrasts
-from supcore.reproduction.image_errors import usable
 from supcore.studies._reports.corruptions import CorruptionsReport
+from supcore.utils.files import read_json
 from supcore.workflow.jobs.job import job
 from supcore.workflow.jobs.tables import read_image_errors
 

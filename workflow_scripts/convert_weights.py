@@ -5,15 +5,15 @@ from pathlib import Path
 
 from supcore.attack.sup.seen_pairs import tuning_header
 from supcore.errors import SupError
-from supcore.files.package_files import resolve_path
 from supcore.networks import save_weights
 from supcore.networks._spec.header import earlier_open_ranges
 from supcore.networks._spec.loader import load
-from supcore.networks._spec.origin import WeightsOrigin, origin_of, record_origin
+from supcore.networks._spec.metadata import WeightsOrigin, origin_of, record_origin
 from supcore.networks._spec.resolution import configured_spec
 from supcore.networks._spec.weights import VERIFICATION, VERIFIED
 from supcore.networks.loading.pretrained import verify_hash
-from supcore.running.device import seed_everything
+from supcore.utils.files.package_files import resolve_path
+from supcore.utils.runtime.device import seed_everything
 from supcore.workflow.jobs.device import probing_device
 from supcore.workflow.jobs.job import job
 from supcore.workflow.planning.configured_files import file_content

@@ -3,10 +3,10 @@
 import tempfile
 from pathlib import Path
 
-from supcore.download import load_registry, obtained_file, unpack
-from supcore.files import publish
+from supcore.data.download import load_registry, obtained_file, unpack
+from supcore.utils.files import publish
 from supcore.workflow.jobs.job import job
-from supcore.workflow.launch.needed_files import ARCHIVES
+from supcore.workflow.launch.downloads import ARCHIVES
 
 _, ARCHIVE = ARCHIVES["download_class_maps"]
 # The authors' naming scheme: the left image's path within the archive, with `pred_` before the frame name.

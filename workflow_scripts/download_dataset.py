@@ -2,9 +2,9 @@
 
 from pathlib import Path
 
-from supcore.download import load_registry
-from supcore.download.datasets import OPEN_DATASETS, dataset_terms, obtain_dataset
-from supcore.files import write_json
+from supcore.data.download import load_registry
+from supcore.data.download.datasets import OPEN_DATASETS, dataset_terms, obtain_dataset
+from supcore.utils.files import write_json
 from supcore.workflow.jobs.job import job
 
 with job(snakemake):

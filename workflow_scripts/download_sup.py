@@ -2,8 +2,8 @@
 
 from pathlib import Path
 
-from supcore.download import obtain_checkpoint
-from supcore.files.tensors import read_either
+from supcore.data.download import obtain_checkpoint
+from supcore.utils.files.tensors import read_either
 from supcore.workflow.jobs.job import job
 
 with job(snakemake):

@@ -2,9 +2,9 @@
 
 from pathlib import Path
 
-from supcore.download import load_registry, obtain_checkpoint
+from supcore.data.download import load_registry, obtain_checkpoint
 from supcore.networks._spec.architecture import Architecture
-from supcore.networks.loading.students import obtain_weights
+from supcore.networks.loading.distilled import obtain_weights
 from supcore.workflow.jobs.job import job
 
 with job(snakemake):

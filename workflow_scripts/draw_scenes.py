@@ -1,6 +1,6 @@
 """Draw the effect of each source's strongest SUP on two scenes: those with the median and the largest error."""
 
-from supcore.evaluation.labels import label
+from supcore.evaluation.display_names import label
 from supcore.perturbation import StereoPerturbation
 from supcore.reporting.plots.pictures import qualitative_panel, scene_name
 from supcore.reporting.plots.style import save_figure

@@ -1,6 +1,6 @@
 """Draw the figures of a study."""
 
-from supcore.evaluation.labels import print_run
+from supcore.evaluation.display_names import print_run
 from supcore.reporting.plots.style import save_figure
 from supcore.studies._reports import make_report
 from supcore.workflow.jobs.job import job

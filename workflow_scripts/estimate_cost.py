@@ -1,6 +1,6 @@
 """Estimate the GPU hours that a configuration requires."""
 
-from supcore.files.package_files import shipped_file
+from supcore.utils.files.package_files import shipped_file
 from supcore.workflow.jobs.job import job
 from supcore.workflow.planning.cost import CostEstimate, write_costs
 from supcore.workflow.planning.plan import Plan

@@ -3,19 +3,19 @@
 from pathlib import Path
 from typing import Any, cast
 
-from supcore.checking.doubts import noting_doubts
 from supcore.data.dataset import StereoDataset
 from supcore.evaluation.columns import CLEAN
 from supcore.evaluation.conditions import Condition
 from supcore.evaluation.disparity_range import check_range
-from supcore.evaluation.guessed_range import doubt_guess
+from supcore.evaluation.input_range_check import doubt_guess
+from supcore.evaluation.per_image_errors import evaluate, write_records
 from supcore.evaluation.predictions import predict_clean
-from supcore.evaluation.records import evaluate, write_records
-from supcore.files import write_text
 from supcore.networks._spec.architecture import Architecture
+from supcore.networks.autodetect.conventions import is_gray
 from supcore.networks.base import stated
-from supcore.networks.probe.conventions import is_gray
-from supcore.reproduction.published import validation_block
+from supcore.reporting.reproduction.published import validation_block
+from supcore.utils.files import write_text
+from supcore.utils.validation.plausibility import noting_doubts
 from supcore.workflow.jobs.device import prepare_device
 from supcore.workflow.jobs.evaluation import load_target
 from supcore.workflow.jobs.job import job

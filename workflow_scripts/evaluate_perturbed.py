@@ -9,16 +9,16 @@ from itertools import zip_longest
 
 from supcore.evaluation.columns import NOISE
 from supcore.evaluation.conditions import Condition, noise, universal
-from supcore.evaluation.records import evaluate
-from supcore.files import write_text
+from supcore.evaluation.per_image_errors import evaluate
 from supcore.perturbation import StereoPerturbation
+from supcore.reporting.reproduction.published import validation_text
 from supcore.reporting.tabular.stored_tables import read_records
-from supcore.reproduction.published import validation_text
-from supcore.running.provenance import sup_precisions
+from supcore.utils.files import write_text
+from supcore.utils.runtime.provenance import sup_precisions
 from supcore.workflow.jobs.device import prepare_device
 from supcore.workflow.jobs.evaluation import load_target
 from supcore.workflow.jobs.job import job
-from supcore.workflow.jobs.kept_records import KeptRecords
+from supcore.workflow.jobs.metric_cache import KeptRecords
 
 
 def load_perturbation(name):

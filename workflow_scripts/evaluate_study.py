@@ -2,9 +2,9 @@
 
 from pathlib import Path
 
-from supcore.evaluation.records import write_records
-from supcore.running.provenance import sup_precisions
+from supcore.evaluation.per_image_errors import write_records
 from supcore.studies import make_study
+from supcore.utils.runtime.provenance import sup_precisions
 from supcore.workflow.jobs.device import prepare_device
 from supcore.workflow.jobs.evaluation import study_job
 from supcore.workflow.jobs.job import job

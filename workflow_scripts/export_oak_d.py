@@ -4,10 +4,10 @@ import tempfile
 from pathlib import Path
 
 from supcore.data.conversion import FILES, write_oak_d
-from supcore.download import load_registry, obtained_file, unpack
+from supcore.data.download import load_registry, obtained_file, unpack
 from supcore.workflow.jobs.images import write_images
 from supcore.workflow.jobs.job import job
-from supcore.workflow.launch.needed_files import ARCHIVES
+from supcore.workflow.launch.downloads import ARCHIVES
 
 _, ARCHIVE = ARCHIVES["export_oak_d"]
 

@@ -6,7 +6,7 @@ import pandas as pd
 
 from supcore.data.manifest import read_manifest
 from supcore.data.overlap import COLUMNS, overlap_row, stated_overlap
-from supcore.files import atomic_path
+from supcore.utils.files import atomic_path
 from supcore.workflow.jobs.job import job
 from supcore.workflow.jobs.overlaps import compared_pairs
 from supcore.workflow.planning.overlap import FOR_OTHER_SPLITS
@@ -21,7 +21,7 @@ def recorded_overlaps(sources, files, reported):
     """Return an overlap row per split and source, using the hashes of the optimization pairs in the SUP headers."""
     # Imported here because both modules load PyTorch, which the rest of this job does not need.
     from supcore.attack.sup.seen_pairs import pair_hash, recorded_hashes
-    from supcore.files.tensors import is_safetensors, read_tensors
+    from supcore.utils.files.tensors import is_safetensors, read_tensors
 
     hashes_by_source = defaultdict(set)
     for source, file in zip(sources, files, strict=True):

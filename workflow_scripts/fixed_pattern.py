@@ -1,8 +1,8 @@
 """Store fixed plain stripes as a SUP."""
 
 from supcore.attack.stripe.plain_stripes import draw_pattern
+from supcore.evaluation.sup_names import tile_size
 from supcore.perturbation import StereoPerturbation
-from supcore.sup_names import tile_size
 from supcore.workflow.jobs.job import job
 
 with job(snakemake):

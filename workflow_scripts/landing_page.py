@@ -4,21 +4,21 @@ from os.path import relpath
 from pathlib import Path
 
 from supcore.evaluation.columns import CLEAN
-from supcore.evaluation.labels import print_run
-from supcore.files import write_text
-from supcore.leaderboard.ranking import leaderboard
-from supcore.pages.rendering import _landing_page
+from supcore.evaluation.display_names import print_run
+from supcore.reporting.html.rendering import _landing_page
+from supcore.reporting.leaderboards.ranking import leaderboard
+from supcore.reporting.reproduction.claims import CLAIM_COLUMNS, DETAIL_COLUMNS, FURTHER_COLUMNS
+from supcore.reporting.reproduction.comparison import COLUMNS
 from supcore.reporting.statistics.summary import read_table
 from supcore.reporting.tabular.printed_tables import Matrix
 from supcore.reporting.tabular.selection import chosen_scenes
 from supcore.reporting.tabular.stored_tables import read_csv, read_records
-from supcore.reproduction.claims import CLAIM_COLUMNS, DETAIL_COLUMNS, FURTHER_COLUMNS
-from supcore.reproduction.comparison import COLUMNS
-from supcore.running.provenance import code_version
 from supcore.studies._reports import make_report
 from supcore.studies._reports.recorded import settings_of_table
 from supcore.studies.ranking import Ranking
 from supcore.studies.transfer import Transfer
+from supcore.utils.files import write_text
+from supcore.utils.runtime.provenance import code_version
 from supcore.workflow.jobs.job import job
 from supcore.workflow.jobs.tables import published_numbers, read_tables
 

@@ -1,13 +1,13 @@
 """Rank the networks by their robustness, as JSON and as a page."""
 
-from supcore.evaluation.labels import print_run
-from supcore.files import write_json, write_text
-from supcore.leaderboard.merging import merged_leaderboard
-from supcore.leaderboard.ranking import leaderboard
-from supcore.pages.rendering import _leaderboard_page
+from supcore.evaluation.display_names import print_run
+from supcore.reporting.html.rendering import _leaderboard_page
+from supcore.reporting.leaderboards.merging import merged_leaderboard
+from supcore.reporting.leaderboards.ranking import leaderboard
 from supcore.reporting.statistics.summary import read_table
-from supcore.running.provenance import code_version
 from supcore.studies._reports.network_facts import network_facts
+from supcore.utils.files import write_json, write_text
+from supcore.utils.runtime.provenance import code_version
 from supcore.workflow.jobs.job import job
 
 

@@ -2,7 +2,7 @@
 
 import shutil
 
-from supcore.earlier.results import write_one_source
+from supcore.compat.results import write_one_source
 from supcore.workflow.jobs.job import job
 
 with job(snakemake):

@@ -2,12 +2,12 @@
 
 from supcore.data.manifest import read_manifest
 from supcore.evaluation.published.paper_frames import are_paper_frames
-from supcore.files import atomic_path
+from supcore.reporting.reproduction.claimed_errors import Run, errors_of_run
+from supcore.reporting.reproduction.claims import claims_table, paper_errors
+from supcore.reporting.reproduction.comparison import IMAGE_SIZE, compare
 from supcore.reporting.statistics.summary import write_csv
-from supcore.reproduction.claimed_errors import Run, errors_of_run
-from supcore.reproduction.claims import claims_table, paper_errors
-from supcore.reproduction.comparison import IMAGE_SIZE, compare
 from supcore.studies._reports import make_report
+from supcore.utils.files import atomic_path
 from supcore.workflow.jobs.job import job
 from supcore.workflow.jobs.tables import published_numbers, read_image_errors, read_table
 

@@ -1,13 +1,13 @@
 """Draw the paper's plots with this run's numbers overlaid, and the paper's main result next to this run's."""
 
-from supcore.evaluation.labels import print_run
+from supcore.evaluation.display_names import print_run
 from supcore.reporting.plots.style import save_figure
+from supcore.reporting.reproduction.claimed_errors import Run
+from supcore.reporting.reproduction.comparison import COLUMNS
+from supcore.reporting.reproduction.distilled_table import distilled_figure, distilled_table
+from supcore.reporting.reproduction.paper_figures import paper_plot, paper_summary
 from supcore.reporting.statistics.summary import read_table
 from supcore.reporting.tabular.stored_tables import read_csv
-from supcore.reproduction.claimed_errors import Run
-from supcore.reproduction.comparison import COLUMNS
-from supcore.reproduction.distilled_table import distilled_figure, distilled_table
-from supcore.reproduction.paper_figures import paper_plot, paper_summary
 from supcore.workflow.jobs.job import job
 from supcore.workflow.jobs.tables import published_numbers
 

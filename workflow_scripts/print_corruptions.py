@@ -1,9 +1,9 @@
 """Write the metrics on corrupted images in the text format of the paper's code, for comparison with its README."""
 
 from supcore.evaluation.columns import CLEAN
-from supcore.files import write_text
+from supcore.reporting.reproduction.published import validation_block
 from supcore.reporting.tabular.stored_tables import read_records
-from supcore.reproduction.published import validation_block
+from supcore.utils.files import write_text
 from supcore.workflow.jobs.job import job
 
 with job(snakemake):

@@ -5,13 +5,13 @@ from pathlib import Path
 import pandas as pd
 from matplotlib.figure import Figure
 
-from supcore.evaluation.labels import label
+from supcore.evaluation.display_names import label
 from supcore.reporting.plots.bars import grouped_bars
 from supcore.reporting.plots.curves import line_panels
 from supcore.reporting.plots.style import save_figure, styled
-from supcore.reproduction.comparison import COLUMNS
-from supcore.reproduction.paper_figures import paper_plot, plot_ids
-from supcore.reproduction.published import published_rows
+from supcore.reporting.reproduction.comparison import COLUMNS
+from supcore.reporting.reproduction.paper_figures import paper_plot, plot_ids
+from supcore.reporting.reproduction.published import published_rows
 from supcore.workflow.jobs.job import job
 from supcore.workflow.jobs.tables import published_numbers
 

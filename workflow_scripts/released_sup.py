@@ -1,8 +1,8 @@
 """Check that a published SUP has the requested tile size, and convert it to this workflow's format."""
 
 from supcore.errors import SupError
+from supcore.evaluation.sup_names import tile_size
 from supcore.perturbation import StereoPerturbation
-from supcore.sup_names import tile_size
 from supcore.workflow.jobs.job import job
 
 with job(snakemake) as running:

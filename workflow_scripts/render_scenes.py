@@ -1,7 +1,7 @@
 """Render one split of a synthetic dataset and write its manifest."""
 
 from supcore.data.synthetic import write_scenes
-from supcore.running.seeding import derived_seed
+from supcore.utils.runtime.seeding import derived_seed
 from supcore.workflow.jobs.images import write_images
 from supcore.workflow.jobs.job import job
 

@@ -3,9 +3,9 @@
 import pandas as pd
 
 from supcore.attack.options import _SCENE_BUDGETS, STRIPE_ROUNDS
-from supcore.attack.predictions import spread
+from supcore.attack.search_utils import spread
 from supcore.attack.stripe.plain_stripes import draw_pattern
-from supcore.attack.stripe.stripe_run import (
+from supcore.attack.stripe.resumable_search import (
     PlainStripeSearch,
     search_scene_stripes,
     search_stripes,
@@ -13,11 +13,11 @@ from supcore.attack.stripe.stripe_run import (
     stripes_history,
 )
 from supcore.attack.sup.seen_pairs import finish_sup
-from supcore.files import atomic_path
+from supcore.evaluation.sup_names import tile_size
 from supcore.perturbation import StereoPerturbation
-from supcore.running.progress import StepProgress
-from supcore.running.seeding import derived_seed
-from supcore.sup_names import tile_size
+from supcore.utils.files import atomic_path
+from supcore.utils.runtime.progress import StepProgress
+from supcore.utils.runtime.seeding import derived_seed
 from supcore.workflow.jobs.device import prepare_device
 from supcore.workflow.jobs.job import job, job_identity
 from supcore.workflow.jobs.networks import load_network

@@ -1,8 +1,8 @@
 """Save an experiment as a stored run: its tables, its small result files and their metadata files."""
 
 from supcore.errors import SupError
-from supcore.sharing.stored_run import StoredRun
 from supcore.workflow.jobs.job import job
+from supcore.workflow.stored_run import StoredRun
 
 with job(snakemake) as running:
     if not snakemake.config.get("experiment"):

@@ -4,11 +4,11 @@ from pathlib import Path
 
 import pandas as pd
 
-from supcore.evaluation.labels import print_run
-from supcore.files import write_text
-from supcore.pages.rendering import picture, render
-from supcore.running.provenance import code_version
+from supcore.evaluation.display_names import print_run
+from supcore.reporting.html.rendering import picture, render
 from supcore.studies._reports import make_report
+from supcore.utils.files import write_text
+from supcore.utils.runtime.provenance import code_version
 from supcore.workflow.jobs.job import job
 from supcore.workflow.jobs.tables import published_numbers, read_tables
 

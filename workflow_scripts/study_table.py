@@ -3,8 +3,7 @@
 from pathlib import Path
 
 from supcore.evaluation.columns import CLEAN
-from supcore.evaluation.labels import print_run
-from supcore.files import write_text
+from supcore.evaluation.display_names import print_run
 from supcore.reporting.statistics.summary import write_csv
 from supcore.reporting.tabular.latex_tables import to_latex
 from supcore.reporting.tabular.printed_tables import _with_protocol, document, to_markdown
@@ -12,6 +11,7 @@ from supcore.studies._reports import make_report
 from supcore.studies._reports.recorded import recorded_facts, settings_of_table
 from supcore.studies.ranking import Ranking
 from supcore.studies.transfer import Transfer
+from supcore.utils.files import write_text
 from supcore.workflow.jobs.job import job
 from supcore.workflow.jobs.tables import (
     mark_other_weights,

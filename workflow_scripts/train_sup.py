@@ -7,17 +7,17 @@ import pandas as pd
 from supcore.attack.options import Goal, SupOptions
 from supcore.attack.sup.optimization import choice_note, optimize_sup
 from supcore.attack.sup.snapshots import save_snapshots
-from supcore.files import atomic_path, sha256
+from supcore.evaluation.sup_names import tile_size
 from supcore.perturbation import StereoPerturbation
-from supcore.running.progress import StepProgress
-from supcore.running.seeding import derived_seed
-from supcore.sup_names import tile_size
+from supcore.utils.files import atomic_path, sha256
+from supcore.utils.runtime.progress import StepProgress
+from supcore.utils.runtime.seeding import derived_seed
 from supcore.workflow.jobs.clean_predictions import stored_predictions
 from supcore.workflow.jobs.device import prepare_device
-from supcore.workflow.jobs.first_start import finished_first_start
 from supcore.workflow.jobs.job import job, job_identity
 from supcore.workflow.jobs.networks import load_network
 from supcore.workflow.jobs.pairs import read_pairs
+from supcore.workflow.jobs.sup_reuse import finished_first_start
 
 
 def validation_note(row):

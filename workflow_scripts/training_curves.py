@@ -7,10 +7,10 @@ from pathlib import Path
 import pandas as pd
 from safetensors import safe_open
 
-from supcore.evaluation.labels import label, print_run
+from supcore.evaluation.display_names import label, print_run
 from supcore.reporting.plots.curves import sup_curves, training_curves
 from supcore.reporting.plots.style import save_figure
-from supcore.running.provenance import read_provenance
+from supcore.utils.runtime.provenance import read_provenance
 from supcore.workflow.jobs.job import job
 
 DRAW = {"sup_curves": sup_curves, "training_curves": training_curves}

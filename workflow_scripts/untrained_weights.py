@@ -4,8 +4,8 @@ from supcore.networks import save_weights
 from supcore.networks._spec.loader import load
 from supcore.networks._spec.resolution import configured_spec
 from supcore.networks._spec.weights import VERIFICATION, VERIFIED
-from supcore.running.device import seed_everything
-from supcore.running.seeding import derived_seed
+from supcore.utils.runtime.device import seed_everything
+from supcore.utils.runtime.seeding import derived_seed
 from supcore.workflow.jobs.device import probing_device
 from supcore.workflow.jobs.job import job
 

@@ -6,8 +6,7 @@ import pandas as pd
 
 from docs.extensions.stored_runs import REPOSITORY, STORED
 from supcore.benchmark.network_names import matcher_name
-from supcore.files import read_json, write_json
-from supcore.leaderboard.row import (
+from supcore.reporting.leaderboards.row import (
     Row,
     caveats,
     curve_cells,
@@ -18,7 +17,8 @@ from supcore.leaderboard.row import (
     standing,
     worst_cell,
 )
-from supcore.leaderboard.trainings import merge_runs, training_range
+from supcore.reporting.leaderboards.training_runs import merge_runs, training_range
+from supcore.utils.files import read_json, write_json
 
 FOLDER = STORED / "benchmark"
 BOARDS = ("open_data", "kitti2015", "leaderboard")

@@ -10,12 +10,12 @@ import pandas as pd
 
 from docs.extensions.stored_runs import REPOSITORY, RUNS, STORED, plan_of
 from supcore.evaluation.columns import CLEAN
+from supcore.reporting.reproduction.claimed_errors import Run, errors_of_run
+from supcore.reporting.reproduction.claims import DETAIL_COLUMNS, claims_table, paper_errors, printed_claims
+from supcore.reporting.reproduction.contrasts import COLUMNS as CONTRAST_COLUMNS
+from supcore.reporting.reproduction.contrasts import design_contrasts, tile_contrasts
+from supcore.reporting.reproduction.published import load_published
 from supcore.reporting.tabular.stored_tables import read_csv
-from supcore.reproduction.claimed_errors import Run, errors_of_run
-from supcore.reproduction.claims import DETAIL_COLUMNS, claims_table, paper_errors, printed_claims
-from supcore.reproduction.contrasts import COLUMNS as CONTRAST_COLUMNS
-from supcore.reproduction.contrasts import design_contrasts, tile_contrasts
-from supcore.reproduction.published import load_published
 from supcore.workflow.planning.paper import claimed_run, contrasted_names
 
 FILE = STORED / "claims.csv"

@@ -15,8 +15,8 @@ from docs.extensions.benchmark_tables import INITIALIZATIONS, initializations_ce
 from docs.extensions.stored_runs import RUNS, STORED, plan_of
 from supcore.corruptions import GROUPS
 from supcore.evaluation.columns import CLEAN, NO_CORRUPTION
-from supcore.evaluation.labels import label
-from supcore.files import read_json
+from supcore.evaluation.display_names import label
+from supcore.utils.files import read_json
 
 NETWORKS = ["anynet", "anynet_defended", "rtstereonet", "rtstereonet_defended"]
 # The fine-tunings of claims/defense.yaml, with what the names of their networks end in.

@@ -5,7 +5,7 @@ Run ``python -m docs.extensions.demo_pictures`` after one of these tables has ch
 
 from docs.extensions.stored_runs import REPOSITORY, RUNS, STORED, plan_of, print_networks_of
 from supcore.evaluation.columns import CLEAN, NOISE
-from supcore.evaluation.labels import print_run
+from supcore.evaluation.display_names import print_run
 from supcore.reporting.plots.bars import transfer_heatmap
 from supcore.reporting.plots.style import STYLE, save_figure
 from supcore.reporting.statistics.summary import read_table

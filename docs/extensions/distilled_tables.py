@@ -13,8 +13,8 @@ import torch
 from docs.extensions.stored_runs import STORED
 from supcore.attack.stripe.plain_stripes import draw_pattern
 from supcore.evaluation.columns import CLEAN, NO_CORRUPTION, NOISE
-from supcore.evaluation.labels import label, ordered
-from supcore.files.tensors import read_tensors
+from supcore.evaluation.display_names import label, ordered
+from supcore.utils.files.tensors import read_tensors
 
 PERIOD = 8  # px, of the control
 

@@ -1,13 +1,13 @@
 """Write the tables of ``docs/reference/earlier-names.md``: ``python -m docs.extensions.earlier_names``.
 
-A marker above each table, ``<!-- names: NAME … -->``, lists the dictionaries of ``supcore.earlier.names`` to include.
+A marker above each table, ``<!-- names: NAME … -->``, lists the dictionaries of ``supcore.compat.names`` to include.
 """
 
 import re
 from collections.abc import Iterator
 from pathlib import Path
 
-from supcore.earlier import names as earlier_names
+from supcore.compat import names as earlier_names
 
 PAGE = Path(__file__).parents[1] / "reference/earlier-names.md"
 # A marker, the table below it, and the line that ends the table.

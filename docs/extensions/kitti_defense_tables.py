@@ -8,8 +8,8 @@
 import pandas as pd
 
 from docs.extensions.stored_runs import STORED
-from supcore.evaluation.labels import label
-from supcore.files import read_json
+from supcore.evaluation.display_names import label
+from supcore.utils.files import read_json
 
 PRETRAINED = "none"  # the method of the pretrained weights
 

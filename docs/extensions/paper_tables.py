@@ -12,12 +12,12 @@ import numpy as np
 import pandas as pd
 
 from supcore.evaluation.columns import CLEAN
-from supcore.evaluation.labels import label
-from supcore.evaluation.metric_table import METRICS
+from supcore.evaluation.display_names import label
+from supcore.evaluation.intervals import mean_interval
+from supcore.evaluation.metric_registry import METRICS
 from supcore.evaluation.published.paper_frames import FRAMES
-from supcore.reporting.statistics.intervals import mean_interval
-from supcore.reproduction.comparison import compare
-from supcore.reproduction.published import KEY, load_published
+from supcore.reporting.reproduction.comparison import compare
+from supcore.reporting.reproduction.published import KEY, load_published
 from supcore.studies import make_study
 
 REPOSITORY = Path(__file__).parents[2]

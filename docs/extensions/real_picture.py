@@ -8,11 +8,11 @@ from matplotlib.figure import Figure
 
 from docs.extensions.stored_runs import REPOSITORY, STORED
 from supcore import StereoPerturbation, load_pretrained, read_pair
-from supcore.download.datasets import obtain_dataset
-from supcore.files import read_json
+from supcore.data.download.datasets import obtain_dataset
 from supcore.networks.loading.pretrained import default_cache
 from supcore.reporting.plots.pictures import attack_picture
 from supcore.reporting.plots.style import save_figure
+from supcore.utils.files import read_json
 
 PICTURE = REPOSITORY / "docs/images/real_pair.png"
 SCENE = "Adirondack"  # an illustration: scenes with more texture, such as Motorcycle, resist far better

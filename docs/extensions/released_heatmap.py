@@ -2,15 +2,15 @@
 
 from docs.extensions import rig_tables, stripe_tables
 from docs.extensions.stored_runs import REPOSITORY, RUNS, STORED, plan_of, study_of
-from supcore.evaluation.labels import print_names, print_run
+from supcore.evaluation.display_names import print_names, print_run
 from supcore.reporting.plots.bars import transfer_heatmap
 from supcore.reporting.plots.curves import error_against_epsilon
 from supcore.reporting.plots.style import STYLE, save_figure
+from supcore.reporting.reproduction.claimed_errors import Run
+from supcore.reporting.reproduction.distilled_table import distilled_figure, distilled_table
+from supcore.reporting.reproduction.published import load_published
 from supcore.reporting.statistics.summary import read_table
 from supcore.reporting.tabular.stored_tables import read_csv
-from supcore.reproduction.claimed_errors import Run
-from supcore.reproduction.distilled_table import distilled_figure, distilled_table
-from supcore.reproduction.published import load_published
 from supcore.studies import make_study
 from supcore.workflow.planning.paper import claimed_run
 

@@ -33,8 +33,8 @@ from docs.extensions import (
 )
 from docs.extensions.stored_runs import EXPERIMENTS, STORED, names_of, study_of
 from supcore.evaluation.columns import SEARCHED
-from supcore.evaluation.labels import SORT_KEYS, label
-from supcore.reporting.statistics.intervals import FEWEST_IMAGES
+from supcore.evaluation.display_names import SORT_KEYS, label
+from supcore.evaluation.intervals import FEWEST_IMAGES
 from supcore.reporting.statistics.summary import read_table
 from supcore.reporting.tabular.printed_tables import to_markdown
 from supcore.reporting.tabular.selection import stripe_searches

@@ -4,9 +4,9 @@ import pandas as pd
 
 from docs.extensions.stored_runs import REPOSITORY, STORED, names_of, study_of
 from supcore.reporting.plots.style import save_figure
+from supcore.reporting.reproduction.published import load_published
 from supcore.reporting.tabular.printed_tables import to_markdown
 from supcore.reporting.tabular.stored_tables import read_csv
-from supcore.reproduction.published import load_published
 from supcore.studies import Study
 
 

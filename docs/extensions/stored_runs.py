@@ -9,10 +9,10 @@ from unittest.mock import patch
 
 from snakemake.utils import update_config
 
-from supcore.evaluation import labels
-from supcore.evaluation.labels import print_miniatures
-from supcore.files.yaml_files import read_yaml
+from supcore.evaluation import display_names
+from supcore.evaluation.display_names import print_miniatures
 from supcore.studies import Study, make_study
+from supcore.utils.files.yaml_files import read_yaml
 from supcore.workflow.config.configuration import checked_plan
 from supcore.workflow.config.schema import complete_config
 from supcore.workflow.planning.paper import miniatures
@@ -51,5 +51,8 @@ def names_of(folder: str) -> Iterator[None]:
     """Use the sources and the display names of the run behind a folder, without affecting other tables."""
     plan = plan_of(*RUNS[folder])
     print_networks_of(folder)
-    with patch.dict(labels._RUN, plan.names, clear=True), patch.dict(labels._CHOSEN, plan.config.get("names", {})):
+    with (
+        patch.dict(display_names._RUN, plan.names, clear=True),
+        patch.dict(display_names._CHOSEN, plan.config.get("names", {})),
+    ):
         yield

@@ -10,7 +10,7 @@ from matplotlib.figure import Figure
 
 from docs.extensions.stored_runs import RUNS, STORED, plan_of
 from supcore.evaluation.columns import CLEAN, NOISE
-from supcore.evaluation.labels import label, ordered
+from supcore.evaluation.display_names import label, ordered
 from supcore.reporting.plots.curves import line_panels
 from supcore.reporting.plots.style import figure_style
 from supcore.reporting.statistics.resampling import Comparison, estimate

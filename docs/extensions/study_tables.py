@@ -9,7 +9,7 @@ import pandas as pd
 
 from docs.extensions.stored_runs import STORED
 from supcore.evaluation.columns import CLEAN, NOISE
-from supcore.evaluation.labels import label, ordered
+from supcore.evaluation.display_names import label, ordered
 
 PLACES = {
     "the same data set": "other KITTI frames",

@@ -8,12 +8,12 @@ modules ``options``, ``attacked_networks``, ``batches``, ``crops`` and ``predict
 from typing import TYPE_CHECKING
 
 from supcore.attack.options import PER_IMAGE_ATTACKS, Goal, PerImageOptions, SupOptions
-from supcore.imports import lazy_names
+from supcore.utils.imports import lazy_names
 
 if TYPE_CHECKING:
     from supcore.attack.image_specific.per_image import PerImageAttack
     from supcore.attack.stripe.stripe_search import StripeSearch
-    from supcore.attack.sup.making import make_sup
+    from supcore.attack.sup.make_sup import make_sup
     from supcore.attack.sup.optimization import SupResult, optimize_sup
     from supcore.attack.sup.two_stages import TwoStageAttack
     from supcore.attack.sup.universal import UniversalAttack

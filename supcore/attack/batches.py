@@ -8,12 +8,12 @@ from typing import Any, TypeVar
 import torch
 from torch.overrides import TorchFunctionMode
 
-from supcore.attack.predictions import seeded_prediction
+from supcore.attack.search_utils import seeded_prediction
 from supcore.data.dataset import StereoPair, stack_pairs
 from supcore.errors import SupError, lack_of_memory
 from supcore.networks import StereoNetwork
 from supcore.networks._spec.architecture import Architecture
-from supcore.running.device import forked_random_state
+from supcore.utils.runtime.device import forked_random_state
 
 ON_CPU = 4  # the CPU batch size for the smallest networks; larger networks do not benefit from batching
 # The maximum pixels per view for batching on a CPU. Batches of larger images do not fit into the CPU cache.

@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, fields, replace
 from typing import TYPE_CHECKING, Literal, get_args
 
-from supcore._numbers import make_fields_plain
+from supcore.utils._numbers import make_fields_plain
 
 if TYPE_CHECKING:
     from torch import Tensor

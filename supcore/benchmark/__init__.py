@@ -13,10 +13,10 @@ the function with ``from supcore.benchmark import benchmark``.
 
 from typing import TYPE_CHECKING
 
-from supcore.imports import lazy_names
+from supcore.utils.imports import lazy_names
 
 if TYPE_CHECKING:
-    from supcore.benchmark.verdict import benchmark
+    from supcore.benchmark.runner import benchmark
 
 __all__ = ["benchmark"]
 

@@ -11,7 +11,7 @@ from supcore.attack.image_specific.per_image_stripes import PerImageStripes
 from supcore.attack.options import PER_IMAGE_ATTACKS
 from supcore.benchmark.pairs import image_size_of
 from supcore.benchmark.progress import Work
-from supcore.benchmark.run import Run
+from supcore.benchmark.run_state import Run
 from supcore.data.dataset import StereoPair
 from supcore.evaluation.conditions import Batch, Perturb
 from supcore.networks import StereoNetwork

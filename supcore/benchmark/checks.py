@@ -22,19 +22,19 @@ from supcore.benchmark.result import MOST_ABOVE_WHITE_BOX as MOST_ABOVE_WHITE_BO
 from supcore.benchmark.result import MOST_TIMES_WHITE_BOX as MOST_TIMES_WHITE_BOX
 from supcore.benchmark.result import is_far_ahead
 from supcore.errors import NoGradientError
-from supcore.evaluation._following import LEAST_FOLLOWING as LEAST_FOLLOWING
-from supcore.evaluation._following import MOST_LAGGING as MOST_LAGGING
-from supcore.evaluation._following import MOVE as MOVE
-from supcore.evaluation._following import SCALE_TOLERANCE as SCALE_TOLERANCE
-from supcore.evaluation._following import USABLE_RANGE as USABLE_RANGE
-from supcore.evaluation._following import following as following
-from supcore.evaluation._following import predict as predict
-from supcore.evaluation._following import predict_each
+from supcore.evaluation._guessing_check import LEAST_FOLLOWING as LEAST_FOLLOWING
+from supcore.evaluation._guessing_check import MOST_LAGGING as MOST_LAGGING
+from supcore.evaluation._guessing_check import MOVE as MOVE
+from supcore.evaluation._guessing_check import SCALE_TOLERANCE as SCALE_TOLERANCE
+from supcore.evaluation._guessing_check import USABLE_RANGE as USABLE_RANGE
+from supcore.evaluation._guessing_check import following as following
+from supcore.evaluation._guessing_check import predict as predict
+from supcore.evaluation._guessing_check import predict_each
 from supcore.metrics import d1_error
 from supcore.networks import StereoNetwork
 from supcore.networks.base import stated
 from supcore.networks.finite_differences import slope_ratios
-from supcore.running.device import forked_random_state, seed_everything
+from supcore.utils.runtime.device import forked_random_state, seed_everything
 
 GRAY_LEVEL = 1 / 255
 

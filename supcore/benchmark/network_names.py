@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from pathlib import PurePath
 
 from supcore.benchmark.result import Row
-from supcore.evaluation.labels import network_label
+from supcore.evaluation.display_names import network_label
 from supcore.evaluation.miniatures import stored_miniature
 from supcore.networks._spec.architecture import Architecture
 

@@ -6,12 +6,12 @@ from typing import Any
 
 from supcore.benchmark.pairs import BenchmarkPairs
 from supcore.data.dataset import load_pair
+from supcore.data.download.datasets import OPEN_DATASETS, obtain_dataset
+from supcore.data.download.registry import load_registry
 from supcore.data.indexing import index_pairs
 from supcore.data.manifest import StereoSample
-from supcore.download.datasets import OPEN_DATASETS, obtain_dataset
-from supcore.download.registry import load_registry
-from supcore.files.package_files import shipped_file
 from supcore.networks.loading.pretrained import DEMO, REGISTRY, default_cache
+from supcore.utils.files.package_files import shipped_file
 
 # Results with this identifier are ranked together. Change it if the scenes or the image size change.
 IDENTITY = "open data 1"

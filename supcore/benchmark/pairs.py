@@ -7,13 +7,13 @@ from functools import cache
 from tempfile import TemporaryDirectory
 from typing import Any
 
-from supcore.attack.predictions import spread as spread
+from supcore.attack.search_utils import spread as spread
 from supcore.data._given_pairs import cropped_pair
 from supcore.data.dataset import StereoDataset, StereoPair, load_pair, pairs_digest
 from supcore.data.manifest import StereoSample
 from supcore.data.synthetic import write_scenes
 from supcore.errors import SupError
-from supcore.running.seeding import derived_seed
+from supcore.utils.runtime.seeding import derived_seed
 
 # The street scenes of the demo, as config/config.yaml renders them.
 STREETS = "synthetic_driving"

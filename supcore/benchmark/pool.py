@@ -13,11 +13,11 @@ from torch import Tensor
 from supcore.attack.stripe.plain_stripes import draw_pattern
 from supcore.attack.sup.seen_pairs import HEADER, recorded_hashes
 from supcore.benchmark.attacks import EPSILON, FIXED
-from supcore.compact_sups import FORMAT, digest_of, unpacked
 from supcore.errors import SupError
-from supcore.files.package_files import SHIPPED
-from supcore.files.tensors import is_safetensors, read_tensors, write_tensors
 from supcore.perturbation import StereoPerturbation
+from supcore.perturbation.compact import FORMAT, digest_of, unpacked
+from supcore.utils.files.package_files import SHIPPED
+from supcore.utils.files.tensors import is_safetensors, read_tensors, write_tensors
 
 POOL = "pool"  # the `source` of a perturbation from the pool
 # The folders of the bundled SUPs, and of the worst-case perturbations saved with the reference results.

@@ -9,7 +9,7 @@ from torch import Tensor
 from tqdm import tqdm
 
 from supcore.networks import StereoNetwork
-from supcore.running.progress import Pace
+from supcore.utils.runtime.progress import Pace
 
 SECONDS_BETWEEN_LINES = 30
 

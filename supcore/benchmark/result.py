@@ -9,7 +9,7 @@ from typing import Annotated, Any
 from pydantic import BeforeValidator, ConfigDict, Field, SkipValidation, with_config
 from typing_extensions import TypedDict  # Pydantic rejects typing.TypedDict on Python 3.11
 
-from supcore.sup_names import epsilon_text
+from supcore.evaluation.sup_names import epsilon_text
 
 # A white-box attack is considered weak if another perturbation exceeds this multiple of its D1 plus these points.
 MOST_TIMES_WHITE_BOX = 1.2

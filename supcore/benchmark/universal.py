@@ -6,26 +6,26 @@ from pathlib import Path
 from statistics import fmean
 from typing import Any
 
-from supcore.attack.predictions import compare_with_search, spread
+from supcore.attack.search_utils import compare_with_search, spread
 from supcore.attack.sup.seen_pairs import tuning_hashes
+from supcore.benchmark.aggregation import OWN, constant_error, outcome, transferred_errors, winners, winners_by_epsilon
 from supcore.benchmark.checks import following, warnings_of
-from supcore.benchmark.contest import Contest, Effort, takes_whole_pool
-from supcore.benchmark.errors import _per_image_work
+from supcore.benchmark.fold_attacks import Contest, Effort, takes_whole_pool
 from supcore.benchmark.folds import folds_of
-from supcore.benchmark.outcome import OWN, constant_error, outcome, transferred_errors, winners, winners_by_epsilon
+from supcore.benchmark.measurements import _per_image_work
 from supcore.benchmark.pairs import BenchmarkPairs
 from supcore.benchmark.pool import Entry, names_its_pairs, shipped_entries
 from supcore.benchmark.progress import Work
 from supcore.benchmark.result import Row
-from supcore.benchmark.run import Run
-from supcore.checking.doubts import Doubt, report
+from supcore.benchmark.run_state import Run
 from supcore.networks import StereoNetwork
+from supcore.utils.validation.plausibility import Doubt, report
 
 MOVED_PAIRS = 6  # the number of pairs for the check that shifts the right view
 
 
 class UniversalAttacks:
-    """Runs the universal attacks, with one :class:`~supcore.benchmark.contest.Contest` for each fold.
+    """Runs the universal attacks, with one :class:`~supcore.benchmark.fold_attacks.Contest` for each fold.
 
     Args:
         network: the network, in evaluation mode.
@@ -34,7 +34,7 @@ class UniversalAttacks:
         run: provides the seed, and caches finished results.
         effort: the user's factor for the attack budget.
         given: the user's perturbations for the pool.
-        origin: see :class:`~supcore.benchmark.contest.Contest`.
+        origin: see :class:`~supcore.benchmark.fold_attacks.Contest`.
     """
 
     def __init__(

@@ -10,8 +10,8 @@ from pathlib import Path
 from threading import Thread
 from typing import Any
 
-from supcore.files.package_files import shipped_file
-from supcore.files.yaml_files import read_yaml
+from supcore.utils.files.package_files import shipped_file
+from supcore.utils.files.yaml_files import read_yaml
 
 _CONFIG = "config/config.yaml"
 _PART = "config/overlays/demo/first_part.yaml"

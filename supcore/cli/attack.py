@@ -26,7 +26,7 @@ from supcore.cli.common.options import (
     unfinished_work,
 )
 from supcore.cli.common.streams import counted, log_line, say_written
-from supcore.earlier.attacks import continued_options, rule_of_alpha_option
+from supcore.compat.attacks import continued_options, rule_of_alpha_option
 
 if TYPE_CHECKING:  # these modules import PyTorch, which would slow down --help
     from supcore.data.dataset import StereoDataset
@@ -167,7 +167,7 @@ def attack(
     If the command is interrupted, rerun it to resume.
     """
     from supcore.data.dataset import StereoDataset, cropped, whole_tiles
-    from supcore.evaluation.guessed_range import JUDGED_PAIRS, choose_range, doubt_guess
+    from supcore.evaluation.input_range_check import JUDGED_PAIRS, choose_range, doubt_guess
     from supcore.perturbation import StereoPerturbation
 
     # For a targeted attack: the shift and scale to apply to the clean disparities.
@@ -259,7 +259,7 @@ def has_sizes_of_its_own(model: "StereoNetwork") -> bool:
 
 def networks_header(attacked: Sequence[tuple[str, str | None]], models: Sequence["StereoNetwork"]) -> dict[str, Any]:
     """Return the SUP header entries that describe the attacked network or ensemble: names, weights and options."""
-    from supcore.benchmark.verdict import weights_hash
+    from supcore.benchmark.runner import weights_hash
 
     members = []
     for (network, weights), model in zip(attacked, models, strict=True):
@@ -285,10 +285,10 @@ def attack_by_gradients(
     header: dict[str, Any],
 ) -> None:
     """Optimize the SUP with gradients, and save it to ``output``."""
-    from supcore.attack.predictions import spread
+    from supcore.attack.search_utils import spread
     from supcore.attack.sup.optimization import choice_note, optimize_sup
     from supcore.data.dataset import StereoDataset
-    from supcore.running.progress import StepProgress
+    from supcore.utils.runtime.progress import StepProgress
 
     height, width = sup.image_size
     log_line(f"{counted(len(pairs), 'pair')} of {height}x{width}")
@@ -344,8 +344,8 @@ def attack_by_stripes(
     crop_size: tuple[int, int] | None = None,
 ) -> None:
     """Search for the strongest stripe pattern, and save it to ``output`` as a SUP."""
-    from supcore.attack.stripe.stripe_run import search_stripes, searched_pairs
-    from supcore.running.progress import StepProgress
+    from supcore.attack.stripe.resumable_search import search_stripes, searched_pairs
+    from supcore.utils.runtime.progress import StepProgress
 
     searched = [pairs.samples[index] for index in searched_pairs(len(pairs))]
     log_line(f"Searching for stripes with {predictions} predictions on {counted(len(searched), 'pair')}")

@@ -135,11 +135,11 @@ def benchmark(
     from supcore.benchmark import benchmark as verdict_on
     from supcore.benchmark.open_data import open_folds, trained_on
     from supcore.benchmark.pairs import IMAGE_SIZE, divided, image_size_of, street_scenes
-    from supcore.checking.doubts import noting_doubts
-    from supcore.earlier.benchmark_2 import open_pairs
+    from supcore.compat.benchmark_2 import open_pairs
     from supcore.evaluation.predictions import judge_matcher
-    from supcore.files import check_output, write_json
     from supcore.networks.base import stated
+    from supcore.utils.files import check_output, write_json
+    from supcore.utils.validation.plausibility import noting_doubts
 
     named = take_pair_options(network_arguments)
     check_benchmark_pairs(named, open_data)
@@ -250,9 +250,9 @@ def _checkpoints(output: Path | None, count: int, protocol: int) -> list[Path]:
 
 def _print(verdicts: Sequence["Row"], pairs: str) -> None:
     """Print the result table with its caveats and warnings. ``pairs`` describes the test pairs for the title."""
-    from supcore.leaderboard.row import NEW_TRAINING, in_words, pool_caveat, smallest_in_words
-    from supcore.leaderboard.verdict_table import for_terminal, printed, stored_rows
-    from supcore.leaderboard.whole_scenes import cost_caveat, whole_scene_notes
+    from supcore.reporting.leaderboards.benchmark_table import for_terminal, printed, stored_rows
+    from supcore.reporting.leaderboards.full_resolution import cost_caveat, whole_scene_notes
+    from supcore.reporting.leaderboards.row import NEW_TRAINING, in_words, pool_caveat, smallest_in_words
 
     has_truth = verdicts[0]["reference"] == "ground_truth"
     reference = "ground truth" if has_truth else "the clean prediction"

@@ -21,8 +21,8 @@ from supcore.cli.common.options import (
 from supcore.cli.common.streams import counted, log_line, say_written
 from supcore.cli.common.terminal import terminal_width
 from supcore.errors import SupError
-from supcore.files import write_text
-from supcore.files.package_files import shipped_file
+from supcore.utils.files import write_text
+from supcore.utils.files.package_files import shipped_file
 
 # The files in examples/ for each template. The first file is the configuration; its header contains the run command.
 TEMPLATES = {
@@ -164,9 +164,9 @@ def export_card(file: Path, output: Path | None, transfer: Path | None, terms: s
     the metadata file next to it. With --transfer, the card also lists the measured errors, with clean images and random
     noise as controls.
     """
-    from supcore.evaluation.labels import print_as_recorded
-    from supcore.running.provenance import settings_of
-    from supcore.sharing import card
+    from supcore.evaluation.display_names import print_as_recorded
+    from supcore.reporting.sharing import card
+    from supcore.utils.runtime.provenance import settings_of
 
     if transfer is not None:
         with suppress(KeyError):  # the table's metadata file is missing or from an early version
@@ -197,13 +197,13 @@ def leaderboard(files: tuple[Path, ...], output: Path | None) -> None:
 
     In a terminal, columns that do not fit are omitted. Piped output and the CSV file contain all columns.
     """
-    from supcore.earlier.leaderboards import first_columns
-    from supcore.leaderboard.merging import merged_leaderboard
-    from supcore.leaderboard.printing import WEAKER_TEST, for_terminal, is_benchmark, to_table, to_text
+    from supcore.compat.leaderboards import first_columns
+    from supcore.reporting.leaderboards.merging import merged_leaderboard
+    from supcore.reporting.leaderboards.printing import WEAKER_TEST, for_terminal, is_benchmark, to_table, to_text
     from supcore.reporting.statistics.summary import write_csv
 
     if output and output.suffix == ".html":
-        from supcore.pages.rendering import to_html  # only the HTML page needs the plotting libraries
+        from supcore.reporting.html.rendering import to_html  # only the HTML page needs the plotting libraries
 
     rows = merged_leaderboard(files)
     text_columns, csv_columns = first_columns(files)

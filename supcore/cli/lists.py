@@ -14,10 +14,10 @@ SIZES = ["256x640", "256x256"]  # the image sizes for which reference values are
 @click.command(epilog=examples("supcore networks"))
 def networks() -> None:
     """List the available networks and their weights."""
-    from supcore.download import load_registry
-    from supcore.files.package_files import shipped_file
+    from supcore.data.download import load_registry
     from supcore.networks.loading.pretrained import REGISTRY, weights_by_network
     from supcore.networks.registry import INSTALL, ZOO, ZOO_NETWORKS
+    from supcore.utils.files.package_files import shipped_file
 
     lines = {}
     for name, weights in weights_by_network().items():
@@ -114,9 +114,9 @@ def doctor(
     """
     import torch
 
-    from supcore.installation import findings
+    from supcore.cli.installation import findings
     from supcore.networks import NETWORKS
-    from supcore.running.device import fix_arithmetic
+    from supcore.utils.runtime.device import fix_arithmetic
 
     unknown = sorted(set(networks) - set(NETWORKS))
     if unknown:

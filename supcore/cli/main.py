@@ -4,7 +4,6 @@ from typing import Any
 
 import click
 
-from supcore._process.terminal import prepare_process
 from supcore.cli.attack import attack
 from supcore.cli.benchmark import benchmark
 from supcore.cli.common.options import examples, warn_of_repeated_options
@@ -17,8 +16,9 @@ from supcore.cli.run import plan, run
 from supcore.cli.show import show
 from supcore.cli.table import print_tables
 from supcore.errors import SupError, lack_of_memory
-from supcore.imports import EXTRA
-from supcore.networks._spec.entry_points import entered_by
+from supcore.networks._spec.advice import entered_by
+from supcore.utils._process.terminal import prepare_process
+from supcore.utils.imports import EXTRA
 
 _OF_REPORTS = ("matplotlib", "seaborn", "jinja2", "tabulate")  # optional packages that only reports need
 

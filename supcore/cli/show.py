@@ -48,7 +48,7 @@ def show(file: Path | None, sup: Path | None, output: Path | None, **network_arg
     the SUP.
     """
     from supcore.evaluation.published.released_sups import load_sup
-    from supcore.imports import require_workflow
+    from supcore.utils.imports import require_workflow
 
     # The SUP can be passed as an argument or, as in other commands, with --sup.
     path = file or sup
@@ -85,7 +85,7 @@ def show(file: Path | None, sup: Path | None, output: Path | None, **network_arg
 def _facts(file: Path, sup: "StereoPerturbation") -> dict[str, str]:
     """Return the header entries of a SUP file and the norms of its tiles, formatted for printing."""
     from supcore.attack.sup.seen_pairs import HEADER
-    from supcore.files.tensors import is_safetensors, read_tensors
+    from supcore.utils.files.tensors import is_safetensors, read_tensors
 
     facts = {
         "tile": f"{sup.size[0]}x{sup.size[1]}",

@@ -10,7 +10,7 @@ import click
 from supcore.cli.common.options import FileToRead, examples, named_values, output_option
 from supcore.cli.common.streams import counted, say_written
 from supcore.errors import SupError, known_names
-from supcore.files.package_files import shipped_file
+from supcore.utils.files.package_files import shipped_file
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -79,11 +79,11 @@ def print_tables(
     both columns of a two-column page, and requires the booktabs and graphicx packages.
     """
     from supcore.evaluation.columns import CLEAN, NOISE
-    from supcore.evaluation.labels import print_names
-    from supcore.files import write_text
+    from supcore.evaluation.display_names import print_names
     from supcore.reporting.tabular.latex_tables import to_latex
     from supcore.reporting.tabular.printed_tables import _with_protocol, document, to_markdown
     from supcore.reporting.tabular.selection import only_named
+    from supcore.utils.files import write_text
 
     # Select the requested rows. Always keep the clean and noise controls, which are needed to interpret SUP errors.
     study, rows, complete = _read_study(file)
@@ -133,13 +133,13 @@ def _read_study(file: Path) -> "tuple[Study, pd.DataFrame, Callable[[Matrix], Ma
     The study's settings and the run's display names are read from the metadata file next to the table. Other tables
     that the study needs are read from the same folder.
     """
-    from supcore.evaluation.labels import print_as_recorded
-    from supcore.imports import make_own_code_importable
-    from supcore.reproduction.published import load_published
-    from supcore.running.provenance import read_provenance
+    from supcore.evaluation.display_names import print_as_recorded
+    from supcore.reporting.reproduction.published import load_published
     from supcore.studies import STUDIES, make_study
     from supcore.studies.ranking import Ranking
     from supcore.studies.transfer import Transfer
+    from supcore.utils.imports import make_own_code_importable
+    from supcore.utils.runtime.provenance import read_provenance
     from supcore.workflow.jobs.tables import read_table
 
     settings = {}

@@ -28,7 +28,7 @@ only to the right view. Their magnitudes are in pixels of the given image, in de
 
 from typing import TYPE_CHECKING
 
-from supcore.imports import lazy_names
+from supcore.utils.imports import lazy_names
 
 if TYPE_CHECKING:
     from supcore.corruptions.apply import corrupt, corrupt_pair

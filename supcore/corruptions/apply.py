@@ -4,10 +4,10 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from supcore.checking.inputs import InputError, check_tensor
 from supcore.corruptions import _rig
 from supcore.corruptions.registry import find_corruption
 from supcore.errors import SupError
+from supcore.utils.validation.inputs import InputError, check_tensor
 
 
 def corrupt(

@@ -10,10 +10,10 @@ from typing import Any
 
 import numpy as np
 
-from supcore._rig_faults import RIG_NAMES, is_rig, rig_magnitudes
 from supcore.corruptions import _rig, effects, sensor
+from supcore.corruptions._rig_faults import RIG_NAMES, is_rig, rig_magnitudes
 from supcore.errors import SupError
-from supcore.imports import find_entry
+from supcore.utils.imports import find_entry
 
 
 @dataclass(frozen=True)

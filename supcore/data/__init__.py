@@ -7,7 +7,7 @@ reads them with ``image_io``. ``synthetic/`` renders scenes. Invalid files and o
 
 from typing import TYPE_CHECKING
 
-from supcore.imports import lazy_names
+from supcore.utils.imports import lazy_names
 
 if TYPE_CHECKING:
     from supcore.data.augmentation import AugmentationOptions

@@ -9,15 +9,15 @@ from typing import Any, cast
 import torch
 from torch import Tensor
 
-from supcore.checking.inputs import InputError
 from supcore.data._items import READ_ADVICE, described, pair_of
 from supcore.data.dataset import StereoDataset, StereoPair, _resized_pair, load_pair, stored_pair
 from supcore.data.image_io import read_image_size
 from supcore.data.manifest import CROP, StereoSample
 from supcore.data.plausibility import CHECKED_PAIRS, _doubt_truth_in_memory, warn_of_doubts
 from supcore.errors import SupError
-from supcore.running.device import forked_random_state
-from supcore.running.seeding import derived_seed
+from supcore.utils.runtime.device import forked_random_state
+from supcore.utils.runtime.seeding import derived_seed
+from supcore.utils.validation.inputs import InputError
 
 Read = Callable[[Any], Sequence[Any]]
 

@@ -5,8 +5,8 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from supcore.checking.doubts import Doubt
 from supcore.data.encodings import range_text
+from supcore.utils.validation.plausibility import Doubt
 
 TOPIC = "gray levels"  # identifies this plausibility check; must also occur in the check's messages
 # Images with too few gray levels cause a warning. This threshold is the number of levels that remain in a 14-bit image

@@ -9,10 +9,10 @@ import torch
 from PIL import Image
 from torch import Tensor
 
-from supcore.checking.doubts import Doubt, report
-from supcore.checking.inputs import InputError, PairCheck
 from supcore.data.dataset import StereoPair
 from supcore.errors import sanitized
+from supcore.utils.validation.inputs import InputError, PairCheck
+from supcore.utils.validation.plausibility import Doubt, report
 
 READ_ADVICE = "pass a function as read that maps an item to (left, right) or (left, right, disparity)"
 

@@ -9,9 +9,9 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from supcore.checking.inputs import IMAGENET_MEAN
 from supcore.data.dataset import StereoPair, to_unit_range
 from supcore.errors import SupError
+from supcore.utils.validation.inputs import IMAGENET_MEAN
 
 
 @dataclass(frozen=True)

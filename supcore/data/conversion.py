@@ -14,7 +14,7 @@ from supcore.data.plausibility import warn_of_doubts
 from supcore.data.recordings import recorded_pairs
 from supcore.data.synthetic.surfaces import photograph_file
 from supcore.errors import SupError
-from supcore.files import atomic_folder, has_files, read_json
+from supcore.utils.files import atomic_folder, has_files, read_json
 
 # The calibration file of the package stereodemo, and the glob pattern of the package's images.
 CALIBRATION = "stereodemo_calibration.json"

@@ -5,10 +5,10 @@ from multiprocessing.pool import ThreadPool
 from pathlib import Path
 from typing import NamedTuple
 
-from supcore.checking.doubts import Doubt, report
 from supcore.data.image_io import _read_pixels, decoding, stored_map
 from supcore.data.manifest import StereoSample
 from supcore.errors import SupError
+from supcore.utils.validation.plausibility import Doubt, report
 
 _MOST_NAMED = 20
 

@@ -17,7 +17,6 @@ import torch
 from torch import Tensor
 from torch.utils.data import Dataset
 
-from supcore.checking.doubts import report
 from supcore.data._gray_levels import doubts_about_levels
 from supcore.data.encodings import SATURATED, numbered, range_text
 from supcore.data.file_hashes import Known, contents_digest
@@ -33,7 +32,8 @@ from supcore.data.layouts.own import check_listed_pairs, listed_pairs, listed_pa
 from supcore.data.manifest import CROP, StereoSample
 from supcore.data.plausibility import _views_of, warn_of_doubts
 from supcore.errors import SupError
-from supcore.files.package_files import resolve_path
+from supcore.utils.files.package_files import resolve_path
+from supcore.utils.validation.plausibility import report
 
 logger = logging.getLogger(__name__)
 

@@ -14,7 +14,7 @@ from multiprocessing.pool import ThreadPool
 from pathlib import Path
 
 from supcore.data.manifest import StereoSample
-from supcore.files import read_json, sha256, write_json
+from supcore.utils.files import read_json, sha256, write_json
 
 # The hash cache, which maps each path to ([size, mtime, inode, ctime], content hash).
 Known = MutableMapping[str, tuple[list[int], str]]

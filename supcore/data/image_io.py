@@ -15,11 +15,11 @@ import cv2
 import numpy as np
 from PIL import Image, ImageFile, ImageOps
 
-from supcore.checking.doubts import Doubt, report
 from supcore.data._gray_levels import Levels, doubts_about_levels, measure_levels, stretched
 from supcore.data.encodings import BITS, KITTI_SCALE, range_text
 from supcore.errors import SupError
-from supcore.files import atomic_path, require_regular
+from supcore.utils.files import atomic_path, require_regular
+from supcore.utils.validation.plausibility import Doubt, report
 
 MAX_DISPARITY_PNG = 65535 / 256
 TRAIN_IDS = 19  # number of Cityscapes classes that are evaluated

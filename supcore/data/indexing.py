@@ -13,8 +13,8 @@ from supcore.data.layouts.datasets import frame_number
 from supcore.data.layouts.own import ListedPair
 from supcore.data.pairing import Paths, below, by_number, is_readable_folder
 from supcore.errors import SupError
-from supcore.files.package_files import resolve_path
-from supcore.files.tables import read_lines
+from supcore.utils.files.package_files import resolve_path
+from supcore.utils.files.tables import read_lines
 
 EXAMPLES = 3  # the number of unmatched lines of an exclusion list that a warning shows
 # For each ground-truth folder of KITTI 2012 and 2015, the folder that can replace it, and how that folder differs.

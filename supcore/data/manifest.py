@@ -10,8 +10,8 @@ from supcore.data.encodings import BITS, is_encoding, parsed_range
 from supcore.data.layouts.own import read_pair_rows
 from supcore.data.pairing import check_path
 from supcore.errors import SupError
-from supcore.files import write_text
-from supcore.files.package_files import portable_path, resolve_path
+from supcore.utils.files import write_text
+from supcore.utils.files.package_files import portable_path, resolve_path
 
 REQUIRED = ("left", "right", "disparity")
 OPTIONAL = ("segmentation", "mask", "visible", "encoding", "fit", "bits", "value_range")

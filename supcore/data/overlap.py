@@ -6,11 +6,11 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
+from supcore.compat.adapters import renamed_arguments
 from supcore.data.image_io import comparable_pixels, read_image_size, read_top_rows
 from supcore.data.indexing import choose
 from supcore.data.manifest import StereoSample
-from supcore.earlier.adapters import renamed_arguments
-from supcore.files.package_files import portable_path
+from supcore.utils.files.package_files import portable_path
 
 COLUMNS = ("role", "reported", "shared", "share", "examples", "method")
 EXAMPLES = 3

@@ -8,7 +8,12 @@ from typing import TypeVar
 
 import numpy as np
 
-from supcore.checking.correspondence import (
+from supcore.data._gray_levels import Levels, doubts_about_levels
+from supcore.data.encodings import numbered, parsed_range
+from supcore.data.image_io import _is_deep, _read_views, decoding
+from supcore.data.manifest import StereoSample
+from supcore.errors import SupError
+from supcore.utils.validation.correspondence import (
     WIDEST,
     Fit,
     Image,
@@ -20,12 +25,7 @@ from supcore.checking.correspondence import (
     number_text,
     shows_something,
 )
-from supcore.checking.doubts import Doubt, report
-from supcore.data._gray_levels import Levels, doubts_about_levels
-from supcore.data.encodings import numbered, parsed_range
-from supcore.data.image_io import _is_deep, _read_views, decoding
-from supcore.data.manifest import StereoSample
-from supcore.errors import SupError
+from supcore.utils.validation.plausibility import Doubt, report
 
 logger = logging.getLogger(__name__)
 

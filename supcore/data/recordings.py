@@ -11,14 +11,14 @@ import cv2
 import numpy as np
 from PIL import ImageOps
 
-from supcore.checking.correspondence import Image, matched_points, shows_something
-from supcore.checking.doubts import Doubt, report
 from supcore.data._gray_levels import doubts_about_levels, measure_levels, stretched
 from supcore.data.dataset import png_names
 from supcore.data.encodings import range_text
 from supcore.data.image_io import LARGEST_VALUE, decoding, read_image
 from supcore.data.pairing import IMAGES, VIDEOS, by_number, matching_files
 from supcore.errors import SupError
+from supcore.utils.validation.correspondence import Image, matched_points, shows_something
+from supcore.utils.validation.plausibility import Doubt, report
 
 PICTURES = (*IMAGES, ".mpo")
 # The possible arrangements of the views in a frame. The first word is the position of the left view.

@@ -8,8 +8,8 @@ from torch import Tensor
 from supcore.errors import SupError
 from supcore.evaluation.columns import CLASSES, CONDITION
 from supcore.evaluation.conditions import Condition
+from supcore.evaluation.per_image_errors import image_errors, metrics_of, records_table
 from supcore.evaluation.predictions import Target, predict_attacked
-from supcore.evaluation.records import image_errors, metrics_of, records_table
 from supcore.metrics import mean_over_pixels
 
 
@@ -28,7 +28,7 @@ def evaluate_classes(
 
     Returns:
         One row per condition, image, class and reference, in the format of
-        :func:`~supcore.evaluation.records.evaluate`.
+        :func:`~supcore.evaluation.per_image_errors.evaluate`.
 
     Raises:
         SupError: no pair has a class map.

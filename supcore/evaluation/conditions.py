@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING
 import torch
 from torch import Tensor
 
-from supcore._rig_faults import is_rig
+from supcore.corruptions._rig_faults import is_rig
+from supcore.evaluation.sup_names import tile_size
 from supcore.perturbation import StereoPerturbation
-from supcore.running.seeding import torch_generator
-from supcore.sup_names import tile_size
+from supcore.utils.runtime.seeding import torch_generator
 
 if TYPE_CHECKING:  # avoids a circular import: attacks import this module to validate their SUPs
     from supcore.attack.options import Goal

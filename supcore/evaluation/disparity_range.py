@@ -3,11 +3,11 @@
 import math
 from collections.abc import Sequence
 
-from supcore.checking.doubts import Doubt, report
 from supcore.data.dataset import StereoDataset, StereoPair
 from supcore.networks import StereoNetwork
 from supcore.networks._spec.architecture import Architecture
 from supcore.networks.base import stated
+from supcore.utils.validation.plausibility import Doubt, report
 
 MOST_PAIRS = 50  # the number of evenly spaced pairs that are checked, at most
 # The tolerated fraction of a pair's ground truth beyond the range: enough for LiDAR outliers, but not for near objects.

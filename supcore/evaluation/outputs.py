@@ -13,9 +13,9 @@ from supcore.data.image_io import write_image
 from supcore.data.manifest import StereoSample
 from supcore.data.pairing import visible_files
 from supcore.errors import SupError
-from supcore.files import atomic_files, atomic_path
 from supcore.networks import StereoNetwork
 from supcore.perturbation import StereoPerturbation
+from supcore.utils.files import atomic_files, atomic_path
 
 logger = logging.getLogger(__name__)
 

@@ -3,7 +3,7 @@
 import pandas as pd
 
 from supcore.evaluation.columns import CLEAN, NO_CORRUPTION, NOISE
-from supcore.evaluation.metric_table import METRICS, asked_metrics
+from supcore.evaluation.metric_registry import METRICS, asked_metrics
 
 # The names of conditions and references in the printed table, in their order.
 CONDITIONS = {CLEAN: "clean images", NOISE: "random noise", "sup": "SUP"}

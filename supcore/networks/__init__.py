@@ -9,9 +9,9 @@ contain components that the architectures share.
 
 from typing import TYPE_CHECKING
 
-from supcore.imports import lazy_names
 from supcore.networks.loading.building import build_network
 from supcore.networks.registry import NETWORKS
+from supcore.utils.imports import lazy_names
 
 if TYPE_CHECKING:
     from supcore.networks.base import StereoNetwork, StereoOutput

@@ -12,14 +12,14 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from supcore.checking.inputs import IMAGENET_MEAN as IMAGENET_MEAN
-from supcore.checking.inputs import PairCheck
-from supcore.earlier.adapters import adapted_by
+from supcore.compat.adapters import adapted_by
 from supcore.errors import NoGradientError, SupError
-from supcore.networks._markers import find_marker
-from supcore.networks.foreign import Foreign
+from supcore.networks._invalid_pixels import find_marker
+from supcore.networks.third_party import Foreign
 from supcore.ops.convolution_kernels import faster_precision
-from supcore.running.device import at_least_float32
+from supcore.utils.runtime.device import at_least_float32
+from supcore.utils.validation.inputs import IMAGENET_MEAN as IMAGENET_MEAN
+from supcore.utils.validation.inputs import PairCheck
 
 # Defaults of the integer and boolean attributes that `stated` reads. Any other attribute is a (height, width) pair.
 _NUMBERS = {"smallest_image_side": 1, "padding_remainder": 0, "is_quantized": False}
@@ -138,7 +138,7 @@ class StereoNetwork(nn.Module, ABC):
         super().__setstate__(state | {"_foreign": Foreign(**state["_foreign"])})
         if layers != LAYERS:
             # The network was pickled by another supcore version. Only this method has access to the layer version.
-            from supcore.earlier.saved_networks import renew_layers
+            from supcore.compat.saved_networks import renew_layers
 
             renew_layers(self)
 

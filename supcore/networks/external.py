@@ -18,10 +18,10 @@ from numpy.typing import NDArray
 from torch import Tensor
 
 from supcore.errors import SupError
-from supcore.files.package_files import resolve_path
 from supcore.networks.base import StereoNetwork, StereoOutput
 from supcore.networks.options import ExternalNetworkOptions
 from supcore.networks.semi_global import fill_from_background
+from supcore.utils.files.package_files import resolve_path
 
 ANSWER = "done"
 _SECONDS_TO_EXIT = 5  # time that the program has to exit after its stdin is closed

@@ -6,11 +6,11 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from supcore.checking.correspondence import Image, Map, factor_text, fit_of, number_text
-from supcore.checking.doubts import Doubt, report
 from supcore.errors import SupError
-from supcore.networks._markers import find_marker
+from supcore.networks._invalid_pixels import find_marker
 from supcore.networks.registry import NETWORKS, ZOO_NETWORKS, is_onnx_file
+from supcore.utils.validation.correspondence import Image, Map, factor_text, fit_of, number_text
+from supcore.utils.validation.plausibility import Doubt, report
 
 if TYPE_CHECKING:
     from supcore.networks.base import StereoNetwork

@@ -9,10 +9,10 @@ from importlib.util import find_spec
 from inspect import signature
 from typing import Any, get_type_hints
 
-from supcore.checking.options import _as_annotated, check_options
 from supcore.errors import SupError, known_names
-from supcore.imports import is_import_path
-from supcore.imports.own_sources import located
+from supcore.utils.imports import is_import_path
+from supcore.utils.imports.own_sources import located
+from supcore.utils.validation.options import _as_annotated, check_options
 
 
 @dataclass(frozen=True)
@@ -98,7 +98,7 @@ NETWORKS: dict[str, NetworkEntry] = {
 ZOO = "stereo_matching/"  # name prefix of all networks from the package stereo-matching
 # Skip the dependencies: they are only for visualization, and opencv-python would replace opencv-python-headless.
 INSTALL = "pip install --no-deps 'stereo-matching>=0.2,<0.3' timm einops"
-_ZOO = "supcore.networks.packaged.stereo_matching"
+_ZOO = "supcore.networks.zoo.stereo_matching"
 _IGEV_PLUSPLUS = NetworkEntry(_ZOO, "IGEVPlusPlus")
 _UNIMATCH = NetworkEntry(_ZOO, "UniMatch")
 
@@ -230,7 +230,7 @@ def find_network(name: str) -> NetworkEntry:
     if name in ZOO_NETWORKS:
         return ZOO_NETWORKS[name]
     if is_onnx_file(name):
-        return NetworkEntry("supcore.networks.exported.network", "OnnxNetwork", {"path": name})
+        return NetworkEntry("supcore.networks.onnx.network", "OnnxNetwork", {"path": name})
     if not is_import_path(name):
         for suffixes, remedy in _OTHER_FORMATS.items():
             if name.lower().endswith(suffixes):

@@ -13,7 +13,7 @@ import torch
 
 from supcore.errors import SupError
 from supcore.ops.compilation import compiled_library
-from supcore.running.device import fast_precision
+from supcore.utils.runtime.device import fast_precision
 
 logger = logging.getLogger(__name__)
 

@@ -9,9 +9,9 @@ from torch import Tensor
 
 from supcore.errors import SupError
 from supcore.ops import extension
-from supcore.ops.composition import Pair, composed_deform_conv2d
-from supcore.running.device import fast_precision, is_exporting
-from supcore.running.provenance import USED_BACKENDS
+from supcore.ops.deform_conv_fallback import Pair, composed_deform_conv2d
+from supcore.utils.runtime.device import fast_precision, is_exporting
+from supcore.utils.runtime.provenance import USED_BACKENDS
 
 logger = logging.getLogger(__name__)
 

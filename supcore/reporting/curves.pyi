@@ -1,4 +1,4 @@
-# An earlier path, see supcore/earlier/_stubs.py.
+# An earlier path, see supcore/compat/_stubs.py.
 from supcore.reporting.plots.curves import *
 from supcore.reporting.plots.curves import LineStyle as _earlier_Look; Look = _earlier_Look
-from supcore.earlier.summaries import size_curves as size_curves
+from supcore.compat.summaries import size_curves as size_curves

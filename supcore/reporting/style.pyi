@@ -1,3 +1,3 @@
-# An earlier path, see supcore/earlier/_stubs.py.
+# An earlier path, see supcore/compat/_stubs.py.
 from supcore.reporting.plots.style import *
 from supcore.reporting.plots.style import series_colors as _earlier_source_colors; source_colors = _earlier_source_colors

@@ -1,4 +1,4 @@
-# An earlier path, see supcore/earlier/_stubs.py.
+# An earlier path, see supcore/compat/_stubs.py.
 from supcore.reporting.statistics.summary import *
 from typing import Any as _Any; ERRORS: _Any
 from typing import Any as _Any; LEVEL: _Any
@@ -6,10 +6,10 @@ from typing import Any as _Any; STATISTICS: _Any
 from supcore.reporting.tabular.selection import at_attack as at_attack
 from supcore.reporting.tabular.selection import attack_rows as attack_rows
 from supcore.reporting.tabular.selection import average_seeds as average_seeds
-from supcore.earlier.functions import bootstrap_interval as bootstrap_interval
+from supcore.compat.functions import bootstrap_interval as bootstrap_interval
 from supcore.reporting.tabular.selection import by_best_reference as by_best_reference
 from supcore.reporting.tabular.selection import choose_size as choose_size
-from supcore.earlier.functions import further_statistics as further_statistics
+from supcore.compat.functions import further_statistics as further_statistics
 from supcore.reporting import groups as groups
 from supcore.reporting.tabular.selection import is_attack as is_attack
 from supcore.reporting import read_csv as read_csv

@@ -12,9 +12,9 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
 from supcore.errors import SupError, known_names
-from supcore.imports import import_from, lazy_names
 from supcore.studies.plans import PLANS
 from supcore.studies.plans.base import COMMON_KEYS, Drawing, StudyPlan
+from supcore.utils.imports import import_from, lazy_names
 
 if TYPE_CHECKING:  # imported lazily, because importing pandas would slow down workflow planning
     from supcore.studies.base import DerivedStudy, Study

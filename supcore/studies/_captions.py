@@ -5,10 +5,10 @@ from typing import Any
 
 import pandas as pd
 
-from supcore.evaluation.labels import label, ordered, size_key
+from supcore.evaluation.display_names import label, ordered, size_key
+from supcore.evaluation.sup_names import epsilon_text, tile_size
 from supcore.reporting.tabular.printed_tables import Matrix
 from supcore.reporting.tabular.selection import size_in_words, stripe_searches, tall_sources
-from supcore.sup_names import epsilon_text, tile_size
 
 _MODES = {"as_published": "as in", "corrected": "without the known errors of"}
 # The wording for each value of the entry `start` in a SUP's header. The value is "unknown" if the file is missing.

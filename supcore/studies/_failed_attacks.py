@@ -6,9 +6,9 @@ from typing import NamedTuple
 import pandas as pd
 
 from supcore.evaluation.columns import CLEAN, GRID
-from supcore.evaluation.labels import attacked_by, label, ordered, source_label
+from supcore.evaluation.display_names import attacked_by, label, ordered, source_label
+from supcore.evaluation.sup_names import epsilon_text
 from supcore.reporting.tabular.selection import by_best_reference, groups
-from supcore.sup_names import epsilon_text
 
 # A white-box attack has failed if its D1 is below this fraction of the highest D1, and at least _POINTS lower.
 _SHARE = 0.95

@@ -11,10 +11,10 @@ import pandas as pd
 
 from supcore.attack.options import OPTIMIZERS
 from supcore.evaluation.columns import CLEAN, NOISE
-from supcore.evaluation.labels import attacked_by, label, ordered
+from supcore.evaluation.display_names import attacked_by, label, ordered
+from supcore.evaluation.sup_names import epsilon_text
 from supcore.reporting.tabular.selection import by_best_reference, groups, with_attacked_targets
 from supcore.studies._captions import listed, mode_in_words, seeds_in_words, shapes_in_words, tile_sides
-from supcore.sup_names import epsilon_text
 
 _Facts = Mapping[str, Any]
 

@@ -10,12 +10,12 @@ from typing import TYPE_CHECKING, Any
 import pandas as pd
 
 from supcore import reporting
-from supcore._rig_faults import DEFAULT_TOLERANCE, FAULTS, Fault, is_rig, rig_magnitudes
+from supcore.corruptions._rig_faults import DEFAULT_TOLERANCE, FAULTS, Fault, is_rig, rig_magnitudes
 from supcore.evaluation.columns import CLEAN, NO_CORRUPTION, SETTING
-from supcore.evaluation.labels import attack_words, label, ordered
+from supcore.evaluation.display_names import attack_words, label, ordered
 from supcore.evaluation.own_pairs_summary import CONDITIONS
+from supcore.reporting.reproduction.published import PublishedResults
 from supcore.reporting.tabular.printed_tables import count_range
-from supcore.reproduction.published import PublishedResults
 from supcore.studies._captions import listed
 from supcore.studies.base import DerivedStudy
 from supcore.studies.plans.rig_tolerance import RigTolerancePlan

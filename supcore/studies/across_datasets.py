@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 import pandas as pd
 
 from supcore import reporting
-from supcore.evaluation.metric_table import asked_metrics
+from supcore.evaluation.metric_registry import asked_metrics
 from supcore.studies.base import DerivedStudy
 from supcore.studies.plans.across_datasets import AcrossDatasetsPlan
 from supcore.studies.transfer import transfer_matrices

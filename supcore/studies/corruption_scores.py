@@ -8,7 +8,7 @@ import pandas as pd
 from supcore import reporting
 from supcore.errors import SupError
 from supcore.evaluation.columns import CLEAN, NO_CORRUPTION
-from supcore.evaluation.labels import label
+from supcore.evaluation.display_names import label
 from supcore.studies.base import DerivedStudy
 from supcore.studies.plans.corruption_scores import CorruptionScoresPlan
 

@@ -6,14 +6,14 @@ from typing import Any
 
 import pandas as pd
 
-from supcore.checking.doubts import Doubt, report
 from supcore.evaluation.columns import CLEAN
 from supcore.evaluation.conditions import Condition
+from supcore.evaluation.per_image_errors import Row, records_table
 from supcore.evaluation.predictions import Target
-from supcore.evaluation.records import Row, records_table
 from supcore.metrics import valid_pixels
 from supcore.studies._encoders import Encoder, NotExaminable, correlation
 from supcore.studies._reports.features import FeaturesReport
+from supcore.utils.validation.plausibility import Doubt, report
 
 
 class Features(FeaturesReport):

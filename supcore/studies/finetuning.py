@@ -9,11 +9,11 @@ import pandas as pd
 
 from supcore import reporting
 from supcore.evaluation.columns import CLEAN, GRID, NOISE
-from supcore.evaluation.labels import label, ordered
-from supcore.reproduction.published import PublishedResults
+from supcore.evaluation.display_names import label, ordered
+from supcore.evaluation.sup_names import epsilon_text
+from supcore.reporting.reproduction.published import PublishedResults
 from supcore.studies.base import Study
 from supcore.studies.plans.finetuning import FinetuningPlan
-from supcore.sup_names import epsilon_text
 
 if TYPE_CHECKING:  # import Matplotlib only for type checking, because writing tables does not need it
     from matplotlib.figure import Figure

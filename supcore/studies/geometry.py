@@ -9,8 +9,8 @@ import pandas as pd
 import torch
 
 from supcore.evaluation.conditions import Condition
+from supcore.evaluation.per_image_errors import Row, image_errors, records_table
 from supcore.evaluation.predictions import Prediction, Target, predict_attacked
-from supcore.evaluation.records import Row, image_errors, records_table
 from supcore.metrics import valid_pixels, wrong_pixels
 from supcore.studies._reports.geometry import GeometryReport
 

@@ -11,8 +11,8 @@ from torch import Tensor
 
 from supcore.evaluation.columns import CLEAN
 from supcore.evaluation.conditions import Condition, unperturbed
+from supcore.evaluation.per_image_errors import image_errors, metrics_of, records_table
 from supcore.evaluation.predictions import Target, predict_attacked
-from supcore.evaluation.records import image_errors, metrics_of, records_table
 from supcore.evaluation.study_job import StudyJob
 from supcore.networks import StereoNetwork
 from supcore.networks.layers.blocks import DeformableConvolution

@@ -10,9 +10,9 @@ from supcore.evaluation.columns import CLEAN
 from supcore.evaluation.conditions import Batch, Condition, Perturb, Views
 from supcore.evaluation.predictions import Target
 from supcore.evaluation.study_job import StudyJob
-from supcore.running.seeding import derived_seed
+from supcore.evaluation.sup_names import epsilon_text
 from supcore.studies._reports.per_image import PerImageReport, beside_universal
-from supcore.sup_names import epsilon_text
+from supcore.utils.runtime.seeding import derived_seed
 
 __all__ = ["PerImage", "beside_universal", "per_image", "per_image_snapshots"]
 

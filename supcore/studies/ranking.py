@@ -5,12 +5,12 @@ from collections.abc import Iterator, Mapping
 import pandas as pd
 
 from supcore.attack.options import OPTIMIZERS
-from supcore.leaderboard.printing import _ranking_matrices
-from supcore.leaderboard.ranking import leaderboard
-from supcore.leaderboard.row import Row, standing
+from supcore.reporting.leaderboards.printing import _ranking_matrices
+from supcore.reporting.leaderboards.ranking import leaderboard
+from supcore.reporting.leaderboards.row import Row, standing
+from supcore.reporting.reproduction.published import PublishedResults
 from supcore.reporting.tabular.printed_tables import Matrix
 from supcore.reporting.tabular.selection import is_attack
-from supcore.reproduction.published import PublishedResults
 from supcore.studies._captions import listed, shapes_in_words, with_images
 from supcore.studies.base import DerivedStudy
 from supcore.studies.plans.ranking import RankingPlan

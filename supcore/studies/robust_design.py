@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING
 import pandas as pd
 
 from supcore import reporting
-from supcore.earlier.adapters import renamed_arguments
+from supcore.compat.adapters import renamed_arguments
 from supcore.evaluation.columns import CLEAN, GRID, NOISE
-from supcore.reporting.statistics.intervals import student_margin
+from supcore.evaluation.intervals import student_margin
+from supcore.evaluation.sup_names import epsilon_text
 from supcore.studies.base import DerivedStudy
 from supcore.studies.plans.robust_design import RobustDesignPlan
-from supcore.sup_names import epsilon_text
 
 if TYPE_CHECKING:  # import Matplotlib only for type checking, because writing tables does not need it
     from matplotlib.figure import Figure

@@ -6,14 +6,14 @@ import pandas as pd
 
 from supcore.attack.stripe.stripes import Stripes, draw_stripes
 from supcore.evaluation.conditions import Condition, universal
+from supcore.evaluation.per_image_errors import image_errors, metrics_of, records_table
 from supcore.evaluation.predictions import Target, predict_attacked
-from supcore.evaluation.records import image_errors, metrics_of, records_table
 from supcore.evaluation.study_job import StudyJob
+from supcore.evaluation.sup_names import epsilon_text, tile_size
 from supcore.metrics import mean_over_pixels, valid_pixels, wrong_pixels
 from supcore.perturbation import StereoPerturbation
 from supcore.studies._reports.stripes import StripesReport
 from supcore.studies.plans.stripes import STEPS
-from supcore.sup_names import epsilon_text, tile_size
 
 STRIPES = "stripes"  # value of the column `source`
 

@@ -10,7 +10,7 @@ errors ``_before_after`` the training under new ``_attacks``.
 
 from typing import TYPE_CHECKING
 
-from supcore.imports import lazy_names
+from supcore.utils.imports import lazy_names
 
 if TYPE_CHECKING:
     from supcore.training._defense import defend
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from supcore.training.finetuning.stripe_finetuning import StripeFinetuning
     from supcore.training.finetuning.sup_finetuning import AdversarialFinetuning
     from supcore.training.options import Piecewise, TrainingOptions
-    from supcore.training.stereo import train_stereo
+    from supcore.training.trainer import train_stereo
     from supcore.training.validation import validate
 
 __all__ = [

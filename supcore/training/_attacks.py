@@ -10,7 +10,6 @@ from torch import Tensor
 
 from supcore.attack.options import SupOptions
 from supcore.attack.sup.optimization import optimize_sup
-from supcore.checking.doubts import Doubt, report
 from supcore.data._given_pairs import given_pairs
 from supcore.data.dataset import StereoPair
 from supcore.errors import NoGradientError, NotFiniteError
@@ -19,6 +18,7 @@ from supcore.networks.acceleration import accelerate
 from supcore.networks.output_checks import network_name
 from supcore.networks.registry import NETWORKS
 from supcore.perturbation import StereoPerturbation
+from supcore.utils.validation.plausibility import Doubt, report
 
 TILE_WIDTH = 64  # px
 

@@ -12,18 +12,17 @@ from torch import Tensor
 
 from supcore.attack.attacked_networks import frozen
 from supcore.attack.options import MULTISTART_STEPS, SEARCHED_PAIRS, SupOptions
-from supcore.attack.predictions import spread
+from supcore.attack.screening import Scenes, scaled
+from supcore.attack.search_utils import spread
 from supcore.attack.stripe._scene_search import WIDE_SEARCHES, strongest_stripes
-from supcore.attack.stripe.race import Scenes, scaled
 from supcore.data._given_pairs import cropped_pair
 from supcore.data.dataset import StereoDataset
-from supcore.evaluation._following import MOST_LAGGING, following, following_tilt
+from supcore.evaluation._guessing_check import MOST_LAGGING, following, following_tilt
 from supcore.evaluation.disparity_range import range_remedy
 from supcore.networks import StereoNetwork
-from supcore.networks._spec.entry_points import option_text
+from supcore.networks._spec.advice import option_text
 from supcore.networks.base import stated
 from supcore.perturbation import StereoPerturbation
-from supcore.running.seeding import derived_seed
 from supcore.training._attacks import attack_target, tall_sup, window
 from supcore.training._check_budget import (
     CROP_WIDTH,
@@ -34,8 +33,9 @@ from supcore.training._check_budget import (
     Efforts,
 )
 from supcore.training.finetuning import mixed_weights
-from supcore.training.labels import labeled
+from supcore.training.pseudo_labels import labeled
 from supcore.training.validation import validate
+from supcore.utils.runtime.seeding import derived_seed
 
 EPSILON = 0.02
 SHARES = (0.0, 0.25, 0.5)  # fractions of the original weights at which errors are reported

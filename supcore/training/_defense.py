@@ -10,41 +10,41 @@ from typing import Any
 import torch
 from torch.utils.data import Dataset
 
-from supcore._numbers import plain
-from supcore._process.default_device import cpu_as_default
 from supcore.attack.crops import _check_crop_size
-from supcore.attack.predictions import spread
+from supcore.attack.search_utils import spread
 from supcore.attack.sup.seen_pairs import _tuning_header_of
-from supcore.checking.doubts import Doubt, report
-from supcore.checking.inputs import InputError
 from supcore.data._given_pairs import chosen_pairs, given_pairs
 from supcore.data.augmentation import AugmentationOptions
 from supcore.data.dataset import StereoDataset, whole_tiles
 from supcore.errors import SupError
 from supcore.evaluation.disparity_range import check_range
-from supcore.evaluation.guessed_range import JUDGED_PAIRS, choose_range, doubt_guess
+from supcore.evaluation.input_range_check import JUDGED_PAIRS, choose_range, doubt_guess
 from supcore.evaluation.predictions import judge_matcher
-from supcore.files.scratch import scratch_folder
 from supcore.networks import StereoNetwork
+from supcore.networks._spec.advice import advice, option_text
 from supcore.networks._spec.bare_modules import check_network
-from supcore.networks._spec.entry_points import advice, option_text
-from supcore.networks._spec.origin import origin_of, record_origin
+from supcore.networks._spec.metadata import origin_of, record_origin
 from supcore.networks.base import folded_error, stated
+from supcore.networks.determinism import doubt_repetition
 from supcore.networks.loading.differences import origin_header
 from supcore.networks.output_checks import network_name
-from supcore.networks.repetition import doubt_repetition
-from supcore.running.device import forked_random_state
-from supcore.running.progress import StepProgress
-from supcore.running.seeding import derived_seed
 from supcore.training._before_after import DefenseCheck, DefenseResult
 from supcore.training._check_budget import check_efforts
 from supcore.training._method_choice import select_method, unfinished_job
 from supcore.training._methods import METHODS, MOST_HELD_OUT, Method, Settings
 from supcore.training.finetuning import AlternatingFinetuning, Finetuning, UniversalFinetuning
 from supcore.training.finetuning.stripe_finetuning import StripeFinetuning
-from supcore.training.labels import MOST_PAIRS
 from supcore.training.options import TrainingOptions
-from supcore.training.stereo import Row, lack_of_truth, train_stereo
+from supcore.training.pseudo_labels import MOST_PAIRS
+from supcore.training.trainer import Row, lack_of_truth, train_stereo
+from supcore.utils._numbers import plain
+from supcore.utils._process.default_device import cpu_as_default
+from supcore.utils.files.scratch import scratch_folder
+from supcore.utils.runtime.device import forked_random_state
+from supcore.utils.runtime.progress import StepProgress
+from supcore.utils.runtime.seeding import derived_seed
+from supcore.utils.validation.inputs import InputError
+from supcore.utils.validation.plausibility import Doubt, report
 
 logger = logging.getLogger(__name__)
 

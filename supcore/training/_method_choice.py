@@ -5,10 +5,10 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from supcore.checking.inputs import InputError
-from supcore.networks._spec.entry_points import advice, option_text
-from supcore.running.resume import read_state
+from supcore.networks._spec.advice import advice, option_text
 from supcore.training._methods import METHODS
+from supcore.utils.runtime.resume import read_state
+from supcore.utils.validation.inputs import InputError
 
 
 def select_method(name: str | None, settings: Mapping[str, Any], has_truth: bool, checkpoint: Path) -> tuple[str, str]:

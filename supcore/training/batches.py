@@ -5,13 +5,13 @@ import torch
 from torch import Tensor
 from torch.utils.data import Dataset
 
+from supcore.compat.calls import earlier_call
 from supcore.data.augmentation import augment, shrink_and_pad
 from supcore.data.dataset import StereoPair
-from supcore.earlier.calls import earlier_call
 from supcore.errors import SupError
-from supcore.running.seeding import numpy_generator
+from supcore.training.distributed import SINGLE_PROCESS, Shard
 from supcore.training.options import TrainingOptions
-from supcore.training.processes import SINGLE_PROCESS, Shard
+from supcore.utils.runtime.seeding import numpy_generator
 
 Batch = tuple[Tensor, Tensor, Tensor]
 AugmentedPair = tuple[Tensor, Tensor, Tensor]  # like Batch, but without the batch dimension

@@ -9,8 +9,8 @@ from typing import Any, Literal
 import torch
 from torch.optim.lr_scheduler import LambdaLR, LRScheduler, OneCycleLR
 
+from supcore.compat.adapters import renamed_arguments
 from supcore.data.augmentation import AugmentationOptions
-from supcore.earlier.adapters import renamed_arguments
 from supcore.errors import SupError
 
 

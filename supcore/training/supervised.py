@@ -9,8 +9,8 @@ from torch import Tensor
 from supcore.data.dataset import StereoDataset
 from supcore.networks import StereoNetwork, StereoOutput
 from supcore.training.batches import draw_batch
+from supcore.training.distributed import Shard
 from supcore.training.options import TrainingOptions
-from supcore.training.processes import Shard
 
 
 class Supervised:

@@ -7,8 +7,8 @@ from supcore.data.dataset import StereoDataset, StereoPair
 from supcore.errors import SupError
 from supcore.evaluation.columns import CLEAN
 from supcore.evaluation.conditions import Condition, universal
+from supcore.evaluation.per_image_errors import evaluate
 from supcore.evaluation.predictions import Target
-from supcore.evaluation.records import evaluate
 from supcore.networks import StereoNetwork
 from supcore.perturbation import StereoPerturbation
 

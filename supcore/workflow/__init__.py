@@ -4,7 +4,7 @@ A run passes through these packages in order:
 
 1. ``config/`` validates and completes the configuration.
 2. ``planning/`` derives the *plan*: the weights, SUPs, evaluations and tables that the configuration requests.
-3. ``fingerprints/`` decides which results are stale, using the result cache in ``supcore._store``.
+3. ``fingerprints/`` decides which results are stale, using the result cache in ``supcore.utils._cache``.
 4. ``launch/`` checks and downloads the required files before the first job, and reports progress.
 5. ``jobs/`` contains the code that the scripts in ``workflow_scripts/`` share.
 

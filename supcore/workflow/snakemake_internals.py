@@ -2,7 +2,7 @@
 
 No other module of the workflow accesses the attributes of Snakemake's ``workflow`` object, or ``sys.argv``.
 :class:`Invocation` wraps the current Snakemake invocation, and :class:`PlannedJob` wraps one job of its graph. Other
-modules write to Snakemake's log through :data:`LOGGER`, which ``supcore run`` and ``supcore.earlier`` also filter.
+modules write to Snakemake's log through :data:`LOGGER`, which ``supcore run`` and ``supcore.compat`` also filter.
 
 ``tests/workflow/test_snakemake_internals.py``, ``test_travel.py`` and ``test_profiles.py`` test each assumption. Run
 them before you allow another Snakemake version here and in ``pyproject.toml``.
@@ -26,11 +26,11 @@ from multiprocessing.pool import ThreadPool
 from pathlib import Path
 from typing import Any
 
-from supcore._process.terminal import prepare_process
-from supcore.earlier.adapters import earlier_members
-from supcore.workflow._site.cpus import cpus_with_memory
-from supcore.workflow._site.partitions import Partitions, lists_gpus
-from supcore.workflow._site.resources import Site
+from supcore.compat.adapters import earlier_members
+from supcore.utils._process.terminal import prepare_process
+from supcore.workflow._cluster.cpus import cpus_with_memory
+from supcore.workflow._cluster.partitions import Partitions, lists_gpus
+from supcore.workflow._cluster.resources import Site
 
 NEWEST_TESTED = (9, 27)
 # The resources that take effect on the compute node instead of at job submission.

@@ -20,9 +20,9 @@ from supcore.data.dataset import StereoDataset
 from supcore.data.indexing import index_pairs
 from supcore.data.manifest import StereoSample
 from supcore.evaluation.conditions import Condition, universal
+from supcore.evaluation.intervals import mean_interval
+from supcore.evaluation.per_image_errors import evaluate
 from supcore.evaluation.predictions import Target
-from supcore.evaluation.records import evaluate
-from supcore.reporting.statistics.intervals import mean_interval
 from supcore.workflow.config.configuration import read_plan
 from supcore.workflow.jobs.memory import keep_freed_memory
 

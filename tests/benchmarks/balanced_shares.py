@@ -14,8 +14,8 @@ from supcore import accelerate, load_pretrained
 from supcore.data.dataset import load_pair
 from supcore.data.indexing import index_pairs
 from supcore.data.manifest import StereoSample
-from supcore.files.yaml_files import read_yaml
 from supcore.training import validate
+from supcore.utils.files.yaml_files import read_yaml
 from supcore.workflow.jobs.memory import keep_freed_memory
 
 MOST_POINTS = 3.0

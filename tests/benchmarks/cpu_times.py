@@ -10,10 +10,10 @@ import torch
 from timing import CLOCKS, fastest, parser
 
 from supcore.attack.sup.universal import UniversalAttack
-from supcore.files import write_text
 from supcore.networks import build_network
 from supcore.networks.acceleration import accelerate
 from supcore.perturbation import StereoPerturbation
+from supcore.utils.files import write_text
 from supcore.workflow.planning.cost import STEP_SIZE
 from supcore.workflow.planning.duration import TIMES
 from tests.configurations import REPOSITORY, merged, planned

@@ -19,7 +19,7 @@ from supcore import StereoPerturbation, UniversalAttack, load_pretrained
 from supcore.data import StereoDataset, StereoSample
 from supcore.metrics import d1_error
 from supcore.networks.acceleration import accelerate
-from supcore.running.seeding import numpy_generator, torch_generator
+from supcore.utils.runtime.seeding import numpy_generator, torch_generator
 
 IMAGE_SIZE = (256, 640)
 TRAINING = range(1, 27)

@@ -30,14 +30,14 @@ from supcore.data._given_pairs import given_pairs
 from supcore.data.dataset import StereoPair
 from supcore.data.indexing import index_pairs
 from supcore.data.manifest import StereoSample, read_manifest
-from supcore.files import read_json
-from supcore.files.yaml_files import read_yaml
 from supcore.networks.loading.pretrained import weights_by_network
 from supcore.perturbation import StereoPerturbation
 from supcore.training import validate
 from supcore.training._attacks import attack_target
 from supcore.training._before_after import DefenseCheck
 from supcore.training._check_budget import check_efforts
+from supcore.utils.files import read_json
+from supcore.utils.files.yaml_files import read_yaml
 
 SIZE = (256, 640)
 MOST_TILT = 30

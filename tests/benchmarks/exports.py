@@ -26,11 +26,11 @@ from onnxruntime import quantization
 from onnxruntime.transformers.float16 import convert_float_to_float16
 
 from supcore import StereoPerturbation, UniversalAttack, load_pretrained
-from supcore.checking.doubts import noting_doubts
-from supcore.earlier.benchmark_2 import open_pairs
+from supcore.compat.benchmark_2 import open_pairs
 from supcore.errors import SupError, sanitized
 from supcore.metrics import d1_error
 from supcore.networks import build_network
+from supcore.utils.validation.plausibility import noting_doubts
 
 WEIGHTS = {
     "anynet": "kitti15",

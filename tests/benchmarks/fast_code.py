@@ -33,7 +33,7 @@ from supcore.networks.layers.blocks import conv_norm_2d, conv_norm_3d
 from supcore.networks.layers.cost_volume import concatenation_volume, group_correlation_volume
 from supcore.networks.layers.regression import expected_disparity
 from supcore.ops import deform_conv2d
-from supcore.ops.composition import composed_deform_conv2d
+from supcore.ops.deform_conv_fallback import composed_deform_conv2d
 
 Function = Callable[..., Tensor]
 Comparison = tuple[Function, Function, Sequence[tuple[int, ...]]]  # plain, fast, and the shapes of their inputs

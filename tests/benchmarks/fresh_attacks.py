@@ -11,15 +11,15 @@ from statistics import fmean
 import numpy as np
 
 from supcore import accelerate, load_pretrained
-from supcore.attack.stripe.race import Scenes
-from supcore.attack.stripe.stripe_race import race_stripes
-from supcore.benchmark.contest import SECOND_FINALISTS, STRIPE_FINALISTS, Effort
+from supcore.attack.screening import Scenes
+from supcore.attack.stripe.screening_search import race_stripes
+from supcore.benchmark.fold_attacks import SECOND_FINALISTS, STRIPE_FINALISTS, Effort
 from supcore.benchmark.folds import folds_of
 from supcore.benchmark.open_data import open_folds
-from supcore.benchmark.races.gradient_race import race_gradients
-from supcore.benchmark.races.texture_race import race_textures
-from supcore.compact_sups import sum_of_waves
-from supcore.files import read_json
+from supcore.benchmark.screening.gradient import race_gradients
+from supcore.benchmark.screening.waves import race_textures
+from supcore.perturbation.compact import sum_of_waves
+from supcore.utils.files import read_json
 
 
 def fresh_error(network, folds, epsilon):

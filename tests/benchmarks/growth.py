@@ -16,8 +16,8 @@ from supcore.data.dataset import StereoDataset
 from supcore.data.manifest import StereoSample
 from supcore.data.synthetic import write_scenes
 from supcore.evaluation.conditions import Condition, universal
+from supcore.evaluation.per_image_errors import evaluate
 from supcore.evaluation.predictions import Target, predict_clean
-from supcore.evaluation.records import evaluate
 from supcore.networks import build_network
 from supcore.networks.acceleration import accelerate
 from supcore.perturbation import StereoPerturbation

@@ -10,8 +10,8 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 
+from supcore.evaluation import intervals
 from supcore.evaluation.columns import CONDITION
-from supcore.reporting.statistics import intervals
 from supcore.reporting.tabular.stored_tables import read_records
 
 COUNTS = (1, 2, 4, 8, 10, 16, 40)

@@ -14,12 +14,12 @@ from pathlib import Path
 import numpy as np
 from timing import alone
 
+from supcore.compat.unused import names_digest
 from supcore.data.dataset import pairs_digest
 from supcore.data.file_hashes import known_contents, listed_digest, remember_contents
 from supcore.data.image_cache import CachedStereoDataset
 from supcore.data.indexing import choose, index_pairs
 from supcore.data.manifest import read_manifest, write_manifest
-from supcore.earlier.unused import names_digest
 
 SIZE = (256, 640)
 PATTERNS = {"left": "left/{frame}.png", "right": "right/{frame}.png"}

@@ -20,7 +20,7 @@ import torch
 from timing import parser
 
 from supcore.networks.registry import NETWORKS, ZOO_NETWORKS
-from supcore.running.device import fast_precision
+from supcore.utils.runtime.device import fast_precision
 
 REPOSITORY = Path(__file__).resolve().parents[2]
 SUPS = 8  # evaluated: ours predict clean images once, the authors' code anew for each

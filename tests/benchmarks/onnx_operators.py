@@ -19,8 +19,8 @@ import pandas as pd
 import torch
 from onnx.backend.test.case.node import collect_testcases
 
-from supcore.networks.exported.gradients import TorchGraph
-from supcore.networks.exported.trial import new_session
+from supcore.networks.onnx.gradients import TorchGraph
+from supcore.networks.onnx.load_check import new_session
 
 OPSETS = (11, 13, 17)  # which exporters often write
 

@@ -7,11 +7,11 @@ import argparse
 from pathlib import Path
 
 from supcore import load_pretrained
-from supcore.download import load_registry
-from supcore.files import sha256
-from supcore.files.tensors import read_tensors
-from supcore.files.yaml_files import read_yaml
+from supcore.data.download import load_registry
 from supcore.networks.loading.differences import save_difference
+from supcore.utils.files import sha256
+from supcore.utils.files.tensors import read_tensors
+from supcore.utils.files.yaml_files import read_yaml
 
 RECIPES = Path("config/defense.yaml")
 

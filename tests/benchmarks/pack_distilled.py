@@ -6,9 +6,9 @@ It prints the hashes of the tensors, which belong into config/weights.yaml.
 import argparse
 from pathlib import Path
 
-from supcore.files import sha256
-from supcore.files.tensors import read_tensors
-from supcore.networks.loading.students import _pack, _tensors_hash
+from supcore.networks.loading.distilled import _pack, _tensors_hash
+from supcore.utils.files import sha256
+from supcore.utils.files.tensors import read_tensors
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)

@@ -17,9 +17,9 @@ import torch
 from supcore import accelerate, load_pretrained
 from supcore.data.dataset import StereoDataset, StereoPair
 from supcore.data.manifest import read_manifest
-from supcore.files import read_json, sha256
 from supcore.studies.offsets import _recorded_offsets
 from supcore.training import validate
+from supcore.utils.files import read_json, sha256
 from supcore.workflow.jobs.memory import keep_freed_memory
 
 MOVE = 10  # px

@@ -10,13 +10,13 @@ import shlex
 from itertools import pairwise
 from pathlib import Path
 
-from supcore.benchmark._whole_scenes import whole_scene_errors
+from supcore.benchmark._full_resolution import whole_scene_errors
 from supcore.benchmark.open_data import open_folds
 from supcore.benchmark.pool import read_entry
-from supcore.benchmark.verdict import weights_hash
+from supcore.benchmark.runner import weights_hash
 from supcore.cli.common.options import chosen_network
-from supcore.files import read_json, write_json
-from supcore.leaderboard.row import has_own_weights
+from supcore.reporting.leaderboards.row import has_own_weights
+from supcore.utils.files import read_json, write_json
 
 
 def complete(file, pairs, cache):

@@ -1,7 +1,7 @@
 """Breaks of the library since each release that nobody has decided on: ``python -m tests.compatibility.breaks``.
 
 griffe compares names, arguments, defaults and base classes with those of the release, without importing them. What
-``supcore/earlier`` takes care of is no break. Others need an entry there, or in ``decided_breaks.txt`` with a reason.
+``supcore/compat`` takes care of is no break. Others need an entry there, or in ``decided_breaks.txt`` with a reason.
 """
 
 import ast
@@ -20,7 +20,7 @@ RELEASES = (
     "f40571a", "45200deb", "124fd536", "6019e7b7", "088b2c62",
     "b26a94f2", "9171a4e5", "151dff67", "c262f344", "2f5e5715", "3eb7f320", "48a7688a", "a6bd1145",
 )  # fmt: skip
-MOVED = run_path(str(REPOSITORY / "supcore/earlier/moved.py"))["MOVED"]
+MOVED = run_path(str(REPOSITORY / "supcore/compat/moved.py"))["MOVED"]
 
 
 def todays_package():
@@ -42,8 +42,8 @@ def todays_path(path):
 
 
 def earlier_names():
-    """Paths of what ``supcore/earlier`` takes care of: modules and names."""
-    table = json.loads((REPOSITORY / "supcore/earlier/names.json").read_text(encoding="utf-8"))
+    """Paths of what ``supcore/compat`` takes care of: modules and names."""
+    table = json.loads((REPOSITORY / "supcore/compat/names.json").read_text(encoding="utf-8"))
     found = set()
     for names_by_module in table.values():
         for module, names in names_by_module.items():
@@ -70,7 +70,7 @@ def decorators(breakage):
 
 
 def is_renamed_argument(breakage):
-    """Whether a function has lost an argument that ``supcore/earlier`` passes on under today's name."""
+    """Whether a function has lost an argument that ``supcore/compat`` passes on under today's name."""
     if breakage.kind is griffe.BreakageKind.PARAMETER_ADDED_REQUIRED:
         return re.search(rf"renamed_arguments\(\w+='{breakage.new_value.name}'", decorators(breakage)) is not None
     if breakage.kind is griffe.BreakageKind.PARAMETER_REMOVED:
@@ -106,7 +106,7 @@ def is_false_alarm(breakage):
 
 
 def breaks(release, today):
-    """The path and the explanation of each break since a release that ``supcore/earlier`` does not take care of."""
+    """The path and the explanation of each break since a release that ``supcore/compat`` does not take care of."""
     before = griffe.load_git("supcore", ref=release, repo=REPOSITORY)
     found = earlier_names() | earlier_members(today)
     for breakage in griffe.find_breaking_changes(before, today):

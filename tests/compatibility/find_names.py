@@ -1,7 +1,7 @@
-"""Write ``supcore/earlier/names.json``, where the names of all releases are today: ``make names``.
+"""Write ``supcore/compat/names.json``, where the names of all releases are today: ``make names``.
 
 It reads ``names.txt`` of each release and the syntax trees of the package, and finds what has only moved. What has
-another name, or is gone, is in ``supcore/earlier/names.py``. What has moved with its whole module needs no entry.
+another name, or is gone, is in ``supcore/compat/names.py``. What has moved with its whole module needs no entry.
 """
 
 import ast
@@ -12,19 +12,19 @@ from runpy import run_path
 
 HERE = Path(__file__).parent
 PACKAGE = HERE.parents[1] / "supcore"
-TABLE = PACKAGE / "earlier/names.json"
+TABLE = PACKAGE / "compat/names.json"
 # Layers that are not public, which files of `torch.save(network)` name all the same.
 SAVED_LAYERS = dict.fromkeys(
     ("supcore.networks.aanet", "supcore.networks.aanet_refinement", "supcore.networks.aanet.refinement"),
     "_ResidualBlock",
 )
-FUNCTIONS = "supcore.earlier.functions"
+FUNCTIONS = "supcore.compat.functions"
 # Not imported, since the package needs the very file that is written here.
-LISTS = run_path(str(PACKAGE / "earlier/names.py"))
+LISTS = run_path(str(PACKAGE / "compat/names.py"))
 GONE, MODULES, NAMES = LISTS["GONE"], LISTS["MODULES"], LISTS["NAMES"]
-MOVED = run_path(str(PACKAGE / "earlier/moved.py"))["MOVED"]
-CONSTANTS = "supcore.earlier.constants.VALUES"
-VALUES = run_path(str(PACKAGE / "earlier/constants.py"))["VALUES"]
+MOVED = run_path(str(PACKAGE / "compat/moved.py"))["MOVED"]
+CONSTANTS = "supcore.compat.constants.VALUES"
+VALUES = run_path(str(PACKAGE / "compat/constants.py"))["VALUES"]
 
 
 def in_moved_module(path):
@@ -119,7 +119,7 @@ def names_of(node):
 
 
 def renamed(module):
-    """The module that has replaced another one, or its package, by the list in ``supcore/earlier/names.py``."""
+    """The module that has replaced another one, or its package, by the list in ``supcore/compat/names.py``."""
     package, _, last = module.rpartition(".")
     found = MODULES.get(module) or (f"{renamed(package)}.{last}" if package else module)
     return MOVED.get(found, found)
@@ -152,4 +152,4 @@ def table():
 
 if __name__ == "__main__":
     TABLE.write_text(json.dumps(table(), indent=1, sort_keys=True, ensure_ascii=False) + "\n", encoding="utf-8")
-    run_path(str(PACKAGE / "earlier/_stubs.py"))["write_stubs"](PACKAGE.parent)
+    run_path(str(PACKAGE / "compat/_stubs.py"))["write_stubs"](PACKAGE.parent)

@@ -37,7 +37,7 @@ def defined_names():
     names = {}
     for file in package.rglob("*.py"):
         module = ".".join(file.relative_to(package.parent).with_suffix("").parts).removesuffix(".__init__")
-        if "._" in module or module.startswith("supcore.earlier"):
+        if "._" in module or module.startswith("supcore.compat"):
             continue
         definitions, values = set(), set()
         for node in ast.parse(file.read_text(encoding="utf-8")).body:

@@ -6,11 +6,11 @@ from pathlib import Path
 
 import pytest
 import yaml
-from supcore.files.package_files import shipped_file
+from supcore.utils.files.package_files import shipped_file
 
-from supcore.earlier import configurations
-from supcore.earlier.names import CONFIG_FILES
-from supcore.earlier.targets import find_target
+from supcore.compat import configurations
+from supcore.compat.names import CONFIG_FILES
+from supcore.compat.targets import find_target
 from supcore.errors import SupError
 from supcore.networks import build_network, load_weights
 from supcore.workflow.config.configuration import checked_plan

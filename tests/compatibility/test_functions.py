@@ -21,7 +21,7 @@ from supcore.data.dataset import StereoPair
 from supcore.perturbation import StereoPerturbation
 from supcore.reporting.published import load_published
 from supcore.training import TrainingOptions
-from supcore.training.processes import SINGLE_PROCESS
+from supcore.training.distributed import SINGLE_PROCESS
 
 TABLES = Path(__file__).parents[2] / "reference_results"
 DESIGNS = {"matching": [f"psmnet_deform25_patchmatch_seed{n}" for n in (0, 1)], "plain": ["psmnet_seed0"]}

@@ -10,8 +10,8 @@ import torch
 from torch.utils.data import Subset
 
 from supcore import StereoPerturbation, make_sup
-from supcore.benchmark.verdict import _chosen_pairs
-from supcore.checking.doubts import DoubtError, noting_doubts
+from supcore.benchmark.runner import _chosen_pairs
+from supcore.utils.validation.plausibility import DoubtError, noting_doubts
 from supcore.data import StereoDataset
 from supcore.data.dataset import StereoPair, load_pair
 from supcore.data.image_io import write_disparity, write_image

@@ -19,10 +19,11 @@ from supcore import StereoPerturbation
 from supcore.attack import SupOptions
 from supcore.attack.sup.validation import SupValidator
 from supcore.data.dataset import StereoDataset, find_pairs
-from supcore.download.obtain import Retry
+from supcore.data.download.obtain import Retry
 from supcore.networks import load_pretrained
-from supcore.workflow.planning.sources import named_sources
-from supcore.earlier import parts, summaries
+from supcore.workflow.planning.sup_sources import named_sources
+from supcore.compat import parts
+from supcore.compat import summaries
 from supcore.errors import SupError
 from supcore.reporting.pictures import Scene
 from supcore.reporting.published import load_published
@@ -184,8 +185,8 @@ def test_members_and_functions_that_later_releases_lacked(tmp_path):
     sup = StereoPerturbation((8, 8), (16, 32), 0.02)
     assert default_step_rule(options, sup, tmp_path / "sup.safetensors").step_rule == "spectral"
 
-    from supcore.earlier.records import INCOMPLETE, SNAKEMAKE
-    from supcore.earlier.rule_names import chosen_jobs
+    from supcore.compat.records import INCOMPLETE, SNAKEMAKE
+    from supcore.compat.rule_names import chosen_jobs
 
     assert chosen_jobs(["--forcerun", "train_sup"])["forcerun"] == {"train_sup"}
     assert INCOMPLETE == SNAKEMAKE / "incomplete"

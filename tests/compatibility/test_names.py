@@ -12,9 +12,9 @@ import pytest
 import torch
 
 from docs.extensions.earlier_names import PAGE, written
-from supcore.earlier.modules import EarlierModules
-from supcore.earlier.moved import MOVED as MOVED_MODULES
-from supcore.earlier.names import NAMES
+from supcore.compat.import_hook import EarlierModules
+from supcore.compat.moved import MOVED as MOVED_MODULES
+from supcore.compat.names import NAMES
 from supcore.training import Piecewise
 from tests.compatibility.find_names import HERE, PACKAGE, TABLE, Package, released_names, table
 from tests.compatibility.public_names import members
@@ -30,7 +30,7 @@ pytestmark = pytest.mark.filterwarnings("ignore:supcore:DeprecationWarning")
 def test_every_name_of_a_release_is_found_or_says_what_to_write():
     found = table()
     unknown = [f"{module}.{name}" for module, names in found["gone"].items() for name in names if not names[name]]
-    assert unknown == [], "say in supcore/earlier/names.py what they are now (NAMES) or what to write (GONE)"
+    assert unknown == [], "say in supcore/compat/names.py what they are now (NAMES) or what to write (GONE)"
     assert json.loads(TABLE.read_text(encoding="utf-8")) == found, "run `make names` and commit what it writes"
 
 
@@ -74,7 +74,7 @@ def test_arguments_attributes_and_methods_are_still_there(release):
         module, _, last = name.rpartition(".")
         promised = {member for member in earlier if not member.startswith("_")}
         lost = promised - members(getattr(importlib.import_module(module), last)) - RENAMED
-        assert lost == set(), f"{name}: bring them back; for an argument, use a decorator of supcore/earlier"
+        assert lost == set(), f"{name}: bring them back; for an argument, use a decorator of supcore/compat"
 
 
 def test_earlier_names_of_arguments_are_accepted():
@@ -109,6 +109,17 @@ def test_the_old_path_of_a_module_gives_todays_module_without_a_warning():
             assert getattr(importlib.import_module(package), name) is todays
             assert importlib.import_module(old) is todays
         assert todays.__name__ == todays.__spec__.name == new
+
+
+def test_every_module_below_a_moved_package_has_its_own_line():
+    """Without a line, ``import old.module`` would execute the module a second time, and create other classes."""
+    forwarded = set(MOVED_MODULES.values())
+    packages = [new for new in forwarded if PACKAGE.parent.joinpath(*new.split(".")).is_dir()]
+    assert len(packages) > 15
+    for package in packages:
+        folder = PACKAGE.parent.joinpath(*package.split("."))
+        modules = {f"{package}.{module.name}" for module in pkgutil.iter_modules([str(folder)])}
+        assert modules - forwarded == set(), "add their paths below the old package to supcore/compat/moved.py"
 
 
 def test_no_file_hides_behind_the_old_path_of_a_module():

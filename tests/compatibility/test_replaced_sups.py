@@ -8,7 +8,7 @@ import yaml
 from snakemake.utils import update_config
 
 from supcore import __version__
-from supcore.earlier.replaced_sups import SETTINGS_OF_0_2, keep_replaced_sups
+from supcore.compat.replaced_sups import SETTINGS_OF_0_2, keep_replaced_sups
 from supcore.workflow.config.configuration import read_plan
 from tests.configurations import REPOSITORY
 from tests.workflow.conftest import Workspace

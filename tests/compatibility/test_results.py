@@ -2,7 +2,7 @@
 
 import pytest
 
-from supcore.earlier.results import write_one_source
+from supcore.compat.results import write_one_source
 from supcore.errors import SupError
 
 TABLE = "dataset,target,source,size,d1\nthings,own,own,tile16,1.5\nthings,own,own_stripes,tile16,2.5\n"

@@ -2,8 +2,8 @@
 
 import pytest
 
-from supcore.earlier.names import GONE_RULES, RULES
-from supcore.earlier.rule_names import refuse_choices, todays_rules
+from supcore.compat.names import GONE_RULES, RULES
+from supcore.compat.rule_names import refuse_choices, todays_rules
 from supcore.workflow.snakemake_internals import read_options
 from supcore.errors import SupError
 from tests.workflow.conftest import Workspace

@@ -1,13 +1,13 @@
 """Networks that ``torch.save(network)`` of an earlier release has saved whole."""
 
 import pickle
-from supcore.checking.doubts import Doubt
+from supcore.utils.validation.plausibility import Doubt
 import pytest
 import torch
 from torch import nn
 from torch.nn.utils import prune
 
-from supcore.files.tensors import read_tensors
+from supcore.utils.files.tensors import read_tensors
 from supcore.networks import base, load_pretrained, save_weights
 from tests.toy_network import build_toy
 from tests.unit.networks.small import random_pair

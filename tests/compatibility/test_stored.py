@@ -14,12 +14,12 @@ import torch
 
 from supcore.data import read_pair
 from supcore.data.image_cache import CachedStereoDataset, open_pairs
-from supcore.imports import code_of
+from supcore.utils.imports import code_of
 from supcore.networks import load_pretrained
 from supcore.perturbation import StereoPerturbation
 from supcore.reporting.statistics.summary import read_records
-from supcore.sharing import card
-from supcore.leaderboard.ranking import merged_leaderboard
+from supcore.reporting.sharing import card
+from supcore.reporting.leaderboards.ranking import merged_leaderboard
 from supcore.workflow.launch.sup_copies import keep_finished_sups
 from tests.unit.cli.command import run
 from tests.workflow.conftest import Workspace

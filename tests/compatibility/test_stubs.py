@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from supcore.earlier._stubs import write_stubs
+from supcore.compat._stubs import write_stubs
 from tests.configurations import REPOSITORY
 
 
@@ -24,7 +24,7 @@ def test_mypy_finds_every_moved_name_in_a_wheel_with_its_type(tmp_path):
     shutil.copytree(REPOSITORY / "supcore", tmp_path / "site/supcore", ignore=shutil.ignore_patterns("__pycache__"))
     write_stubs(tmp_path / "site", of_wheel=True)
     lines = ["from supcore.doubts import Doubt", "Doubt(1)"]
-    for module, names in json.loads((REPOSITORY / "supcore/earlier/names.json").read_text())["moved"].items():
+    for module, names in json.loads((REPOSITORY / "supcore/compat/names.json").read_text())["moved"].items():
         for name in names:
             lines.append(f"from {module} import {name} as name_{len(lines)}")
     (tmp_path / "program.py").write_text("\n".join(lines))

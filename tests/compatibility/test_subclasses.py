@@ -15,7 +15,7 @@ from supcore.attack import UniversalAttack
 from supcore.errors import SupError
 from supcore.networks import ExternalNetwork, save_weights
 from supcore.perturbation import StereoPerturbation
-from supcore.running.resume import network_identity
+from supcore.utils.runtime.resume import network_identity
 from tests.toy_network import Toy, build_toy
 
 

@@ -10,8 +10,8 @@ import torch
 import yaml
 
 from examples.foreign_network import BlockMatcher
-from supcore.download.registry import load_registry
-from supcore.evaluation import labels
+from supcore.data.download.registry import load_registry
+from supcore.evaluation import display_names
 from supcore.networks import build_network, load_pretrained, save_weights
 from supcore.reporting.plots import style
 from tests.configurations import REPOSITORY, merged, planned
@@ -43,7 +43,7 @@ class StereoModel(PairModel):
 @pytest.fixture(autouse=True)
 def _surroundings(tmp_path, monkeypatch):
     """A working directory with the configuration and the examples; names and styles of a page end with it."""
-    monkeypatch.setattr(labels, "_CHOSEN", {})
+    monkeypatch.setattr(display_names, "_CHOSEN", {})
     monkeypatch.setattr(style, "STYLE", style.STYLE | {"savefig.dpi": 50})  # nobody looks at the figures
     monkeypatch.chdir(tmp_path)
     monkeypatch.syspath_prepend(tmp_path)

@@ -7,8 +7,8 @@ from scipy import stats
 
 from docs.extensions import claim_table, paper_tables, stripe_tables
 from docs.extensions.stored_runs import EXPERIMENTS, REPOSITORY, RUNS, STORED, plan_of
-from supcore.download import load_registry
-from supcore.reproduction.published import KEY
+from supcore.data.download import load_registry
+from supcore.reporting.reproduction.published import KEY
 from supcore.workflow.planning.paper import claimed_names, miniatures
 from tests.configurations import merged, planned
 

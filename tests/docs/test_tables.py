@@ -7,7 +7,7 @@ import pytest
 import torch
 
 from docs.extensions import key_tables, result_tables
-from supcore.evaluation.labels import label
+from supcore.evaluation.display_names import label
 from supcore.networks import NETWORKS, build_network
 from supcore.networks.loading.pretrained import weights_by_network
 from tests.compatibility.public_names import public_names

@@ -9,18 +9,18 @@ import torch
 from supcore.attack import PER_IMAGE_ATTACKS, PerImageAttack, make_sup
 from supcore.attack.batches import Batches
 from supcore.attack.options import SupOptions
-from supcore.attack.stripe.stripe_run import search_stripes
+from supcore.attack.stripe.resumable_search import search_stripes
 from supcore.attack.sup.optimization import optimize_sup
 from supcore.attack.sup.step_rules import clip_to_median
 from supcore.benchmark import benchmark, pool
-from supcore.checking.doubts import noting_doubts
 from supcore.corruptions import corrupt
 from supcore.data import AugmentationOptions
 from supcore.evaluation.conditions import Condition, universal
+from supcore.evaluation.per_image_errors import evaluate
 from supcore.evaluation.predictions import Target
-from supcore.evaluation.records import evaluate
 from supcore.perturbation import StereoPerturbation
 from supcore.training import StripeFinetuning, TrainingOptions, train_stereo
+from supcore.utils.validation.plausibility import noting_doubts
 from tests.gpu.simulated import COUNTS, DEVICE, count_passes
 from tests.toy_network import Toy
 from tests.unit.networks.small import RICHEST, random_pair, sides, untrained

@@ -14,7 +14,7 @@ from supcore.networks import NETWORKS, load_pretrained
 from supcore.ops import deform_conv2d
 from supcore.ops.toolchain import missing_tool
 from supcore.perturbation import StereoPerturbation
-from supcore.running.device import fix_arithmetic
+from supcore.utils.runtime.device import fix_arithmetic
 from supcore.workflow.jobs.device import claim_device
 from tests.unit.networks.small import sides, untrained
 from tests.unit.networks.test_base import scenes

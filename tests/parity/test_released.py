@@ -5,7 +5,7 @@ import pytest
 import torch
 
 from supcore.data import StereoDataset, StereoSample, read_pair
-from supcore.download import load_registry
+from supcore.data.download import load_registry
 from supcore.evaluation.disparity_range import disparity_limit
 from supcore.metrics import d1_error
 from supcore.networks import build_network, load_pretrained, load_weights, save_weights

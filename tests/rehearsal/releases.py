@@ -13,12 +13,12 @@ from typing import Any
 import numpy as np
 import torch
 
-from supcore.download.registry import load_registry
-from supcore.files.yaml_files import read_yaml
+from supcore.data.download.registry import load_registry
+from supcore.evaluation.sup_names import tile_size
 from supcore.networks import build_network
 from supcore.perturbation import StereoPerturbation
-from supcore.running.seeding import derived_seed
-from supcore.sup_names import tile_size
+from supcore.utils.files.yaml_files import read_yaml
+from supcore.utils.runtime.seeding import derived_seed
 from tests.configurations import REPOSITORY
 from tests.rehearsal.overlay import BATCH, IMAGE_SIZE, OPTIONS, SNAPSHOTS
 from tests.rehearsal.trees import write_class_maps

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from supcore.reproduction.published import load_published
+from supcore.reporting.reproduction.published import load_published
 from supcore.studies import make_study
 
 

@@ -7,13 +7,13 @@ import pytest
 import torch
 import yaml
 
-from supcore.files.yaml_files import read_yaml
+from supcore.utils.files.yaml_files import read_yaml
 from supcore.workflow.config.configuration import read_plan
 from tests.configurations import REPOSITORY
 from tests.rehearsal.overlay import OPTIONS
 from tests.rehearsal.releases import write_registry, write_releases
 from tests.rehearsal.trees import write_kitti
-from tests.unit.download.conftest import server  # noqa: F401
+from tests.unit.data.download.conftest import server  # noqa: F401
 from tests.workflow.conftest import Plan, forked_snakemake, supcore
 from tests.workflow.test_loading import MODULE
 

@@ -12,9 +12,9 @@ import torch
 from safetensors.torch import load, save_file
 
 from supcore import load_pretrained
-from supcore._store.contents import Contents
 from supcore.attack.sup.seen_pairs import tuning_hashes
-from supcore.files.tensors import read_tensors
+from supcore.utils._cache.hashing import Contents
+from supcore.utils.files.tensors import read_tensors
 from tests.unit.networks.test_differences import by_name, write_difference
 from tests.workflow.conftest import REPOSITORY
 from tests.workflow.project import MODULE, SUP, TABLE, Project, jobs, optimized, replace_quietly

@@ -11,8 +11,8 @@ from contextlib import suppress
 import pytest
 
 from supcore.data.file_hashes import known_contents
-from supcore.files import sha256
 from supcore.perturbation import StereoPerturbation
+from supcore.utils.files import sha256
 from tests.conftest import wait_until
 from tests.workflow.conftest import Workspace, is_record
 

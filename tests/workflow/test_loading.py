@@ -8,12 +8,12 @@ import pytest
 import torch
 import yaml
 
-from supcore.checking.doubts import noting_doubts
 from supcore.cli.common.options import chosen_network
-from supcore.files import read_json, sha256, write_json
-from supcore.files.tensors import read_tensors, write_tensors
 from supcore.networks import build_network, load_pretrained, save_weights
 from supcore.networks.acceleration import accelerate
+from supcore.utils.files import read_json, sha256, write_json
+from supcore.utils.files.tensors import read_tensors, write_tensors
+from supcore.utils.validation.plausibility import noting_doubts
 from supcore.workflow.jobs.networks import load_network
 from tests.configurations import merged
 from tests.released import FILES, weights_folder

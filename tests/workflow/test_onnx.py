@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from supcore.files import sha256
-from tests.unit.networks.test_onnx import COLOR, export, match
+from supcore.utils.files import sha256
+from tests.unit.networks.onnx.test_network import COLOR, export, match
 
 pytestmark = pytest.mark.workflow
 

@@ -13,7 +13,7 @@ from PIL import Image
 
 from examples.foreign_network import BlockMatcher
 from supcore.cli.common.row_commands import training_command
-from supcore.files.tensors import read_tensors
+from supcore.utils.files.tensors import read_tensors
 from tests.workflow.conftest import FINETUNING, REPOSITORY, SMOKE, TRAINING, Workspace
 
 pytestmark = pytest.mark.workflow

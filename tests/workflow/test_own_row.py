@@ -9,8 +9,8 @@ import pytest
 import yaml
 
 from supcore.data import write_disparity, write_image
-from supcore.files import sha256
-from tests.unit.download.conftest import server  # noqa: F401
+from supcore.utils.files import sha256
+from tests.unit.data.download.conftest import server  # noqa: F401
 from tests.workflow.conftest import REPOSITORY, Plan, forked_snakemake, supcore
 from tests.workflow.project import Project
 

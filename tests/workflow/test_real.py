@@ -8,11 +8,11 @@ import pytest
 import torch
 import yaml
 
+from supcore.data.download import load_registry, obtain_checkpoint
 from supcore.data.image_io import read_disparity, read_image
-from supcore.download import load_registry, obtain_checkpoint
-from supcore.files.tensors import read_tensors
 from supcore.metrics import d1_error, end_point_error
 from supcore.networks import build_network, load_weights
+from supcore.utils.files.tensors import read_tensors
 from tests.released import frames_folder
 from tests.unit.cli.command import PAIR, supcore
 from tests.workflow.conftest import REPOSITORY

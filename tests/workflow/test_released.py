@@ -11,7 +11,7 @@ import yaml
 from supcore.cli.main import main as supcore
 from supcore.workflow.launch.own_files import prepare
 from tests.released import FILES, released_folders
-from tests.unit.download.conftest import digest, server  # noqa: F401, a fixture
+from tests.unit.data.download.conftest import digest, server  # noqa: F401, a fixture
 from tests.workflow.conftest import REPOSITORY, forked_snakemake
 
 pytestmark = [pytest.mark.workflow, pytest.mark.real]

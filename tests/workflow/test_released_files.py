@@ -15,9 +15,9 @@ import yaml
 from supcore.attack.sup.seen_pairs import searched_pairs_header
 from supcore.cli.main import main as supcore
 from supcore.data.manifest import read_manifest
-from supcore.files import sha256
-from supcore.files.tensors import read_tensors, write_tensors
 from supcore.perturbation import StereoPerturbation
+from supcore.utils.files import sha256
+from supcore.utils.files.tensors import read_tensors, write_tensors
 from tests.workflow.conftest import REPOSITORY, Workspace, forked_snakemake
 
 pytestmark = pytest.mark.workflow

@@ -7,7 +7,7 @@ import shutil
 import pytest
 import yaml
 
-from supcore.evaluation import labels
+from supcore.evaluation import display_names
 from tests.unit.cli.command import supcore
 from tests.workflow.conftest import SMOKE, copy_repository
 
@@ -55,7 +55,7 @@ def test_an_edit_makes_again_what_depends_on_it(finished, file, edit, rules):
 
 
 def test_a_new_version_of_a_stage_makes_its_results_again(finished):
-    rules = finished.repository / "supcore/running/stage_versions.py"
+    rules = finished.repository / "supcore/utils/runtime/stage_versions.py"
     content = rules.read_text()
     rules.write_text(content.replace('"attack": ', '"attack": 9'))
     try:
@@ -115,8 +115,8 @@ def test_a_table_with_printed_names_is_made_once_and_commands_print_the_same_nam
         (["leaderboard", table], "leaderboard.html", "s | network"),
         (["export-card", sup, "--transfer", table], "card.md", "Chang's \\| network"),
     ]:
-        monkeypatch.setattr(labels, "_RUN", {})
-        monkeypatch.setattr(labels, "_CHOSEN", {})
+        monkeypatch.setattr(display_names, "_RUN", {})
+        monkeypatch.setattr(display_names, "_CHOSEN", {})
         supcore(*command, "-o", tmp_path / file)
         printed = (tmp_path / file).read_text()
         assert name in printed

@@ -3,7 +3,7 @@
 import pytest
 
 from supcore.cli.files import TEMPLATES
-from supcore.files.yaml_files import read_yaml
+from supcore.utils.files.yaml_files import read_yaml
 from tests.workflow.conftest import REPOSITORY, forked_snakemake, supcore
 
 pytestmark = [pytest.mark.workflow, pytest.mark.promise]

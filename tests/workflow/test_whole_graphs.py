@@ -6,7 +6,7 @@ from statistics import fmean
 import pytest
 import yaml
 
-from supcore.leaderboard.merging import merged_leaderboard
+from supcore.reporting.leaderboards.merging import merged_leaderboard
 from supcore.studies import STUDIES
 from tests.unit.cli.command import supcore
 from tests.workflow.conftest import REPOSITORY, SMOKE, SMOKE_STUDIES, TRAINING

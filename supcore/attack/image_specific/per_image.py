@@ -18,10 +18,10 @@ from supcore.attack.image_specific.objective import Objective
 from supcore.attack.image_specific.per_image_stripes import PerImageStripes
 from supcore.attack.options import PGD_PATH, PGD_STEP, Goal, PerImageOptions
 from supcore.attack.sup.step_rules import divide_by_l1_norm
-from supcore.checking.inputs import PairCheck, check_maps
 from supcore.networks import StereoNetwork
 from supcore.networks.output_checks import check_finite, network_name
-from supcore.running.seeding import torch_generator
+from supcore.utils.runtime.seeding import torch_generator
+from supcore.utils.validation.inputs import PairCheck, check_maps
 
 PUBLISHED_ALPHA = {0.02: 2e-3, 0.01: 2.5e-4, 0.005: 1.25e-4, 0.002: 5e-5}
 PUBLISHED_STEPS = 40

@@ -9,10 +9,10 @@ from torch import Tensor
 from supcore.attack.attacked_networks import frozen
 from supcore.attack.stripe.stripe_patterns import fixed_stripes
 from supcore.attack.stripe.stripes import draw_stripes
-from supcore.checking.inputs import PairCheck, check_maps
 from supcore.metrics import d1_error
 from supcore.networks import StereoNetwork
-from supcore.running.seeding import torch_generator
+from supcore.utils.runtime.seeding import torch_generator
+from supcore.utils.validation.inputs import PairCheck, check_maps
 
 Progress = Callable[[int, Tensor, Tensor], object]
 

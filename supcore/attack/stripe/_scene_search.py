@@ -10,12 +10,12 @@ from typing import Any, NamedTuple
 
 from torch import Tensor
 
-from supcore.attack.stripe.race import Mix, Race, Scenes, scaled
-from supcore.attack.stripe.stripe_race import race_stripes
-from supcore.compact_sups import Wave
+from supcore.attack.screening import Mix, Race, Scenes, scaled
+from supcore.attack.stripe.screening_search import race_stripes
 from supcore.data.dataset import StereoPair
 from supcore.networks import StereoNetwork
-from supcore.running.seeding import numpy_generator
+from supcore.perturbation.compact import Wave
+from supcore.utils.runtime.seeding import numpy_generator
 
 
 class Search(NamedTuple):

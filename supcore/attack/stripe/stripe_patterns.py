@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from supcore.attack.stripe.stripes import Stripes
-from supcore.running.seeding import numpy_generator
+from supcore.utils.runtime.seeding import numpy_generator
 
 # The first patterns are the same for every network, so that errors can be compared across networks.
 FIXED_PATTERNS = 25

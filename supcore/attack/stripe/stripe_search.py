@@ -11,11 +11,11 @@ from torch import Tensor
 
 from supcore.attack.stripe.stripe_patterns import Attempt, next_pattern, strongest
 from supcore.attack.stripe.stripes import draw_stripes
-from supcore.checking.inputs import PairCheck
 from supcore.errors import SupError
 from supcore.metrics import d1_error
 from supcore.networks.output_checks import check_any_positive, check_finite
 from supcore.perturbation import StereoPerturbation
+from supcore.utils.validation.inputs import PairCheck
 
 Predict = Callable[[Tensor, Tensor], Tensor]
 

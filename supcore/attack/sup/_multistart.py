@@ -32,7 +32,7 @@ from supcore.attack.sup.universal import UniversalAttack
 from supcore.networks import StereoNetwork
 from supcore.networks.base import StereoOutput
 from supcore.perturbation import StereoPerturbation
-from supcore.running.seeding import torch_generator
+from supcore.utils.runtime.seeding import torch_generator
 
 # The bands of the screening round, in horizontal periods per 64 px; None is unrestricted. A small budget uses only the
 # first entries, and a large budget repeats the list.

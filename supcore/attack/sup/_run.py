@@ -20,9 +20,9 @@ from supcore.errors import NotFiniteError, SupError
 from supcore.networks import StereoNetwork
 from supcore.networks.modes import evaluation_mode
 from supcore.perturbation import StereoPerturbation
-from supcore.running.resume import network_identity
-from supcore.running.seeding import numpy_generator, torch_generator
-from supcore.running.stage_versions import versions_of
+from supcore.utils.runtime.resume import network_identity
+from supcore.utils.runtime.seeding import numpy_generator, torch_generator
+from supcore.utils.runtime.stage_versions import versions_of
 
 
 @dataclass(frozen=True)

@@ -15,11 +15,11 @@ from torch import Tensor
 
 from supcore.attack.options import REFINING_STEPS
 from supcore.attack.stripe.plain_stripes import draw_pattern
-from supcore.attack.stripe.stripe_run import PlainStripeSearch
+from supcore.attack.stripe.resumable_search import PlainStripeSearch
 from supcore.attack.sup._run import Candidate, Run, take_step, tiles_of, with_tiles
 from supcore.attack.sup.two_stages import TwoStageAttack
-from supcore.running.progress import Pace
-from supcore.running.seeding import derived_seed
+from supcore.utils.runtime.progress import Pace
+from supcore.utils.runtime.seeding import derived_seed
 
 logger = logging.getLogger(__name__)
 

@@ -10,7 +10,7 @@ import numpy as np
 
 from supcore.attack.attacked_networks import as_networks, describe
 from supcore.attack.options import SupOptions
-from supcore.attack.predictions import compare_with_search
+from supcore.attack.search_utils import compare_with_search
 from supcore.attack.sup._multistart import Multistart
 from supcore.attack.sup._run import Candidate, Run, tiles_of, with_tiles
 from supcore.attack.sup._run import ordered_batches as ordered_batches

@@ -11,7 +11,7 @@ from torch import Tensor
 from supcore.attack.options import SupOptions, step_settings
 from supcore.attack.sup.universal import UniversalAttack
 from supcore.perturbation import StereoPerturbation
-from supcore.running.resume import load_checkpoint, save_checkpoint
+from supcore.utils.runtime.resume import load_checkpoint, save_checkpoint
 
 Row = dict[str, float]
 

@@ -15,15 +15,15 @@ import numpy as np
 from torch import nn
 
 from supcore.attack.options import SupOptions
-from supcore.attack.predictions import spread
+from supcore.attack.search_utils import spread
 from supcore.attack.sup._run import ordered_batches
 from supcore.data._given_pairs import original_of
 from supcore.data.dataset import StereoDataset
 from supcore.data.image_io import comparable_pixels
 from supcore.data.manifest import StereoSample
-from supcore.files.tensors import is_safetensors, read_tensors
-from supcore.networks._spec.origin import origin_of
+from supcore.networks._spec.metadata import origin_of
 from supcore.perturbation import StereoPerturbation
+from supcore.utils.files.tensors import is_safetensors, read_tensors
 
 logger = logging.getLogger(__name__)
 

@@ -4,8 +4,8 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from supcore.errors import SupError
-from supcore.files.tensors import read_tensors, write_tensors
 from supcore.perturbation import StereoPerturbation
+from supcore.utils.files.tensors import read_tensors, write_tensors
 
 
 def save_snapshots(path: str | Path, snapshots: Mapping[int, StereoPerturbation]) -> None:

@@ -15,7 +15,7 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from supcore.attack.options import StepRule
-from supcore.running.device import at_least_float32
+from supcore.utils.runtime.device import at_least_float32
 
 
 @dataclass(frozen=True)

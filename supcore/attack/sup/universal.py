@@ -10,14 +10,14 @@ from supcore.attack.attacked_networks import as_networks, frozen, gradients_of, 
 from supcore.attack.crops import RandomCrops, usable_crop_size
 from supcore.attack.options import OPTIMIZERS, Goal, StepRule, step_settings
 from supcore.attack.sup.step_rules import STEP_RULES, Rule, divide_by_l1_norm
-from supcore.checking.inputs import PairCheck, check_maps
-from supcore.earlier.adapters import adapted_by
+from supcore.compat.adapters import adapted_by
 from supcore.errors import SupError
 from supcore.metrics import valid_pixels
 from supcore.networks import StereoNetwork
 from supcore.networks.base import StereoOutput
 from supcore.networks.output_checks import check_finite, network_name
 from supcore.perturbation import StereoPerturbation
+from supcore.utils.validation.inputs import PairCheck, check_maps
 
 _UNIT = 3.0  # `nearness` measures disparity changes in units of D1's error threshold, 3 px
 _WEIGHT_OF_GIVEN_TILES = 4.0  # the velocity is initialized as if this many steps had produced the given tiles

@@ -7,11 +7,11 @@ import pandas as pd
 import torch
 
 from supcore.attack.options import Goal
+from supcore.compat.adapters import earlier_members
 from supcore.data.dataset import StereoDataset
-from supcore.earlier.adapters import earlier_members
 from supcore.evaluation.conditions import Condition, universal
+from supcore.evaluation.per_image_errors import evaluate
 from supcore.evaluation.predictions import Target, with_clean
-from supcore.evaluation.records import evaluate
 from supcore.metrics import valid_pixels
 from supcore.networks import StereoNetwork
 from supcore.perturbation import StereoPerturbation

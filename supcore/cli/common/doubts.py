@@ -5,8 +5,8 @@ from typing import Any
 
 import click
 
-from supcore.checking.doubts import noted_doubts, noting_doubts
 from supcore.cli.common.options import Command
+from supcore.utils.validation.plausibility import noted_doubts, noting_doubts
 
 
 def doubts_option(command: Command) -> Command:

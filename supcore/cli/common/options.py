@@ -17,10 +17,10 @@ from supcore.cli.common.streams import STANDARD_OUTPUT, is_streamed, is_streamin
 from supcore.data.encodings import parsed_range
 from supcore.data.pairing import IMAGES, as_glob
 from supcore.errors import SupError
-from supcore.files import check_output
-from supcore.files.package_files import expanded, resolve_path
-from supcore.imports import make_own_code_importable
 from supcore.networks._spec.architecture import Architecture
+from supcore.utils.files import check_output
+from supcore.utils.files.package_files import expanded, resolve_path
+from supcore.utils.imports import make_own_code_importable
 
 if TYPE_CHECKING:
     from supcore.data.dataset import StereoDataset
@@ -514,8 +514,8 @@ def chosen_network(
     """
     from supcore.networks import load_pretrained
     from supcore.networks.acceleration import accelerate
-    from supcore.networks.own.surroundings import building_on
-    from supcore.running.device import seed_everything, use_full_float32
+    from supcore.networks.custom.environment import building_on
+    from supcore.utils.runtime.device import seed_everything, use_full_float32
     from supcore.workflow.jobs.memory import keep_freed_memory
 
     # Set up the process in the same way as a workflow job.
@@ -537,7 +537,7 @@ def chosen_network(
     loaded.precision = precision
     loaded.to(device)
     if architecture.runs_user_code:
-        from supcore.networks.own.builders import check_conventions
+        from supcore.networks.custom.builders import check_conventions
 
         check_conventions(loaded)
     if trains:
@@ -593,7 +593,7 @@ def check_device(device: str) -> None:
     """Raise ``SupError`` if the device name is invalid or PyTorch cannot use the device."""
     import torch
 
-    from supcore.running.device import driver_problem
+    from supcore.utils.runtime.device import driver_problem
 
     if not re.fullmatch(r"cpu|cuda(:\d+)?", device):
         raise SupError(f"--device {device}: unknown; use cpu, cuda or cuda:1")

@@ -11,8 +11,8 @@ from click.core import ParameterSource
 from supcore.cli.common.chosen_pairs import PairOptions
 from supcore.data.encodings import range_text
 from supcore.errors import SupError
-from supcore.files import read_json, sha256
-from supcore.networks._spec.origin import origin_of
+from supcore.networks._spec.metadata import origin_of
+from supcore.utils.files import read_json, sha256
 
 if TYPE_CHECKING:
     from supcore.benchmark.result import Row

@@ -10,7 +10,7 @@ from tempfile import TemporaryDirectory
 import click
 
 from supcore.errors import file_errors
-from supcore.files.destinations import destination, is_stream, write_stream
+from supcore.utils.files.destinations import destination, is_stream, write_stream
 
 STANDARD_OUTPUT = ("-", "/dev/stdout")
 # This key is set in the Click context's `meta` while the output is streamed.

@@ -238,9 +238,9 @@ def _written_before(output: Path, test: str) -> Iterator[None]:
 
 def _found_pairs(named: PairOptions, network_arguments: dict[str, Any]) -> "StereoDataset":
     """Return the pairs that the options specify."""
-    from supcore.checking.doubts import Doubt, noted_doubts, report
     from supcore.data.plausibility import OTHER_UNIT
     from supcore.evaluation.published.paper_data import training_split
+    from supcore.utils.validation.plausibility import Doubt, noted_doubts, report
 
     # Fine-tuning defaults to the training split, whereas evaluation defaults to the reported split.
     if named.dataset and not named.split:

@@ -6,14 +6,14 @@ from typing import Any
 from torch import Tensor
 
 from supcore.attack.sup.seen_pairs import tuning_header
-from supcore.checking.doubts import Doubt, report
 from supcore.cli.common.options import chosen_network
 from supcore.cli.common.row_commands import COMMAND, command_without_output
 from supcore.errors import SupError
 from supcore.networks import save_weights
-from supcore.networks._spec.origin import origin_of
+from supcore.networks._spec.metadata import origin_of
 from supcore.networks.loading.differences import origin_header
 from supcore.training.finetuning import mixed_weights
+from supcore.utils.validation.plausibility import Doubt, report
 
 
 def write_mix(finished: str, share: float, output: Path, network_arguments: dict[str, Any]) -> None:

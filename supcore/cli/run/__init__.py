@@ -19,7 +19,7 @@ import click
 from supcore.cli.common.options import continuable, examples
 from supcore.cli.common.terminal import RUN_LOGGER, keep_lines_whole, let_jobs_print_any_letter
 from supcore.errors import SupError
-from supcore.imports import require_workflow
+from supcore.utils.imports import require_workflow
 
 OWN_CONFIG = Path("config/config.yaml")  # relative to the working directory; used without --configfile
 
@@ -69,7 +69,7 @@ def run(arguments: tuple[str, ...]) -> None:
     from supcore.cli.run._planned_jobs import JobTable
     from supcore.cli.run._usage_errors import MissingPluginError, parsed_options, without_cluster
     from supcore.cli.run._warnings import each_warning_once
-    from supcore.files.package_files import shipped_file
+    from supcore.utils.files.package_files import shipped_file
     from supcore.workflow.config.experiments import Experiment
     from supcore.workflow.config.schema import check_config_files
     from supcore.workflow.launch.command_line import only_looks
@@ -153,7 +153,7 @@ def _run_what_is_possible(
     Returns:
         The exit status of the last run, and a message about missing results (empty if the results are complete).
     """
-    from supcore.workflow.jobs.no_gradients import MissingGradients
+    from supcore.workflow.jobs.missing_gradients import MissingGradients
 
     if results is None:
         return _run_without_missing_files(options, files, targets)
@@ -171,7 +171,7 @@ def _run_without_missing_files(options: list[str], files: list[str], targets: li
     Returns:
         Snakemake's exit status, and a message about the missing files (empty if no file is missing).
     """
-    from supcore.workflow.launch.going_on import GoOnWithout, able_to_go_on
+    from supcore.workflow.launch.skip_unavailable import GoOnWithout, able_to_go_on
 
     # The last --configfile replaces an earlier one among the options.
     try:
@@ -278,7 +278,7 @@ def _end_without_jobs(record: logging.LogRecord) -> bool:
 
 def config_file(name: str | Path) -> str:
     """Return the path of a configuration file, which can be the user's file or a bundled file."""
-    from supcore.files.package_files import resolve_path
+    from supcore.utils.files.package_files import resolve_path
 
     for path in map(resolve_path, (str(name), f"config/{name}")):
         if Path(path).is_file():
@@ -288,8 +288,8 @@ def config_file(name: str | Path) -> str:
 
 def _files_with_content(names: Sequence[str | Path]) -> list[str]:
     """Return the paths of the non-empty configurations (Snakemake rejects empty files), or else the demo's path."""
-    from supcore.files.package_files import shipped_file
-    from supcore.files.yaml_files import read_yaml
+    from supcore.utils.files.package_files import shipped_file
+    from supcore.utils.files.yaml_files import read_yaml
 
     files = []
     for file in map(config_file, names):
@@ -305,8 +305,8 @@ def default_config() -> str:
 
     Other projects use the same file name, so the file is used only if it contains the key ``sups``.
     """
-    from supcore.files.package_files import shipped_file
-    from supcore.files.yaml_files import read_yaml
+    from supcore.utils.files.package_files import shipped_file
+    from supcore.utils.files.yaml_files import read_yaml
 
     if OWN_CONFIG.is_file():
         try:
@@ -333,7 +333,7 @@ def _setting(files: Sequence[str], values: Sequence[str], *keys: str) -> str | N
     """
     import yaml
 
-    from supcore.files.yaml_files import read_yaml
+    from supcore.utils.files.yaml_files import read_yaml
 
     setting = None
     unreadable = (OSError, ValueError, KeyError, TypeError, yaml.YAMLError)
@@ -350,7 +350,7 @@ def _setting(files: Sequence[str], values: Sequence[str], *keys: str) -> str | N
 
 def _where_to_look(results: Path, targets: Sequence[str]) -> list[str]:
     """Return the closing message: the main numbers and pages of a full run, or the paths of the requested targets."""
-    from supcore.pages.rendering import closing_lines
+    from supcore.reporting.html.rendering import closing_lines
 
     if not targets:
         return closing_lines(results)
@@ -379,7 +379,7 @@ def plan(configs: tuple[str, ...]) -> None:
     from snakemake.utils import update_config
     from tabulate import tabulate  # type: ignore[import-untyped]
 
-    from supcore.files.yaml_files import read_yaml
+    from supcore.utils.files.yaml_files import read_yaml
     from supcore.workflow.config.configuration import read_plan
     from supcore.workflow.config.schema import check_config_files
     from supcore.workflow.launch.listing import rows_of

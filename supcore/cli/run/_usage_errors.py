@@ -10,7 +10,7 @@ from io import StringIO
 import click
 
 from supcore.errors import SupError
-from supcore.files.package_files import shipped_file
+from supcore.utils.files.package_files import shipped_file
 from supcore.workflow.snakemake_internals import argument_parser, read_options
 
 # The options that can select SLURM on the command line. Each is followed by at most one value.

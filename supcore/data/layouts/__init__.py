@@ -3,9 +3,9 @@
 from collections.abc import Mapping
 from typing import Any
 
-from supcore.checking.options import check_options
 from supcore.data.layouts.datasets import LAYOUTS, DatasetLayout
-from supcore.imports import find_entry
+from supcore.utils.imports import find_entry
+from supcore.utils.validation.options import check_options
 
 __all__ = ["GENERATED_LAYOUTS", "LAYOUTS", "DatasetLayout", "check_layout_options", "find_layout"]
 

@@ -15,10 +15,10 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Literal, get_args
 
+from supcore.compat.adapters import renamed_arguments
 from supcore.data import encodings
 from supcore.data.layouts import own, seven_views
 from supcore.data.pairing import Paths, match_pairs
-from supcore.earlier.adapters import renamed_arguments
 from supcore.errors import SupError
 
 

@@ -19,8 +19,8 @@ from supcore.data.pairing import (
     placeholders,
 )
 from supcore.errors import SupError
-from supcore.files.package_files import expanded
-from supcore.files.tables import read_rows
+from supcore.utils.files.package_files import expanded
+from supcore.utils.files.tables import read_rows
 
 ROLES = ("left", "right", "disparity", "segmentation", "visible")
 
@@ -175,8 +175,8 @@ def read_pair_table(path: Path) -> list[Paths]:
     Without a header, each line lists the left image, the right image and optionally the disparity map.
 
     Args:
-        path: path of the table, see :func:`supcore.files.tables.read_rows`. Relative paths in the table are resolved
-            against the table's folder. Other columns are ignored.
+        path: path of the table, see :func:`supcore.utils.files.tables.read_rows`. Relative paths in the table are
+            resolved against the table's folder. Other columns are ignored.
 
     Returns:
         The pairs, in the order of the rows.
@@ -200,7 +200,7 @@ def read_pair_rows(path: str | Path, columns: Sequence[str]) -> Iterator[tuple[s
     """Read a table of pairs row by row.
 
     Args:
-        path: path of the table, see :func:`supcore.files.tables.read_rows`.
+        path: path of the table, see :func:`supcore.utils.files.tables.read_rows`.
         columns: names of the columns that are read.
 
     Yields:

@@ -28,7 +28,7 @@ from supcore.data.synthetic.surfaces import (
     visible_in_right,
 )
 from supcore.errors import SupError
-from supcore.running.seeding import numpy_generator
+from supcore.utils.runtime.seeding import numpy_generator
 
 __all__ = ["SCENES", "StereoScene", "render_scene", "write_scenes"]
 

@@ -16,7 +16,7 @@ import numpy as np
 
 from supcore.data.image_io import read_image
 from supcore.errors import SupError
-from supcore.running.seeding import numpy_generator
+from supcore.utils.runtime.seeding import numpy_generator
 
 Bounds = tuple[float, float, float, float]  # smallest and largest column and row: left, top, right, bottom
 NO_CLASS = 255

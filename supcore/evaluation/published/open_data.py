@@ -4,8 +4,8 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
+from supcore.data.download.datasets import OPEN_DATASETS, is_unpacked_here, obtain_dataset
 from supcore.data.layouts import check_layout_options
-from supcore.download.datasets import OPEN_DATASETS, is_unpacked_here, obtain_dataset
 from supcore.errors import SupError
 from supcore.networks.loading.pretrained import default_cache
 

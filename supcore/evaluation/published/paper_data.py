@@ -16,8 +16,8 @@ from supcore.data.manifest import StereoSample
 from supcore.data.pairing import is_readable_folder
 from supcore.data.plausibility import warn_of_doubts
 from supcore.errors import SupError
-from supcore.files.package_files import shipped_file
-from supcore.files.yaml_files import read_yaml
+from supcore.utils.files.package_files import shipped_file
+from supcore.utils.files.yaml_files import read_yaml
 
 
 def paper_pairs(

@@ -4,11 +4,11 @@ import re
 from pathlib import Path
 
 from supcore.errors import SupError
-from supcore.files.package_files import shipped_file
-from supcore.files.tensors import is_safetensors, read_either, read_tensors
+from supcore.evaluation.sup_names import tile_size
 from supcore.networks.loading.pretrained import REGISTRY, default_cache
 from supcore.perturbation import PUBLISHED_IMAGE_SIZE, StereoPerturbation
-from supcore.sup_names import tile_size
+from supcore.utils.files.package_files import shipped_file
+from supcore.utils.files.tensors import is_safetensors, read_either, read_tensors
 
 RELEASED = "released:"
 COLLECTION = "authors"  # the name under which config/weights.yaml lists the published SUPs
@@ -28,8 +28,8 @@ def load_sup(name: str | Path, *, cache: str | Path | None = None) -> StereoPert
         return StereoPerturbation.load(name)
 
     # Import the download code lazily, because only published SUPs need it.
-    from supcore.download import load_registry, obtain_checkpoint
-    from supcore.download.obtain import checkpoint_place
+    from supcore.data.download import load_registry, obtain_checkpoint
+    from supcore.data.download.obtain import checkpoint_place
 
     network, size, epsilon = _split_name(str(name))
     height, width = tile_size(size, PUBLISHED_IMAGE_SIZE)

@@ -4,11 +4,11 @@ from dataclasses import dataclass
 from pathlib import PurePath
 from typing import Any
 
-from supcore.imports import is_import_path
-from supcore.imports.own_sources import planned_code
 from supcore.networks import registry
-from supcore.running.provenance import versions
-from supcore.running.stage_versions import VERSIONS
+from supcore.utils.imports import is_import_path
+from supcore.utils.imports.own_sources import planned_code
+from supcore.utils.runtime.provenance import versions
+from supcore.utils.runtime.stage_versions import VERSIONS
 
 
 @dataclass(frozen=True)

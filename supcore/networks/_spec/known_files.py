@@ -6,11 +6,11 @@ from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from supcore.files import sha256
 from supcore.networks._spec.architecture import Architecture
+from supcore.utils.files import sha256
 
 if TYPE_CHECKING:
-    from supcore.download.registry import Origin, Registry, WeightsEntry
+    from supcore.data.download.registry import Origin, Registry, WeightsEntry
 
 _UNPACKED = ".checkpoint"  # suffix of the files that supcore extracts from downloaded weights
 

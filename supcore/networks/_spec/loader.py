@@ -12,25 +12,25 @@ from typing import Any
 
 import torch
 
-from supcore.checking.doubts import report
-from supcore.download.obtain import checkpoint_place, find_copy, obtain_checkpoint, obtained_file
-from supcore.download.registry import hub_weights
+from supcore.data.download.obtain import checkpoint_place, find_copy, obtain_checkpoint, obtained_file
+from supcore.data.download.registry import hub_weights
 from supcore.errors import SupError
-from supcore.files.tensors import existing
-from supcore.imports import make_own_code_importable
-from supcore.networks._spec.entry_points import advice, entered_by
+from supcore.networks._spec.advice import advice, entered_by
 from supcore.networks._spec.known_files import unpacked_name
-from supcore.networks._spec.lacking_options import has_tensors, lacking_options, warn_of_lacking_options
-from supcore.networks._spec.origin import origin_of, record_chosen_options, record_origin, with_arguments
+from supcore.networks._spec.metadata import origin_of, record_chosen_options, record_origin, with_arguments
+from supcore.networks._spec.missing_options import has_tensors, lacking_options, warn_of_lacking_options
 from supcore.networks._spec.resolution import SAVED_WITH, NetworkSpec, examined
 from supcore.networks._spec.weights import Source
 from supcore.networks.base import StereoNetwork
+from supcore.networks.custom.builders import check_conventions
+from supcore.networks.custom.environment import building_device, building_on
 from supcore.networks.loading.building import build_network
 from supcore.networks.loading.checkpoints import _load_as_built
 from supcore.networks.loading.differences import add_difference
-from supcore.networks.loading.students import obtain_weights
-from supcore.networks.own.builders import check_conventions
-from supcore.networks.own.surroundings import building_device, building_on
+from supcore.networks.loading.distilled import obtain_weights
+from supcore.utils.files.tensors import existing
+from supcore.utils.imports import make_own_code_importable
+from supcore.utils.validation.plausibility import report
 
 logger = logging.getLogger(__name__)
 

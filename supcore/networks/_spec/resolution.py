@@ -9,17 +9,17 @@ from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
-from supcore.checking.doubts import Doubt
-from supcore.earlier.adapters import adapted_by
+from supcore.compat.adapters import adapted_by
 from supcore.errors import SupError, sanitized
-from supcore.files.package_files import resolve_path
+from supcore.networks._spec.advice import advice
 from supcore.networks._spec.architecture import Architecture
-from supcore.networks._spec.entry_points import advice
 from supcore.networks._spec.header import read_header
 from supcore.networks._spec.known_files import HasTensors, KnownFile, recognize, recognize_onnx
 from supcore.networks._spec.weights import Releases, Source, Weights, configured_weights
 from supcore.networks.registry import find_network, make_options, own_options
-from supcore.running.provenance import network_options
+from supcore.utils.files.package_files import resolve_path
+from supcore.utils.runtime.provenance import network_options
+from supcore.utils.validation.plausibility import Doubt
 
 Options = Mapping[str, Any]
 

@@ -8,12 +8,12 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from supcore.errors import SupError
-from supcore.files.package_files import resolve_path, shipped_file
+from supcore.networks._spec.advice import advice
 from supcore.networks._spec.architecture import Architecture
-from supcore.networks._spec.entry_points import advice
+from supcore.utils.files.package_files import resolve_path, shipped_file
 
 if TYPE_CHECKING:
-    from supcore.download.registry import Registry, WeightsEntry
+    from supcore.data.download.registry import Registry, WeightsEntry
 
 REGISTRY = "config/weights.yaml"
 DEMO = "demo"
@@ -64,7 +64,7 @@ class Releases:
     @cached_property
     def registry(self) -> "Registry":
         """The parsed registry file."""
-        from supcore.download.registry import load_registry
+        from supcore.data.download.registry import load_registry
 
         return load_registry(self._path or shipped_file(REGISTRY))
 

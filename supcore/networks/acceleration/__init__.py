@@ -11,8 +11,8 @@ from torch import nn
 
 from supcore.networks._spec.bare_modules import check_network
 from supcore.networks.acceleration.batch_norm import CONVOLUTIONS, fold_batch_norm
-from supcore.networks.acceleration.foreign_kernels import ForeignKernels
 from supcore.networks.acceleration.instance_norm import InstanceNorm2d
+from supcore.networks.acceleration.third_party_kernels import ForeignKernels
 from supcore.networks.base import StereoNetwork
 from supcore.networks.fast.compiled_convolution import CompiledConvolution, compile_convolution
 from supcore.networks.fast.fusion import FusedSequential

@@ -16,7 +16,7 @@ from supcore.networks.layers.losses import masked_smooth_l1
 from supcore.networks.options import AnyNetOptions
 from supcore.ops.convolution_kernels import convolution_backend
 from supcore.ops.maps import propagated
-from supcore.running.device import at_least_float32, full_precision
+from supcore.utils.runtime.device import at_least_float32, full_precision
 
 PROPAGATED_CHANNELS = 8
 LOSS_WEIGHTS = (0.25, 0.5, 1.0, 1.0)  # loss weight of each stage, coarsest first

@@ -17,7 +17,7 @@ from supcore.networks.layers.losses import masked_quantile, masked_smooth_l1
 from supcore.networks.layers.regression import expected_sample
 from supcore.networks.layers.residual_features import PyramidFeatures
 from supcore.networks.options import DeepPrunerOptions
-from supcore.running.device import at_least_float32, full_precision
+from supcore.utils.runtime.device import at_least_float32, full_precision
 
 TEMPERATURE = 7.0  # scales the softmax over the propagated PatchMatch candidates; larger is sharper
 _SLOPE = 0.1

@@ -17,7 +17,7 @@ from supcore.networks.fast.row_bands import expected_disparity_of_scores, window
 from supcore.networks.layers.losses import masked_smooth_l1
 from supcore.networks.options import MCCNNOptions
 from supcore.networks.semi_global import semi_global_disparity
-from supcore.running.device import at_least_float32, full_precision
+from supcore.utils.runtime.device import at_least_float32, full_precision
 
 LAYERS = 5
 BAND = 16  # image rows per band of the similarity volume

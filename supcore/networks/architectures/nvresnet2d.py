@@ -15,7 +15,7 @@ from supcore.networks.fast.fusion import ELU, fused
 from supcore.networks.fast.row_bands import expected_disparity_of_scores, works_in_bands
 from supcore.networks.layers.redtail import RedtailNetwork, convolution, with_elu
 from supcore.networks.options import NVResNet2DOptions
-from supcore.running.device import at_least_float32, full_precision
+from supcore.utils.runtime.device import at_least_float32, full_precision
 
 BLOCKS = range(1, 9)
 CHANNELS = 32

@@ -16,7 +16,7 @@ from supcore.networks._gpu_limits import sampling_in_parts
 from supcore.networks.base import StereoNetwork, StereoOutput
 from supcore.networks.fast.channels_last import memory_format
 from supcore.networks.options import RAFTSmallOptions
-from supcore.running.device import at_least_float32, full_precision
+from supcore.utils.runtime.device import at_least_float32, full_precision
 
 STRIDE = 8
 HIDDEN_CHANNELS = 96

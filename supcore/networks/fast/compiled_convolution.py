@@ -17,7 +17,7 @@ from supcore.ops.allocation import CHANNELS_LAST
 from supcore.ops.convolution_kernels import convolution_backend, kernels
 from supcore.ops.frozen.convolution import Activation, FrozenConvolution
 from supcore.ops.frozen.planar import PlanarConvolution
-from supcore.running.device import is_exporting
+from supcore.utils.runtime.device import is_exporting
 
 MOST_GROUPED_CHANNELS = 24  # up to this many channels, running a grouped convolution as a dense one beats PyTorch
 

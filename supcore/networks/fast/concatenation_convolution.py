@@ -22,7 +22,7 @@ from torch import Tensor, nn
 from supcore.networks.fast.alterations import is_altered
 from supcore.networks.fast.channels_last import _planes_format, memory_format
 from supcore.networks.layers.cost_volume import concatenation_volume, shifted
-from supcore.running.device import is_exporting
+from supcore.utils.runtime.device import is_exporting
 
 OFFSETS = range(-2, 3)
 

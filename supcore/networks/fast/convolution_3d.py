@@ -17,7 +17,7 @@ from torch import Tensor, nn
 
 from supcore.networks.fast.channels_last import memory_format
 from supcore.networks.fast.compiled_convolution import CompiledConvolution
-from supcore.running.device import is_exporting
+from supcore.utils.runtime.device import is_exporting
 
 SLOW_UP_TO = 20480  # PyTorch uses its slow kernel if channels × depth × height is at most this
 

@@ -8,7 +8,7 @@ from torch import Tensor
 
 from supcore.networks.base import StereoNetwork
 from supcore.networks.layers.regression import expected_disparity
-from supcore.running.device import at_least_float32, full_precision, is_exporting
+from supcore.utils.runtime.device import at_least_float32, full_precision, is_exporting
 
 _BLOCK = 1 << 18  # number of scores per band
 # Lower bound for logits, relative to the largest. Smaller values do not affect the softmax, but make `exp` underflow,

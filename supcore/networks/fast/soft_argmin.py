@@ -23,7 +23,7 @@ from supcore.networks.layers.regression import expected_disparity
 from supcore.ops.compiled_soft_argmin import compiled_soft_argmin, plain_soft_argmin
 from supcore.ops.convolution_kernels import convolution_backend
 from supcore.ops.second_derivatives import plain_gradients
-from supcore.running.device import at_least_float32, full_precision, is_exporting
+from supcore.utils.runtime.device import at_least_float32, full_precision, is_exporting
 
 # Number of upsampled logits per block: small enough for the CPU cache, or large enough to keep a GPU busy.
 _BLOCK = {"cpu": 1 << 18}

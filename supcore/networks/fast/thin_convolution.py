@@ -10,7 +10,7 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from supcore.networks.fast.convolution_3d import Convolution3d
-from supcore.running.device import is_exporting
+from supcore.utils.runtime.device import is_exporting
 
 MOST_CHANNELS = 64  # limit for the 2-D convolution; with more channels, the zeros in its kernel cancel the gain
 

@@ -20,7 +20,7 @@ from supcore.networks.layers.cost_volume import shifted
 from supcore.networks.layers.regression import expected_disparity
 from supcore.ops.convolution_kernels import convolution_backend
 from supcore.ops.maps import enlarged
-from supcore.running.device import at_least_float32, full_precision
+from supcore.utils.runtime.device import at_least_float32, full_precision
 
 COARSEST_STRIDE = 16  # the first stage works at 1/16 of the resolution, the others at 1/8 and 1/4
 RADIUS = 2  # largest disparity correction per stage, in pixels of that stage's resolution

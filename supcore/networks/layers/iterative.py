@@ -17,7 +17,7 @@ from supcore.networks.fast.channels_last import concatenated, memory_format
 from supcore.networks.fast.fusion import RELU, fused
 from supcore.networks.fast.saved_tensors import MemorySavingBackward
 from supcore.networks.layers.context_encoder import ContextEncoder
-from supcore.running.device import at_least_float32
+from supcore.utils.runtime.device import at_least_float32
 
 Gates = tuple[Tensor, Tensor, Tensor]
 Step = Callable[[list[Tensor], Tensor], tuple[list[Tensor], Tensor]]

@@ -7,11 +7,11 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from supcore.checking.inputs import InputError
-from supcore.earlier.calls import earlier_call
+from supcore.compat.calls import earlier_call
 from supcore.networks.fast.fusion import fused
 from supcore.networks.layers.blocks import conv_norm_2d, deform_norm_2d
 from supcore.networks.options import DeepPrunerOptions, PSMNetOptions
+from supcore.utils.validation.inputs import InputError
 
 
 class ResidualFeatures(nn.Module):

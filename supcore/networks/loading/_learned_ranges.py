@@ -8,7 +8,7 @@ from typing import Any
 
 from torch import nn
 
-from supcore.running.resume import network_identity
+from supcore.utils.runtime.resume import network_identity
 
 # Learned range in pixels, by network and by `weights_hash` (before acceleration). Measured on KITTI frames with a
 # shifted right view: beyond this range, most pixels are wrong, even with a larger `max_disparity`. For nvresnet2d, a

@@ -13,10 +13,10 @@ from typing import Any
 from torch import nn
 
 from supcore.networks.base import StereoNetwork
+from supcore.networks.custom.module_network import ModuleNetwork
 from supcore.networks.loading._entries import Unreadable
 from supcore.networks.loading._verification import Attempt
 from supcore.networks.loading.state_dicts import _below, _metadata_below, _SavedState
-from supcore.networks.own.module_network import ModuleNetwork
 
 _MOST_WRAPPERS = 4  # maximum number of wrapper prefixes in a file's names, as in `module._orig_mod.model.`
 # The loading code of these classes accepts nothing beyond matching names and shapes, so it does not count as a hook.

@@ -20,12 +20,12 @@ from torch import Tensor, nn
 
 from supcore.errors import SupError, sanitized
 from supcore.networks._snapshot import Snapshot
-from supcore.networks.foreign import Foreign
-from supcore.networks.loading._conversions import BATCH_COUNTER, cast
+from supcore.networks.custom.builders import build_own
+from supcore.networks.custom.environment import building_on
+from supcore.networks.loading._dtypes import BATCH_COUNTER, cast
 from supcore.networks.loading._entries import has_shape, is_extra_state, memory_of
-from supcore.networks.own.builders import build_own
-from supcore.networks.own.surroundings import building_on
-from supcore.running.device import forked_random_state
+from supcore.networks.third_party import Foreign
+from supcore.utils.runtime.device import forked_random_state
 
 _UNKNOWN_NAME = "entry_that_no_module_has"
 

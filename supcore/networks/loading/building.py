@@ -5,11 +5,9 @@ from collections.abc import Mapping
 from dataclasses import fields
 from typing import Any
 
-from supcore._numbers import plain
-from supcore.checking.options import check_options
-from supcore.earlier.adapters import adapted_by
+from supcore.compat.adapters import adapted_by
 from supcore.errors import SupError
-from supcore.networks._spec.origin import record_chosen_options
+from supcore.networks._spec.metadata import record_chosen_options
 from supcore.networks.registry import (
     NetworkEntry,
     check_onnx_packages,
@@ -21,6 +19,8 @@ from supcore.networks.registry import (
     network_of_classes,
     own_options,
 )
+from supcore.utils._numbers import plain
+from supcore.utils.validation.options import check_options
 
 
 @adapted_by("networks.build_earlier_network")
@@ -46,7 +46,7 @@ def build_network(name: str, **options: Any) -> Any:
         (3, 4)
     """
     if is_own(name):
-        from supcore.networks.own.builders import build_own
+        from supcore.networks.custom.builders import build_own
 
         network = build_own(name, options)
     else:
@@ -58,7 +58,7 @@ def build_network(name: str, **options: Any) -> Any:
 def network_class(name: str) -> Any:
     """Return the class of a network. ``name`` is interpreted as in :func:`build_network`."""
     if is_own(name):
-        from supcore.networks.own.builders import own_class_and_options
+        from supcore.networks.custom.builders import own_class_and_options
 
         return own_class_and_options(name)[0]
     class_of_network, _ = _classes(name, find_network(name))
@@ -68,7 +68,7 @@ def network_class(name: str) -> Any:
 def option_names(name: str) -> list[str]:
     """Return the option names of a network. ``name`` is interpreted as in :func:`build_network`."""
     if is_own(name):
-        from supcore.networks.own.builders import own_class_and_options
+        from supcore.networks.custom.builders import own_class_and_options
 
         return list(own_class_and_options(name)[1])
     _, class_of_options = _classes(name, find_network(name))
@@ -80,7 +80,7 @@ def check_network_options(name: str, options: Mapping[str, Any]) -> None:
 
     For a user's network, only the option names are checked, and only if they can be read from its source code.
     """
-    from supcore.networks.own.declared_options import _forward_takes_all, declared_options, forward_arguments
+    from supcore.networks.custom.declared_options import _forward_takes_all, declared_options, forward_arguments
 
     entry = find_network(name)
     if entry.module.startswith("supcore."):

@@ -13,16 +13,14 @@ from typing import Any
 import numpy as np
 from torch import Tensor, nn
 
-from supcore.checking.doubts import Doubt, report
 from supcore.errors import SupError, sanitized
-from supcore.files.tensors import is_safetensors, read_tensors, write_tensors
 from supcore.networks._spec.architecture import Architecture
-from supcore.networks._spec.lacking_options import warn_of_lacking_options
-from supcore.networks._spec.origin import WeightsOrigin, origin_of, record_origin
+from supcore.networks._spec.metadata import WeightsOrigin, origin_of, record_origin
+from supcore.networks._spec.missing_options import warn_of_lacking_options
 from supcore.networks.base import StereoNetwork, folded_error
-from supcore.networks.foreign import Foreign
+from supcore.networks.custom.module_network import ModuleNetwork
 from supcore.networks.layers.deformed import deform_as_stored
-from supcore.networks.loading._conversions import BATCH_COUNTER, cast, check_finite, check_types
+from supcore.networks.loading._dtypes import BATCH_COUNTER, cast, check_finite, check_types
 from supcore.networks.loading._entries import Unreadable, has_shape, is_extra_state, memory_of
 from supcore.networks.loading._learned_ranges import note_learned_range
 from supcore.networks.loading._load_hooks import has_load_hooks, hook_attempts, with_metadata
@@ -31,9 +29,11 @@ from supcore.networks.loading._verification import Attempt, Initial, Outcome, ho
 from supcore.networks.loading.differences import BASE
 from supcore.networks.loading.state_dicts import _read_saved_state, _SavedState, _without_data_parallel
 from supcore.networks.loading.state_dicts import read_state_dict as read_state_dict
-from supcore.networks.own.module_network import ModuleNetwork
 from supcore.networks.registry import is_own
-from supcore.running.fingerprint import fingerprint_of
+from supcore.networks.third_party import Foreign
+from supcore.utils.files.tensors import is_safetensors, read_tensors, write_tensors
+from supcore.utils.runtime.fingerprint import fingerprint_of
+from supcore.utils.validation.plausibility import Doubt, report
 
 _PYTORCH_WRAPPERS = re.compile(r"(?<![^.])(module|_orig_mod)\.")
 # The attribute of a network with the file entries that its own `load_state_dict` has stored outside its state dict.

@@ -12,12 +12,12 @@ import torch
 from torch import nn
 
 from supcore.errors import SupError
-from supcore.files import sha256
-from supcore.files.package_files import resolve_path
-from supcore.files.tensors import read_tensors, write_tensors
-from supcore.networks._spec.origin import WeightsOrigin, record_origin
+from supcore.networks._spec.metadata import WeightsOrigin, record_origin
 from supcore.networks.loading._learned_ranges import note_learned_range
-from supcore.running.resume import network_identity
+from supcore.utils.files import sha256
+from supcore.utils.files.package_files import resolve_path
+from supcore.utils.files.tensors import read_tensors, write_tensors
+from supcore.utils.runtime.resume import network_identity
 
 _FORMAT = 6
 BASE = "difference_from"  # header key for the SHA-256 of the pretrained checkpoint

@@ -6,15 +6,15 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from supcore._numbers import plain
-from supcore.earlier.adapters import adapted_by
+from supcore.compat.adapters import adapted_by
 from supcore.errors import SupError
-from supcore.files import is_sha256, read_json, sha256
-from supcore.files.package_files import shipped_file
 from supcore.networks._spec.architecture import Architecture
 from supcore.networks._spec.resolution import resolve
 from supcore.networks._spec.weights import DEMO, REGISTRY, Releases, Source, demo_networks, named_weights
 from supcore.networks.registry import NETWORKS, find_network
+from supcore.utils._numbers import plain
+from supcore.utils.files import is_sha256, read_json, sha256
+from supcore.utils.files.package_files import shipped_file
 
 if TYPE_CHECKING:
     from supcore.networks.base import StereoNetwork  # imports PyTorch, which listing the weights does not need

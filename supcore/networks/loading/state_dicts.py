@@ -9,11 +9,8 @@ from typing import Any
 
 from torch import Tensor
 
-from supcore.checking.doubts import Doubt, report
 from supcore.errors import SupError, sanitized
-from supcore.files.tensorrt_weights import is_tensorrt_weights, read_tensorrt_weights
-from supcore.files.tensors import _read_unchecked_tensors, _read_unchecked_torch, is_safetensors
-from supcore.networks._spec.entry_points import advice
+from supcore.networks._spec.advice import advice
 from supcore.networks.loading._checkpoint_search import USUAL_KEYS, Candidate, find_candidates, key_as_text
 from supcore.networks.loading._entries import (
     Unreadable,
@@ -25,6 +22,9 @@ from supcore.networks.loading._entries import (
     is_tensor,
 )
 from supcore.networks.loading._plain_entries import entries_in
+from supcore.utils.files.tensorrt_weights import is_tensorrt_weights, read_tensorrt_weights
+from supcore.utils.files.tensors import _read_unchecked_tensors, _read_unchecked_torch, is_safetensors
+from supcore.utils.validation.plausibility import Doubt, report
 
 _MOST_LISTED = 8  # maximum number of entry names that a message lists
 

@@ -9,13 +9,13 @@ import torch
 from torch import Tensor
 
 from supcore.ops.allocation import empty_channels_last
-from supcore.ops.composition import composed_deform_conv2d
 from supcore.ops.convolution_kernels import ACTIVATIONS, LANES, Method, Shape, kernels
 from supcore.ops.deform_conv import VARIABLE
+from supcore.ops.deform_conv_fallback import composed_deform_conv2d
 from supcore.ops.frozen.convolution import ELU, Activation, FrozenConvolution, _BeforeActivation, check_readable
 from supcore.ops.frozen.packed_weights import filled_up, pack
 from supcore.ops.second_derivatives import plain_gradients
-from supcore.running.provenance import USED_BACKENDS
+from supcore.utils.runtime.provenance import USED_BACKENDS
 
 THREADS_OF_A_GROUP = 2  # with more threads per image and offset group, prefer `deform_conv2d` for gradients
 

@@ -13,8 +13,8 @@ from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 from matplotlib.patches import Rectangle
 
-from supcore.evaluation.labels import attacked_by, label, ordered, source_label
-from supcore.evaluation.metric_table import metric_label
+from supcore.evaluation.display_names import attacked_by, label, ordered, source_label
+from supcore.evaluation.metric_registry import metric_label
 from supcore.reporting.plots.style import COLUMN_WIDTH, PAGE_WIDTH, legend_below, panel_grid, series_colors, styled
 from supcore.reporting.tabular.selection import attack_rows, only_named
 

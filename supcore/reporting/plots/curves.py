@@ -10,10 +10,10 @@ from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 from matplotlib.ticker import LogFormatter, MaxNLocator
 
-from supcore.earlier.calls import earlier_call
+from supcore.compat.calls import earlier_call
 from supcore.evaluation.columns import CLEAN
-from supcore.evaluation.labels import label, ordered, source_label
-from supcore.evaluation.metric_table import metric_label
+from supcore.evaluation.display_names import label, ordered, source_label
+from supcore.evaluation.metric_registry import metric_label
 from supcore.reporting.plots.style import COLUMN_WIDTH, PAGE_WIDTH, legend_below, panel_grid, series_looks, styled
 from supcore.reporting.tabular.selection import (
     average_seeds,

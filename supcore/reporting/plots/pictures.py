@@ -12,16 +12,16 @@ from matplotlib.figure import Figure
 from numpy.typing import ArrayLike, NDArray
 from torch import Tensor
 
-from supcore.earlier.calls import earlier_call, has_right_view
+from supcore.compat.calls import earlier_call, has_right_view
 from supcore.evaluation.predictions import check_positive
+from supcore.evaluation.sup_names import epsilon_text
 from supcore.metrics import d1_error
 from supcore.networks import StereoNetwork
+from supcore.networks.determinism import doubt_repetition
 from supcore.networks.output_checks import OutputCheck, is_of_library, network_name
-from supcore.networks.repetition import doubt_repetition
 from supcore.perturbation import StereoPerturbation
 from supcore.reporting.plots.style import PAGE_WIDTH, styled
 from supcore.reporting.tabular.selection import MEDIAN, WORST, Scene, chosen_scenes  # noqa: F401 (re-exported)
-from supcore.sup_names import epsilon_text
 
 Image = NDArray[np.floating]
 

@@ -12,8 +12,8 @@ from matplotlib.figure import Figure
 
 from supcore.errors import SupError
 from supcore.evaluation.columns import CLEAN, NOISE
-from supcore.evaluation.labels import label, run_labels, source_label
-from supcore.files import atomic_path
+from supcore.evaluation.display_names import label, run_labels, source_label
+from supcore.utils.files import atomic_path
 
 # Widths of figures in one column of a paper, and across the page, in inches.
 COLUMN_WIDTH = 3.5

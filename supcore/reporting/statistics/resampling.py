@@ -13,7 +13,7 @@ from typing import Literal, NamedTuple
 
 import numpy as np
 
-from supcore.reporting.statistics.intervals import margin_of_sum, ratio_interval
+from supcore.evaluation.intervals import margin_of_sum, ratio_interval
 
 FEWEST_NETWORKS = 5  # minimum number of networks for an interval over networks
 FEWEST_TRAININGS = 3  # minimum number of training runs for a verdict on a training method

@@ -10,13 +10,13 @@ import pandas as pd
 
 from supcore.errors import SupError
 from supcore.evaluation.columns import CONDITION
-from supcore.evaluation.labels import SORT_KEYS
-from supcore.evaluation.metric_table import METRICS as KNOWN_METRICS
-from supcore.evaluation.metric_table import asked_metrics
-from supcore.files import atomic_path
-from supcore.files.tables import read_rows
-from supcore.reporting.statistics.intervals import mean_interval
-from supcore.sup_names import epsilon_text
+from supcore.evaluation.display_names import SORT_KEYS
+from supcore.evaluation.intervals import mean_interval
+from supcore.evaluation.metric_registry import METRICS as KNOWN_METRICS
+from supcore.evaluation.metric_registry import asked_metrics
+from supcore.evaluation.sup_names import epsilon_text
+from supcore.utils.files import atomic_path
+from supcore.utils.files.tables import read_rows
 
 METRICS = ["d1", "epe"]
 
@@ -54,7 +54,7 @@ def summarize(
 
     All images have the same weight. Images without valid pixels are excluded, and ``n_images`` counts the remaining
     images. The standard deviation uses ddof 0, and the interval comes from
-    :func:`~supcore.reporting.statistics.intervals.mean_interval`. The result is independent of the row order.
+    :func:`~supcore.evaluation.intervals.mean_interval`. The result is independent of the row order.
 
     Args:
         records: the errors of every image, from :func:`~supcore.reporting.tabular.stored_tables.read_records`.

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Literal
 import pandas as pd
 
 from supcore.evaluation.columns import CLEAN
-from supcore.evaluation.labels import label
+from supcore.evaluation.display_names import label
 
 if TYPE_CHECKING:
     from supcore.reporting.tabular.printed_tables import Matrix

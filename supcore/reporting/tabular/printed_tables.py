@@ -13,8 +13,8 @@ from typing import Literal
 import numpy as np
 import pandas as pd
 
-from supcore.evaluation.labels import SORT_KEYS, attacked_by, label, miniature_of, ordered
-from supcore.evaluation.metric_table import METRICS, metric_label
+from supcore.evaluation.display_names import SORT_KEYS, attacked_by, label, miniature_of, ordered
+from supcore.evaluation.metric_registry import METRICS, metric_label
 from supcore.reporting.tabular._escaping import latex_text, markdown_text
 from supcore.reporting.tabular._rows import Row, printed_rows
 from supcore.reporting.tabular.selection import is_attack

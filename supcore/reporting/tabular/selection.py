@@ -6,12 +6,12 @@ from typing import Any
 
 import pandas as pd
 
-from supcore.earlier.calls import earlier_call
+from supcore.compat.calls import earlier_call
 from supcore.errors import SupError
 from supcore.evaluation.columns import CLEAN, NOISE
-from supcore.evaluation.labels import label, ordered, size_key
-from supcore.reporting.statistics.intervals import without_few_images
-from supcore.sup_names import epsilon_text, tile_size
+from supcore.evaluation.display_names import label, ordered, size_key
+from supcore.evaluation.intervals import without_few_images
+from supcore.evaluation.sup_names import epsilon_text, tile_size
 
 # Keys of the example scenes that `chosen_scenes` returns.
 MEDIAN = "median"
@@ -22,7 +22,7 @@ def average_seeds(table: pd.DataFrame, labels: Sequence[str] = ()) -> pd.DataFra
     """Average errors over SUPs that differ only in their seed. Rows without a usable image are left out.
 
     The interval limits are averaged too, so they still describe the uncertainty over images, not over seeds. Intervals
-    over too few images are removed, see :mod:`supcore.reporting.statistics.intervals`.
+    over too few images are removed, see :mod:`supcore.evaluation.intervals`.
 
     Args:
         table: transfer table, or the table of a study.

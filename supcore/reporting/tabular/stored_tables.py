@@ -7,7 +7,7 @@ import numpy as np
 import pandas as pd
 
 from supcore.errors import SupError
-from supcore.evaluation.metric_table import asked_metrics, optional_metrics
+from supcore.evaluation.metric_registry import asked_metrics, optional_metrics
 from supcore.reporting.statistics.summary import METRICS, TEXT_COLUMNS, key_columns, statistics
 
 

@@ -8,8 +8,8 @@ Nothing in this package may import PyTorch. The scripts of the workflow may impo
 from collections.abc import Mapping
 from typing import Any, cast
 
-from supcore.imports import import_from
 from supcore.studies import STUDIES, Study, make_study, study_path
+from supcore.utils.imports import import_from
 
 # The report class of each study, keyed by the study's import path.
 _REPORTS = {

@@ -11,7 +11,7 @@ import pandas as pd
 from supcore import reporting
 from supcore.errors import SupError
 from supcore.evaluation.columns import ATTACK, SETTING
-from supcore.evaluation.labels import attack_title, attack_words, ordered
+from supcore.evaluation.display_names import attack_title, attack_words, ordered
 from supcore.studies.base import Study
 from supcore.studies.plans.classes import ClassesPlan
 

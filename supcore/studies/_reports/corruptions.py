@@ -9,11 +9,11 @@ import numpy as np
 import pandas as pd
 
 from supcore import reporting
-from supcore._rig_faults import is_rig, rig_label
+from supcore.corruptions._rig_faults import is_rig, rig_label
 from supcore.errors import SupError
 from supcore.evaluation.columns import ATTACK, CLEAN, NO_CORRUPTION, SETTING
-from supcore.evaluation.labels import attack_title, attack_words, label, ordered
-from supcore.reproduction.published import PublishedResults
+from supcore.evaluation.display_names import attack_title, attack_words, label, ordered
+from supcore.reporting.reproduction.published import PublishedResults
 from supcore.studies.base import Study
 from supcore.studies.plans.corruptions import CorruptionsPlan, published_conditions
 

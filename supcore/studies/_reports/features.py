@@ -9,8 +9,8 @@ import pandas as pd
 
 from supcore import reporting
 from supcore.evaluation.columns import CLEAN
-from supcore.evaluation.labels import label, ordered
-from supcore.reproduction.published import PublishedResults
+from supcore.evaluation.display_names import label, ordered
+from supcore.reporting.reproduction.published import PublishedResults
 from supcore.studies._reports.lines import condition_names, lines_of
 from supcore.studies.base import Study
 from supcore.studies.plans.features import FeaturesPlan

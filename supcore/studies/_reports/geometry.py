@@ -10,7 +10,7 @@ import pandas as pd
 
 from supcore import reporting
 from supcore.evaluation.columns import CLEAN
-from supcore.evaluation.labels import label, ordered
+from supcore.evaluation.display_names import label, ordered
 from supcore.studies._reports.lines import condition_names, lines_of
 from supcore.studies.base import Study
 from supcore.studies.plans.geometry import GeometryPlan

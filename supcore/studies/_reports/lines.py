@@ -3,8 +3,8 @@
 import pandas as pd
 
 from supcore.evaluation.columns import CLEAN, NOISE
-from supcore.evaluation.labels import label
-from supcore.sup_names import epsilon_text
+from supcore.evaluation.display_names import label
+from supcore.evaluation.sup_names import epsilon_text
 
 
 def condition_names(rows: pd.DataFrame) -> "pd.Series[str]":

@@ -2,9 +2,9 @@
 
 from typing import Any
 
-from supcore.imports import make_own_code_importable
 from supcore.networks.loading.building import network_class
 from supcore.networks.registry import NETWORKS
+from supcore.utils.imports import make_own_code_importable
 
 # Copies of the attributes of the built-in classes, whose modules import PyTorch. A test compares them.
 _FAMILY_AND_YEAR = {

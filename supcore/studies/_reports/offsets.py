@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import pandas as pd
 
 from supcore import reporting
-from supcore.evaluation.labels import label, ordered
+from supcore.evaluation.display_names import label, ordered
 from supcore.studies.base import Study
 from supcore.studies.plans.offsets import OffsetsPlan
 

@@ -14,8 +14,8 @@ import pandas as pd
 from safetensors import SafetensorError, safe_open
 
 import supcore
-from supcore.files import read_json
-from supcore.sup_names import epsilon_text
+from supcore.evaluation.sup_names import epsilon_text
+from supcore.utils.files import read_json
 
 _UNREADABLE = (OSError, ValueError, TypeError, KeyError, SafetensorError)
 

@@ -9,10 +9,10 @@ import pandas as pd
 
 from supcore import reporting
 from supcore.evaluation.columns import GRID
-from supcore.evaluation.labels import ordered
+from supcore.evaluation.display_names import ordered
+from supcore.evaluation.sup_names import epsilon_text
 from supcore.studies.base import Study
 from supcore.studies.plans.targeted import TargetedPlan
-from supcore.sup_names import epsilon_text
 
 if TYPE_CHECKING:  # import Matplotlib only for type checking, because writing tables does not need it
     from matplotlib.figure import Figure

@@ -13,14 +13,14 @@ from typing import TYPE_CHECKING, Any
 
 from supcore.attack.options import _SCENE_BUDGETS, QUICK_PREDICTIONS
 from supcore.data.layouts import find_layout
+from supcore.evaluation.sup_names import tile_size
 from supcore.networks._spec.resolution import default_options
 from supcore.networks.registry import NETWORKS
 from supcore.studies.plans._frames import frames_in_words, share_frames, split_frames
-from supcore.sup_names import tile_size
 
 if TYPE_CHECKING:
     from supcore.workflow.planning.plan import Plan
-    from supcore.workflow.planning.sources import Source
+    from supcore.workflow.planning.sup_sources import Source
 
 # The paper's image size, and its test frames for the dataset layouts that it evaluates only in part.
 _PAPER_SIZE = [256, 640]

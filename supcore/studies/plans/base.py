@@ -6,9 +6,9 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, ClassVar
 
-from supcore.checking.options import check_names
 from supcore.evaluation.columns import PaperCell
-from supcore.sup_names import SupName
+from supcore.evaluation.sup_names import SupName
+from supcore.utils.validation.options import check_names
 
 if TYPE_CHECKING:
     from supcore.workflow.planning.plan import Plan

@@ -6,13 +6,13 @@ from collections.abc import Iterable
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from supcore._rig_faults import is_rig
-from supcore.checking.options import check_names
+from supcore.corruptions._rig_faults import is_rig
 from supcore.errors import SupError
 from supcore.evaluation.columns import NO_CORRUPTION, PaperCell
-from supcore.imports import is_import_path
-from supcore.running.stage_versions import VERSIONS
 from supcore.studies.plans.base import COMMON_KEYS, Drawing, StudyPlan
+from supcore.utils.imports import is_import_path
+from supcore.utils.runtime.stage_versions import VERSIONS
+from supcore.utils.validation.options import check_names
 
 if TYPE_CHECKING:
     from supcore.workflow.planning.plan import Plan

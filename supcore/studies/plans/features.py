@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
-from supcore.checking.options import check_names
 from supcore.studies.plans._under_own_sups import SOURCES, UnderOwnSups
 from supcore.studies.plans.base import COMMON_KEYS
+from supcore.utils.validation.options import check_names
 
 if TYPE_CHECKING:
     from supcore.workflow.planning.plan import Plan

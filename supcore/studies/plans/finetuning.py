@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
-from supcore.checking.options import check_names
 from supcore.evaluation.columns import CLEAN, PaperCell
 from supcore.studies.plans.base import StudyPlan
 from supcore.studies.plans.transfer import TransferPlan
+from supcore.utils.validation.options import check_names
 
 if TYPE_CHECKING:
     from supcore.workflow.planning.plan import Plan

@@ -7,11 +7,11 @@ from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, get_args
 
 from supcore.attack.options import PER_IMAGE_ATTACKS, Goal, Norm, PerImageOptions, per_image_options
-from supcore.checking.options import check_names
 from supcore.errors import SupError
 from supcore.evaluation.columns import PaperCell
+from supcore.evaluation.sup_names import SupName, epsilon_text
 from supcore.studies.plans.base import COMMON_KEYS, Drawing, StudyPlan
-from supcore.sup_names import SupName, epsilon_text
+from supcore.utils.validation.options import check_names
 
 if TYPE_CHECKING:
     from supcore.workflow.planning.plan import Plan

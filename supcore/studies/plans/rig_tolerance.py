@@ -6,7 +6,7 @@ import re
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
-from supcore._rig_faults import DEFAULT_TOLERANCE, is_rig
+from supcore.corruptions._rig_faults import DEFAULT_TOLERANCE, is_rig
 from supcore.studies.plans.base import StudyPlan
 from supcore.studies.plans.corruptions import CorruptionsPlan
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from supcore.checking.options import check_names
 from supcore.errors import SupError
 from supcore.studies.plans.base import StudyPlan
+from supcore.utils.validation.options import check_names
 
 if TYPE_CHECKING:
     from supcore.workflow.planning.plan import Plan

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 from supcore.errors import SupError
 from supcore.evaluation.columns import PaperCell
+from supcore.evaluation.sup_names import SupName
 from supcore.studies.plans.base import COMMON_KEYS, StudyPlan
-from supcore.sup_names import SupName
 
 if TYPE_CHECKING:
     from supcore.workflow.planning.plan import Plan

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
+from supcore.evaluation.sup_names import SupName
 from supcore.studies.plans.base import StudyPlan
-from supcore.sup_names import SupName
 
 if TYPE_CHECKING:
     from supcore.workflow.planning.plan import Plan

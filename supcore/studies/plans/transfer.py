@@ -17,7 +17,7 @@ from supcore.studies.plans.base import Drawing, StudyPlan
 
 if TYPE_CHECKING:
     from supcore.workflow.planning.plan import Plan
-    from supcore.workflow.planning.sources import Source
+    from supcore.workflow.planning.sup_sources import Source
 
 _BARS = (
     "D1 (%) of each attacked network on clean images, under random noise and under SUPs of the same size and epsilon. "

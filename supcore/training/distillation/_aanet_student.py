@@ -12,7 +12,7 @@ from supcore.networks.fast.correlation_volume import correlation_volume
 from supcore.networks.layers.blocks import DeformableConvolution
 from supcore.networks.layers.losses import masked_smooth_l1
 from supcore.training.distillation._students import Student, cross_entropy
-from supcore.training.processes import freeze_batch_norm
+from supcore.training.distributed import freeze_batch_norm
 
 SCALE = 3  # pixels per cell of the finest cost volume
 WEIGHT_OF_MAPS = 0.3  # loss weight of each disparity map, relative to the cross-entropy

@@ -15,16 +15,16 @@ from supcore.networks import StereoNetwork, StereoOutput
 from supcore.networks.architectures.aanet import AANet
 from supcore.networks.architectures.deeppruner import DeepPruner
 from supcore.networks.architectures.psmnet import PSMNet
-from supcore.running.seeding import numpy_generator
 from supcore.training.batches import Batch, pass_indices
 from supcore.training.distillation._aanet_student import AANetStudent
 from supcore.training.distillation._copied_features import features_of
 from supcore.training.distillation._student_crops import student_crop
 from supcore.training.distillation._students import DeepPrunerStudent, PSMNetStudent, Student
+from supcore.training.distributed import Shard, freeze_batch_norm
 from supcore.training.options import TrainingOptions
-from supcore.training.processes import Shard, freeze_batch_norm
 from supcore.training.supervised import Supervised
 from supcore.training.trainable import compile_frozen
+from supcore.utils.runtime.seeding import numpy_generator
 
 STUDENTS: dict[type, type[Student]] = {PSMNet: PSMNetStudent, DeepPruner: DeepPrunerStudent, AANet: AANetStudent}
 

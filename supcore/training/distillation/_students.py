@@ -14,7 +14,7 @@ from torch import Tensor, nn
 
 from supcore.networks import StereoOutput
 from supcore.training.distillation._matching_start import start_deeppruner, start_psmnet
-from supcore.training.processes import freeze_batch_norm
+from supcore.training.distributed import freeze_batch_norm
 
 
 class Student:

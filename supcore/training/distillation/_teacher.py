@@ -11,14 +11,14 @@ from safetensors import SafetensorError
 from safetensors.torch import load_file, save
 from torch import Tensor
 
-from supcore._store.kept import keep
-from supcore.attack.predictions import spread
+from supcore.attack.search_utils import spread
 from supcore.data.dataset import StereoDataset, StereoPair, pairs_digest
 from supcore.errors import SupError
-from supcore.files import atomic_path
 from supcore.networks import StereoNetwork
-from supcore.running.progress import StepProgress
-from supcore.training.labels import MOST_PAIRS, check_labeled_range, check_labeled_share, labeled
+from supcore.training.pseudo_labels import MOST_PAIRS, check_labeled_range, check_labeled_share, labeled
+from supcore.utils._cache.compute_once import keep
+from supcore.utils.files import atomic_path
+from supcore.utils.runtime.progress import StepProgress
 
 
 class TaughtPairs(StereoDataset):

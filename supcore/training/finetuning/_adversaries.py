@@ -9,7 +9,7 @@ from torch import Tensor
 from supcore.attack.stripe.stripe_patterns import random_stripes
 from supcore.attack.stripe.stripes import draw_stripes
 from supcore.attack.sup.step_rules import SpectralRule, divide_by_l1_norm
-from supcore.compact_sups import COLORS, Wave
+from supcore.perturbation.compact import COLORS, Wave
 
 MOMENTUM = 0.8
 SMALLEST_TILE = (16, 24)  # minimum height and width of a SUP tile, in pixels

@@ -12,21 +12,21 @@ from torch import Tensor
 
 from supcore.attack.attacked_networks import frozen
 from supcore.attack.options import SEARCHED_PAIRS, Selection, SupOptions
+from supcore.attack.screening import Scenes, scaled
 from supcore.attack.stripe._scene_search import WIDE_SEARCHES, scene_candidates
-from supcore.attack.stripe.race import Scenes, scaled
-from supcore.attack.stripe.stripe_race import repeating
+from supcore.attack.stripe.screening_search import repeating
 from supcore.data.dataset import StereoDataset, StereoPair
 from supcore.errors import SupError
 from supcore.evaluation.conditions import Views
 from supcore.networks import StereoNetwork, StereoOutput
-from supcore.running.seeding import derived_seed, numpy_generator
 from supcore.training._attacks import attack_target, tall_sup, window
 from supcore.training._methods import ALTERNATING, ATTACK_STEPS, STRIPE_EFFORT, attack_count
+from supcore.training.distributed import Shard
 from supcore.training.finetuning._moved_crops import moved_crop
 from supcore.training.finetuning._pool import Choice, Pool
 from supcore.training.finetuning._self_labeled import SelfLabeledFinetuning, wrong_shares
 from supcore.training.options import TrainingOptions
-from supcore.training.processes import Shard
+from supcore.utils.runtime.seeding import derived_seed, numpy_generator
 
 TILTED_SHARE = 0.5  # the fraction of crops whose right view is shifted by an amount that changes from row to row
 MOST_SLOPE = 0.12  # the largest change of that shift, in pixels per row

@@ -9,8 +9,8 @@ import torch
 from torch import Tensor
 
 from supcore.attack.stripe._scene_search import WIDE_SEARCHES, SceneWave
-from supcore.attack.stripe.stripe_race import _changed, _frequency, _start_ranges
-from supcore.compact_sups import COLORS, Wave
+from supcore.attack.stripe.screening_search import _changed, _frequency, _start_ranges
+from supcore.perturbation.compact import COLORS, Wave
 from supcore.training.finetuning._adversaries import COLORED_SHARE, FADING, LEADERS, REACH
 
 # The sources of the perturbations, with their fractions of the perturbed crops: a SUP of the pool, a variation of the

@@ -11,13 +11,13 @@ from torch import Tensor
 
 from supcore.data.dataset import StereoDataset
 from supcore.errors import SupError
-from supcore.files.scratch import scratch_folder
 from supcore.metrics import wrong_pixels
 from supcore.networks import StereoNetwork, StereoOutput
+from supcore.training.distributed import Shard
 from supcore.training.finetuning._base import Finetuning
-from supcore.training.labels import LabeledPairs
-from supcore.training.processes import Shard
+from supcore.training.pseudo_labels import LabeledPairs
 from supcore.training.validation import validate
+from supcore.utils.files.scratch import scratch_folder
 
 WEIGHT_OF_OTHER_MAPS = 0.6  # total loss weight of the auxiliary disparity maps, relative to the final map
 UNIT = 3.0  # errors in the loss are divided by this value, the D1 threshold in pixels

@@ -9,19 +9,19 @@ import torch.distributed as dist
 from torch import Tensor
 
 from supcore.attack.options import Selection
-from supcore.compact_sups import Wave
 from supcore.data.dataset import StereoDataset
 from supcore.errors import SupError
 from supcore.evaluation.conditions import Views
 from supcore.networks import StereoNetwork, StereoOutput
 from supcore.perturbation import clamp_unit
-from supcore.running.seeding import numpy_generator
+from supcore.perturbation.compact import Wave
 from supcore.training.batches import Batch
+from supcore.training.distributed import Shard
 from supcore.training.finetuning._adversaries import Adversary, StripeAdversary
 from supcore.training.finetuning._moved_crops import moved_crop
 from supcore.training.finetuning._self_labeled import SelfLabeledFinetuning, wrong_shares
 from supcore.training.options import TrainingOptions
-from supcore.training.processes import Shard
+from supcore.utils.runtime.seeding import numpy_generator
 
 REPLAYS = 3  # number of consecutive training steps on each batch
 LIFETIME = 40  # updates after which a SUP is replaced, since the network has learned to ignore it

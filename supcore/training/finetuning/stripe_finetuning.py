@@ -15,11 +15,11 @@ from supcore.data.dataset import StereoDataset
 from supcore.errors import SupError
 from supcore.evaluation.conditions import Batch, Condition, Views
 from supcore.networks import StereoNetwork
-from supcore.running.seeding import derived_seed, numpy_generator
+from supcore.training.distributed import Shard
 from supcore.training.finetuning._base import Finetuning
 from supcore.training.finetuning.stripes import add_random_stripes
-from supcore.training.processes import Shard
 from supcore.training.validation import clean_and_perturbed, mean_errors, validate
+from supcore.utils.runtime.seeding import derived_seed, numpy_generator
 
 # FGSM takes one step from a random start, as in "Fast is better than free" (Wong et al., ICLR 2020).
 _FGSM = PerImageOptions(steps=1, alpha_of_epsilon=1.25, random_start=True)

@@ -13,9 +13,9 @@ from supcore.errors import SupError
 from supcore.evaluation.conditions import Views
 from supcore.networks import StereoNetwork
 from supcore.perturbation import StereoPerturbation
-from supcore.running.seeding import numpy_generator
 from supcore.training.finetuning._base import Finetuning
 from supcore.training.validation import clean_and_perturbed, validate
+from supcore.utils.runtime.seeding import numpy_generator
 
 
 @dataclass(frozen=True)

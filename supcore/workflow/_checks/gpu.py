@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from importlib.util import find_spec
 from pathlib import Path
 
-from supcore import running
+from supcore.utils import runtime
 from supcore.workflow.snakemake_internals import PlannedJob
 
 # The rules that build a user's network on a GPU. If the workflow is imported as a module, their names have a prefix.
@@ -31,7 +31,7 @@ def gpu_problem(jobs: Sequence[PlannedJob], limit: int | None = None) -> str | N
         return None
 
     # A subprocess frees PyTorch's memory when it exits, and avoids initializing CUDA in a process that forks.
-    script = Path(running.__file__).with_name("device.py")
+    script = Path(runtime.__file__).with_name("device.py")
     command = [sys.executable, str(script)]
     if limit is not None:
         command.append(str(max(limit, needed)))

@@ -19,12 +19,12 @@ from itertools import chain, zip_longest
 from pathlib import Path
 from typing import Any
 
-from supcore._store.contents import SCRATCH, Contents, digest_of
-from supcore._store.copies import Copy, in_folder
-from supcore._store.record import Record
-from supcore._store.result import Result
-from supcore.files import read_json, sha256, write_json, write_text
-from supcore.workflow._kinds.networks import StereoKind
+from supcore.utils._cache.hashing import SCRATCH, Contents, digest_of
+from supcore.utils._cache.record import Record
+from supcore.utils._cache.restore import Copy, in_folder
+from supcore.utils._cache.result import Result
+from supcore.utils.files import read_json, sha256, write_json, write_text
+from supcore.workflow._kinds.base import StereoKind
 
 # A marker file indicating that the user deleted a folder's cached metrics, so copies elsewhere must not be reused.
 FORGOTTEN = "forgotten"

@@ -8,11 +8,11 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from supcore.files.package_files import SHIPPED, portable_path
-from supcore.files.yaml_files import read_yaml
+from supcore.utils.files.package_files import SHIPPED, portable_path
+from supcore.utils.files.yaml_files import read_yaml
 from supcore.workflow.config.removals import Keys
 from supcore.workflow.planning.plan import Plan
-from supcore.workflow.planning.sources import EACH_NETWORK, GRADIENT_KEYS, OWN_KEYS, STEP_SIZE_KEYS
+from supcore.workflow.planning.sup_sources import EACH_NETWORK, GRADIENT_KEYS, OWN_KEYS, STEP_SIZE_KEYS
 
 # Maps keys of `sups` to the more specific keys that override them for some epsilons or networks.
 _MORE_SPECIFIC = {

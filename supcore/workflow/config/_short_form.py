@@ -10,12 +10,12 @@ The short form ``aanet: {weights: kitti15}`` stands for these entries::
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from supcore.download.registry import HubSource
+from supcore.data.download.registry import HubSource
 from supcore.errors import SupError
 from supcore.networks._spec.architecture import Architecture
 from supcore.networks._spec.weights import DEMO, DEMO_FOLDER, Releases, Source, named_weights
 from supcore.workflow.config.removals import Removed
-from supcore.workflow.planning.sources import EACH_NETWORK, source_networks
+from supcore.workflow.planning.sup_sources import EACH_NETWORK, source_networks
 
 _READING_KEYS = ("key", "prefix")
 

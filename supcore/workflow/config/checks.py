@@ -6,23 +6,23 @@ from itertools import product
 from typing import Any
 
 from supcore.attack.options import _SCENE_BUDGETS
-from supcore.checking.options import check_names
+from supcore.data.download.registry import HubSource
 from supcore.data.encodings import range_text
 from supcore.data.layouts import GENERATED_LAYOUTS, check_layout_options, find_layout
 from supcore.data.pairing import is_readable_folder
-from supcore.download.registry import HubSource
 from supcore.errors import SupError
 from supcore.evaluation.columns import CLEAN
-from supcore.files.package_files import resolve_path
+from supcore.evaluation.sup_names import check_tile, tile_size
 from supcore.networks._spec.architecture import Architecture
 from supcore.networks.loading.building import check_network_options
 from supcore.networks.registry import NETWORKS
-from supcore.sup_names import check_tile, tile_size
-from supcore.workflow._checks.selection import selection_conflicts
+from supcore.utils.files.package_files import resolve_path
+from supcore.utils.validation.options import check_names
+from supcore.workflow._checks.selection_leakage import selection_conflicts
 from supcore.workflow.planning.plan import Plan
 from supcore.workflow.planning.planned_studies import PlannedStudies
 from supcore.workflow.planning.recipes import SECTIONS, WEIGHT_KINDS, lineage, origins
-from supcore.workflow.planning.sources import CONTROLS, GRADIENT_KEYS, Source, source_networks
+from supcore.workflow.planning.sup_sources import CONTROLS, GRADIENT_KEYS, Source, source_networks
 
 
 def check_plan(plan: Plan) -> None:

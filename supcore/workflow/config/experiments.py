@@ -10,8 +10,8 @@ from pathlib import Path
 from typing import Any
 
 from supcore.errors import SupError
-from supcore.files.package_files import resolve_path
-from supcore.files.yaml_files import read_yaml
+from supcore.utils.files.package_files import resolve_path
+from supcore.utils.files.yaml_files import read_yaml
 
 _INDEX = "config/experiments.yaml"
 

@@ -11,7 +11,7 @@ from typing import Any
 
 from supcore.errors import SupError
 from supcore.workflow.planning.recipes import SECTIONS, origins
-from supcore.workflow.planning.sources import EACH_NETWORK, named_sources, source_networks
+from supcore.workflow.planning.sup_sources import EACH_NETWORK, named_sources, source_networks
 
 _LOG = logging.getLogger(__name__)
 

@@ -13,15 +13,15 @@ from typing import Any, get_args
 
 from jsonschema import ValidationError, validators  # type: ignore[import-untyped]
 
-from supcore._rig_faults import is_rig
-from supcore.checking.schema_violations import SchemaValidator, first_violation
-from supcore.earlier.adapters import adapted_by
+from supcore.compat.adapters import adapted_by
+from supcore.corruptions._rig_faults import is_rig
 from supcore.errors import SupError, known_names
-from supcore.files.yaml_files import blank_keys, check_size, read_yaml
-from supcore.imports import is_import_path
+from supcore.evaluation.sup_names import canonical_size
 from supcore.networks._spec.architecture import Architecture
 from supcore.studies import STUDIES, find_study
-from supcore.sup_names import canonical_size
+from supcore.utils.files.yaml_files import blank_keys, check_size, read_yaml
+from supcore.utils.imports import is_import_path
+from supcore.utils.validation.schema_violations import SchemaValidator, first_violation
 from supcore.workflow.config._short_form import expand_networks
 from supcore.workflow.config.removals import Keys, Removed, remove_dependents, remove_networks_without_weights
 from supcore.workflow.config.typed_values import read_as_yaml
@@ -269,7 +269,7 @@ REGISTRIES = {
     "step rules": ["supcore.attack.options:StepRule"],
     "selections": ["supcore.attack.options:Selection"],
     "per-image attacks": ["supcore.attack.options:PER_IMAGE_ATTACKS"],
-    "metrics": ["supcore.evaluation.metric_table:optional_metrics"],
+    "metrics": ["supcore.evaluation.metric_registry:optional_metrics"],
 }
 
 

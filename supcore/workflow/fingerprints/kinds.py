@@ -1,21 +1,21 @@
 """The result types, or *kinds*, that a rule can declare with a param such as ``result=kind("optimized SUP")``.
 
 A kind specifies how files are hashed, which inputs are excluded from the fingerprint, and how many replaced results are
-archived. It refers to inputs and outputs by their names in the rule. ``supcore/_store/kind.py`` documents the
+archived. It refers to inputs and outputs by their names in the rule. ``supcore/utils/_cache/kind.py`` documents the
 arguments. If a rule declares no kind, the contents of all its inputs enter the fingerprint.
 """
 
 from collections.abc import Mapping
 from typing import Any
 
-from supcore._store.kind import Kind
-from supcore._store.record import Files
-from supcore._store.result import Result
 from supcore.errors import SupError, known_names
+from supcore.utils._cache.kind import Kind
+from supcore.utils._cache.record import Files
+from supcore.utils._cache.result import Result
+from supcore.workflow._kinds.base import StereoKind, read_predictions, read_weights
 from supcore.workflow._kinds.cells import ErrorsBySup
-from supcore.workflow._kinds.networks import StereoKind, read_predictions, read_weights
-from supcore.workflow._kinds.pairs import ListedPairs, WrittenPairs, read_pairs
-from supcore.workflow._kinds.work import Sup, Weights
+from supcore.workflow._kinds.manifests import ListedPairs, WrittenPairs, read_pairs
+from supcore.workflow._kinds.sups_and_weights import Sup, Weights
 
 
 def _readers(pairs: str = "", weights: str = "") -> dict[str, Any]:

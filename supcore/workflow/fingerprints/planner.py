@@ -1,8 +1,8 @@
 """Make Snakemake run only the jobs whose results are stale, forced, or missing and needed.
 
 Snakemake builds the job graph. For each rule with the input ``stamp``, :class:`Planner` then replaces Snakemake's
-timestamp comparison with the fingerprint comparison of ``supcore._store``. The planner also provides the reasons that a
-dry run prints, and has results archived and restored when their jobs start and fail.
+timestamp comparison with the fingerprint comparison of ``supcore.utils._cache``. The planner also provides the reasons
+that a dry run prints, and has results archived and restored when their jobs start and fail.
 """
 
 from collections import Counter
@@ -10,12 +10,12 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from supcore._store.copies import Replaced
-from supcore._store.run import Run
-from supcore._store.steps import Step
-from supcore.earlier.adapters import earlier_members
+from supcore.compat.adapters import earlier_members
 from supcore.errors import SupError
-from supcore.workflow._kinds.unverified import unverified_warning
+from supcore.utils._cache.graph import Step
+from supcore.utils._cache.restore import Replaced
+from supcore.utils._cache.scheduler import Run
+from supcore.workflow._kinds.unverified_weights import unverified_warning
 from supcore.workflow.fingerprints.kinds import _result_of
 from supcore.workflow.snakemake_internals import LOGGER, Invocation, PlannedJob, refusal
 

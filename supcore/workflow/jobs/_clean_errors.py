@@ -11,8 +11,8 @@ import pandas as pd
 
 from supcore.evaluation.columns import CLEAN
 from supcore.evaluation.published.paper_frames import are_paper_frames
-from supcore.reproduction.comparison import FLOORS, IMAGE_SIZE, RELATIVE_TOLERANCE
-from supcore.reproduction.published import load_published
+from supcore.reporting.reproduction.comparison import FLOORS, IMAGE_SIZE, RELATIVE_TOLERANCE
+from supcore.reporting.reproduction.published import load_published
 from supcore.workflow.planning.paper import published_folder
 from supcore.workflow.planning.plan import Plan
 

@@ -12,9 +12,9 @@ from typing import Any
 import torch
 
 from supcore.data.dataset import StereoDataset
-from supcore.files import sha256
-from supcore.imports.opened_files import opened_files
 from supcore.training.distillation import TaughtPairs
+from supcore.utils.files import sha256
+from supcore.utils.imports.opened_files import opened_files
 from supcore.workflow.jobs.job import Job
 from supcore.workflow.jobs.networks import load_network
 

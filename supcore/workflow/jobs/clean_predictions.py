@@ -12,12 +12,12 @@ from typing import Any
 import numpy as np
 import torch
 
-from supcore._store.kept import keep
 from supcore.data.dataset import StereoDataset, pairs_digest
 from supcore.data.file_hashes import known_contents
 from supcore.evaluation.predictions import Target, open_predictions, predict_clean
-from supcore.files import read_json, sha256, write_json
-from supcore.imports.opened_files import opened_files
+from supcore.utils._cache.compute_once import keep
+from supcore.utils.files import read_json, sha256, write_json
+from supcore.utils.imports.opened_files import opened_files
 from supcore.workflow.jobs.networks import load_network
 
 logger = logging.getLogger(__name__)
@@ -92,6 +92,6 @@ def _is_made(predictions: str, origin: dict[str, Any], manifest: str) -> bool:
         return Path(predictions).is_file()
 
     # Metadata files up to version 0.3.0 have another format. Checking them requires the manifest.
-    from supcore.earlier.results import are_earlier_predictions
+    from supcore.compat.results import are_earlier_predictions
 
     return are_earlier_predictions(predictions, origin, manifest)

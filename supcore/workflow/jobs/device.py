@@ -9,7 +9,7 @@ import torch
 from supcore.errors import SupError
 from supcore.networks._spec.architecture import Architecture
 from supcore.ops.convolution_kernels import convolution_backend, faster_precision
-from supcore.running.device import driver_problem, fix_arithmetic, seed_everything, use_full_float32
+from supcore.utils.runtime.device import driver_problem, fix_arithmetic, seed_everything, use_full_float32
 from supcore.workflow.jobs.gpu_slots import VISIBLE, claim_gpus
 from supcore.workflow.jobs.job import Job
 from supcore.workflow.jobs.memory import keep_freed_memory

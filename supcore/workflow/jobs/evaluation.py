@@ -9,17 +9,17 @@ from typing import Any
 
 import torch
 
-from supcore._store.kept import keep
 from supcore.data.dataset import StereoDataset
 from supcore.evaluation.columns import NOISE
 from supcore.evaluation.conditions import noise
 from supcore.evaluation.predictions import Target, predict_clean
 from supcore.evaluation.study_job import StudyJob, Sup
-from supcore.files import read_json, sha256, write_json
 from supcore.networks import StereoNetwork
 from supcore.perturbation import StereoPerturbation
-from supcore.running.device import forked_random_state
-from supcore.running.progress import pair_progress
+from supcore.utils._cache.compute_once import keep
+from supcore.utils.files import read_json, sha256, write_json
+from supcore.utils.runtime.device import forked_random_state
+from supcore.utils.runtime.progress import pair_progress
 from supcore.workflow.jobs.device import _processor
 from supcore.workflow.jobs.networks import load_network
 from supcore.workflow.jobs.pairs import load_pairs

@@ -5,7 +5,7 @@ from pathlib import Path
 from typing import Any
 
 from supcore.data.manifest import write_manifest
-from supcore.files import atomic_folder
+from supcore.utils.files import atomic_folder
 
 
 def write_images(output: Any, write: Callable[[Path], list[dict[str, str]]]) -> int:

@@ -11,19 +11,19 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from supcore._store.result import counted_params
-from supcore.checking.doubts import noting_doubts
 from supcore.errors import NoGradientError
-from supcore.evaluation.labels import print_miniatures, print_names
-from supcore.files import checked_writes, read_json, remove_leftovers
-from supcore.networks._spec.entry_points import entered_by
-from supcore.running.provenance import USED_BACKENDS, write_provenance
-from supcore.workflow.fingerprints.making import Making
+from supcore.evaluation.display_names import print_miniatures, print_names
+from supcore.networks._spec.advice import entered_by
+from supcore.utils._cache.result import counted_params
+from supcore.utils.files import checked_writes, read_json, remove_leftovers
+from supcore.utils.runtime.provenance import USED_BACKENDS, write_provenance
+from supcore.utils.validation.plausibility import noting_doubts
+from supcore.workflow.fingerprints.job import Making
 from supcore.workflow.jobs.job_errors import explain_error, lasting_error, note_lasting_error
 from supcore.workflow.jobs.job_lock import lock_job
 from supcore.workflow.jobs.job_log import _name_job_in_terminal, check_newest, open_log
 from supcore.workflow.jobs.job_provenance import known_provenance
-from supcore.workflow.jobs.no_gradients import _explain_and_note
+from supcore.workflow.jobs.missing_gradients import _explain_and_note
 
 # How long a job with a GPU waits for another process that runs the same job.
 MINUTES_WITH_GPU = 10

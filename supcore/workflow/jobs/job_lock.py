@@ -2,7 +2,7 @@
 
 import logging
 
-from supcore._store.kept import lock_job
+from supcore.utils._cache.compute_once import lock_job
 
 __all__ = ["lock_job"]
 

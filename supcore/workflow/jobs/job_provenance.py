@@ -2,11 +2,11 @@
 
 from typing import Any
 
-from supcore._store.result import plain_params
+from supcore.utils._cache.result import plain_params
 
 
 def known_provenance(snakemake: Any) -> dict[str, Any]:
-    """Return the arguments of :func:`~supcore.running.provenance.write_provenance` that the rule determines.
+    """Return the arguments of :func:`~supcore.utils.runtime.provenance.write_provenance` that the rule determines.
 
     ``path`` is None if the rule has no output named ``provenance``.
     """

@@ -6,7 +6,7 @@ from typing import Any
 
 import torch
 
-from supcore.earlier.adapters import renamed_arguments
+from supcore.compat.adapters import renamed_arguments
 from supcore.networks import StereoNetwork
 from supcore.networks._spec import loader
 from supcore.networks._spec.resolution import planned_spec

@@ -9,7 +9,7 @@ from typing import Any
 
 from supcore.data.manifest import StereoSample
 from supcore.data.overlap import overlap_table
-from supcore.files.tables import read_rows
+from supcore.utils.files.tables import read_rows
 from supcore.workflow.jobs.job import Job
 
 _Pairs = Mapping[str, Sequence[StereoSample]]

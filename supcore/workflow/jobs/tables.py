@@ -9,16 +9,16 @@ from typing import Any
 import pandas as pd
 
 from supcore import __version__
-from supcore.earlier.adapters import adapted_by
-from supcore.files import read_json
-from supcore.files.package_files import resolve_path
+from supcore.compat.adapters import adapted_by
+from supcore.reporting.reproduction.image_errors import image_errors, usable
+from supcore.reporting.reproduction.published import PublishedResults, load_published
 from supcore.reporting.tabular.stored_tables import read_csv, read_records
-from supcore.reproduction.image_errors import image_errors, usable
-from supcore.reproduction.published import PublishedResults, load_published
-from supcore.running.provenance import mixed_backends, operator_backends
 from supcore.studies import Study
 from supcore.studies._reports import make_report
 from supcore.studies.plans.corruptions import published_conditions
+from supcore.utils.files import read_json
+from supcore.utils.files.package_files import resolve_path
+from supcore.utils.runtime.provenance import mixed_backends, operator_backends
 from supcore.workflow.jobs.job import Job
 from supcore.workflow.planning.paper import published_folder
 

@@ -9,17 +9,17 @@ import torch
 from supcore.data.dataset import StereoDataset
 from supcore.data.file_hashes import Known, known_contents
 from supcore.data.manifest import read_manifest
-from supcore.files import atomic_path
 from supcore.networks import StereoNetwork, save_weights
 from supcore.networks.layers.deformed import deform
-from supcore.running.device import seed_everything
-from supcore.running.progress import StepProgress
-from supcore.running.seeding import derived_seed
 from supcore.training import TrainingOptions, train_stereo
 from supcore.training.distillation import Distillation, copy_features
 from supcore.training.finetuning import Finetuning
-from supcore.training.stereo import Row
 from supcore.training.trainable import freeze_all_but
+from supcore.training.trainer import Row
+from supcore.utils.files import atomic_path
+from supcore.utils.runtime.device import seed_everything
+from supcore.utils.runtime.progress import StepProgress
+from supcore.utils.runtime.seeding import derived_seed
 from supcore.workflow.jobs._teacher import taught_pairs
 from supcore.workflow.jobs.job import Job, job_identity
 from supcore.workflow.jobs.networks import _trainable_network, new_network

@@ -1,8 +1,8 @@
 """Print the progress, main results and warnings of running jobs on the console.
 
 Jobs may run on other machines, so this information is read from their log files. A log line that begins with
-``result:`` is printed when its job ends. Progress is parsed from the lines that :mod:`supcore.running.progress` writes,
-and from lines that begin with ``second initialization:``.
+``result:`` is printed when its job ends. Progress is parsed from the lines that :mod:`supcore.utils.runtime.progress`
+writes, and from lines that begin with ``second initialization:``.
 """
 
 import os

@@ -7,9 +7,9 @@ import time
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from supcore.checking.doubts import noting_doubts
 from supcore.networks._spec.resolution import planned_spec
 from supcore.networks._spec.weights import Source, Weights, configured_weights
+from supcore.utils.validation.plausibility import noting_doubts
 from supcore.workflow.planning.cost import STEP_SIZE
 
 _PATIENCE_SECONDS = 180

@@ -13,13 +13,13 @@ from typing import Any, get_args
 
 import yaml
 
+from supcore.data.download.copies import folders_below
+from supcore.data.download.datasets import DATASET_MARKS, OPEN_DATASETS, find_dataset, own_archives
 from supcore.data.indexing import index_pairs
 from supcore.data.layouts.datasets import Rendering
-from supcore.download.copies import folders_below
-from supcore.download.datasets import DATASET_MARKS, OPEN_DATASETS, find_dataset, own_archives
 from supcore.errors import SupError, file_errors
-from supcore.files import write_text
-from supcore.files.package_files import expanded
+from supcore.utils.files import write_text
+from supcore.utils.files.package_files import expanded
 
 FRAMES = Path("data/real_frames")
 WEIGHTS = Path("downloads/own_weights")

@@ -9,18 +9,18 @@ import shutil
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
-from supcore.earlier.replaced_sups import keep_replaced_benchmark, keep_replaced_sups
-from supcore.earlier.results import unfinished_work
+from supcore.compat.replaced_sups import keep_replaced_benchmark, keep_replaced_sups
+from supcore.compat.results import unfinished_work
 from supcore.errors import SupError
 from supcore.networks._spec.resolution import configured_spec, examined
 from supcore.workflow._checks.gpu import gpu_problem
-from supcore.workflow._checks.selection import selection_conflicts
+from supcore.workflow._checks.selection_leakage import selection_conflicts
 from supcore.workflow._kinds.cells import FORGOTTEN
 from supcore.workflow.fingerprints.planner import Planner
 from supcore.workflow.jobs.gpu_slots import count_gpus, has_gpu
-from supcore.workflow.launch._clean_first import CleanFirst
 from supcore.workflow.launch._console import JobConsole
-from supcore.workflow.launch._fetching import Fetching, kind_of
+from supcore.workflow.launch._job_order import CleanFirst
+from supcore.workflow.launch._required_inputs import Fetching, kind_of
 from supcore.workflow.launch._timing import timed
 from supcore.workflow.planning.duration import Duration
 from supcore.workflow.planning.planned_studies import PlannedStudies

@@ -38,7 +38,7 @@ def benchmark_conditions(plan: Plan) -> dict[str, dict[str, Conditions]]:
 
     The result is keyed by dataset and network. It is empty unless the configuration sets ``benchmark``.
 
-    :mod:`supcore.leaderboard.merging` compares the conditions of several runs.
+    :mod:`supcore.reporting.leaderboards.merging` compares the conditions of several runs.
     """
     if "benchmark" not in plan.config:
         return {}

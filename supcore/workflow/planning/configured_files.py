@@ -6,20 +6,20 @@ from functools import cache, wraps
 from pathlib import Path
 from typing import Any, TypeVar, cast
 
+from supcore.data.download.registry import load_registry
 from supcore.data.encodings import range_text
 from supcore.data.indexing import IndexedPairs, index_pairs
 from supcore.data.layouts.datasets import class_map
 from supcore.data.manifest import CROP
-from supcore.download.registry import load_registry
 from supcore.errors import SupError
-from supcore.files import read_json, sha256
-from supcore.files.package_files import resolve_path
 from supcore.networks._spec.architecture import Architecture
 from supcore.networks._spec.header import read_header
 from supcore.networks._spec.resolution import plannable_options
 from supcore.networks.registry import (
     check_onnx_packages,
 )
+from supcore.utils.files import read_json, sha256
+from supcore.utils.files.package_files import resolve_path
 
 _Function = TypeVar("_Function", bound=Callable[..., Any])
 
@@ -56,7 +56,7 @@ def onnx_content(path: str) -> str:
         SupError: the file is missing or damaged.
     """
     check_onnx_packages(path, ("onnx",))  # with --sdm conda, the other ONNX packages are installed only for the jobs
-    from supcore.networks.exported.onnx_content import content_hash, read_graph
+    from supcore.networks.onnx.onnx_content import content_hash, read_graph
 
     file = Path(resolve_path(path))
     return f"SHA-256 {content_hash(file, read_graph(file))}"

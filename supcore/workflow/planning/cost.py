@@ -14,18 +14,18 @@ from supcore.attack.options import (
     REFINING_STEPS,
     SEARCHED_PAIRS,
 )
+from supcore.compat.adapters import renamed_arguments
 from supcore.data.indexing import index_pairs
 from supcore.data.layouts import find_layout
-from supcore.earlier.adapters import renamed_arguments
-from supcore.files import atomic_path
-from supcore.files.tables import read_rows
+from supcore.evaluation.sup_names import tile_size
 from supcore.studies import StudyPlan
-from supcore.sup_names import tile_size
 from supcore.training._methods import ATTACK_STEPS, PREDICTIONS_PER_ATTACK, attack_count
+from supcore.utils.files import atomic_path
+from supcore.utils.files.tables import read_rows
 from supcore.workflow.planning.plan import Plan
 from supcore.workflow.planning.planned_studies import PlannedStudies
 from supcore.workflow.planning.recipes import _ancestry
-from supcore.workflow.planning.sources import Source
+from supcore.workflow.planning.sup_sources import Source
 
 # The number of pairs and the image size (H, W) with which one SUP optimization step was timed for each network.
 STEP_PAIRS = 2

@@ -11,8 +11,8 @@ from typing import Any
 from supcore.attack.options import _SCENE_BUDGETS
 from supcore.errors import SupError
 from supcore.evaluation.miniatures import find_miniature
-from supcore.files.package_files import shipped_file
-from supcore.files.tables import read_rows
+from supcore.utils.files.package_files import shipped_file
+from supcore.utils.files.tables import read_rows
 from supcore.workflow.planning.cost import _CHOOSING_PREDICTIONS, STEP_SIZE, CostEstimate, _sup_work
 from supcore.workflow.planning.planned_studies import PlannedStudies
 

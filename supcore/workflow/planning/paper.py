@@ -4,15 +4,15 @@ from collections.abc import Collection, Mapping
 from pathlib import Path
 from typing import Any
 
-from supcore.earlier.adapters import renamed_arguments
+from supcore.compat.adapters import renamed_arguments
 from supcore.errors import SupError
 from supcore.evaluation.columns import PaperCell
-from supcore.evaluation.labels import published_label
+from supcore.evaluation.display_names import published_label
 from supcore.evaluation.miniatures import find_miniature
 from supcore.evaluation.published.paper_frames import FRAMES
-from supcore.files.package_files import resolve_path
 from supcore.networks._spec.architecture import Architecture
-from supcore.reproduction.published import TABLES, read_published
+from supcore.reporting.reproduction.published import TABLES, read_published
+from supcore.utils.files.package_files import resolve_path
 from supcore.workflow.planning._students import distilled_networks, finished_students
 from supcore.workflow.planning.plan import Plan
 from supcore.workflow.planning.planned_studies import PlannedStudies
@@ -91,7 +91,7 @@ def _unlike_paper(plan: Plan, dataset: str, network: str) -> str | None:
 
 
 def miniatures(plan: Plan) -> dict[str, dict[str, Any]]:
-    """Return the argument of :func:`supcore.evaluation.labels.print_miniatures` for a configuration.
+    """Return the argument of :func:`supcore.evaluation.display_names.print_miniatures` for a configuration.
 
     The result describes each miniature network, and each source or design that refers to a miniature.
     """
@@ -126,13 +126,13 @@ def finetuned_against_stripes(studies: PlannedStudies) -> list[str]:
 
 @renamed_arguments(settings="plan")
 def claimed_names(plan: Plan) -> dict[str, Any]:
-    """Return the arguments of :func:`supcore.reproduction.claims.errors_by_design` for a configuration."""
+    """Return the arguments of :func:`supcore.reporting.reproduction.claims.errors_by_design` for a configuration."""
     sources = _untargeted_sources(plan)
     return {"networks": _original_networks(plan), "sources": sources, "seen": _seen_datasets(plan, sources)}
 
 
 def claimed_run(plan: Plan) -> dict[str, Any]:
-    """Return the fields of :class:`supcore.reproduction.claimed_errors.Run`, for checking the paper's claims."""
+    """Return the fields of :class:`supcore.reporting.reproduction.claimed_errors.Run`, which the claims need."""
     kinds = {network: plan.config["networks"][network]["weights"][weights] for network, weights in plan.used_weights}
     students = finished_students(plan)
     unfinished = distilled_networks(plan).keys() - students.keys()
@@ -237,7 +237,7 @@ def _arms(plan: Plan) -> dict[str, list[str]]:
 
 
 def contrasted_names(plan: Plan) -> dict[str, Any]:
-    """Return the information about a configuration that :mod:`supcore.reproduction.contrasts` requires."""
+    """Return the information about a configuration that :mod:`supcore.reporting.reproduction.contrasts` requires."""
     sources = {}
     for name in plan.sources_made_by("gradients"):
         source = plan.source(name)

@@ -13,20 +13,21 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any
 
+from supcore.compat.adapters import earlier_members, renamed_arguments
+from supcore.data.download.datasets import OPEN_DATASETS, dataset_folder, is_unpacked_here
+from supcore.data.download.registry import Checkpoint, HubSource, Registry, WeightsEntry
 from supcore.data.layouts import GENERATED_LAYOUTS, find_layout
-from supcore.download.datasets import OPEN_DATASETS, dataset_folder, is_unpacked_here
-from supcore.download.registry import Checkpoint, HubSource, Registry, WeightsEntry
-from supcore.earlier.adapters import earlier_members, renamed_arguments
 from supcore.errors import SupError
-from supcore.files.package_files import SHIPPED, resolve_path
+from supcore.evaluation.sup_names import SupName, epsilon_text
 from supcore.networks._spec.architecture import Architecture
 from supcore.networks._spec.known_files import recognize_by_hash
 from supcore.networks._spec.resolution import resolve
 from supcore.networks._spec.weights import Releases, configured_weights
-from supcore.sup_names import SupName, epsilon_text
+from supcore.utils.files.package_files import SHIPPED, resolve_path
 from supcore.workflow.planning.configured_files import _declared_contents, _saved_options, file_content, onnx_content
 from supcore.workflow.planning.recipes import SECTIONS, origins, start_of
-from supcore.workflow.planning.sources import (
+from supcore.workflow.planning.stand_ins import stand_ins
+from supcore.workflow.planning.sup_sources import (
     CONTROLS,
     EACH_NETWORK,
     Source,
@@ -34,7 +35,6 @@ from supcore.workflow.planning.sources import (
     source_networks,
     source_settings,
 )
-from supcore.workflow.planning.stand_ins import stand_ins
 
 # The wildcard values that a rule substitutes into one path.
 Row = dict[str, Any]
@@ -369,7 +369,7 @@ class Plan:
             used += zip(source.networks, source.weights, strict=True)
         return list(dict.fromkeys(used))
 
-    # ---- sources of SUPs (sources.py explains how they are derived from `sups`) -------------------------------------
+    # ---- sources of SUPs (sup_sources.py explains how they are derived from `sups`) ---------------------------------
 
     @property
     def sources(self) -> list[str]:
@@ -428,7 +428,7 @@ class Plan:
         return "best" if self.config["mode"] == "as_published" else "last"
 
     def sources_made_by(self, way: str) -> list[str]:
-        """Return the names of the sources that use ``way``, one of :data:`~supcore.workflow.planning.sources.WAYS`."""
+        """Return the sources that use ``way``, one of :data:`~supcore.workflow.planning.sup_sources.WAYS`."""
         return [name for name in self.sources if self.source(name).made_by == way]
 
     def source_size(self, source: str) -> list[int]:

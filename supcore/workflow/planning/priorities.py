@@ -4,10 +4,10 @@ If the slowest evaluation started last, the other cores would be idle at the end
 ``--prioritize`` cannot express this order, because it gives all of these jobs the same priority.
 """
 
-from supcore.files.package_files import shipped_file
-from supcore.files.tables import read_rows
 from supcore.networks._spec.architecture import Architecture
 from supcore.networks.registry import NETWORKS
+from supcore.utils.files.package_files import shipped_file
+from supcore.utils.files.tables import read_rows
 
 _MEASURED = read_rows(shipped_file("resources/cpu_times.csv"), ("network", "prediction", "step")).values()
 _SECONDS = {row["network"]: float(row["prediction"]) for row in _MEASURED}

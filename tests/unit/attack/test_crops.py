@@ -7,7 +7,7 @@ import torch
 
 from supcore.attack.crops import RandomCrops
 from supcore.attack.options import SupOptions
-from supcore.attack.stripe.stripe_run import search_stripes
+from supcore.attack.stripe.resumable_search import search_stripes
 from supcore.attack.sup.optimization import optimize_sup
 from supcore.attack.sup.universal import UniversalAttack
 from supcore.errors import SupError

@@ -5,7 +5,7 @@ import torch
 import torch.nn.functional as F
 
 from examples.defense import Rounded
-from supcore.running.seeding import derived_seed
+from supcore.utils.runtime.seeding import derived_seed
 
 
 class Plain(Rounded):

@@ -7,10 +7,10 @@ import torch
 
 from examples.defense import Rounded
 from supcore.benchmark import checks
+from supcore.compat import benchmark_2
 from supcore.data import StereoDataset, find_pairs
-from supcore.earlier import benchmark_2
-from supcore.evaluation._following import following_tilt
-from supcore.files import read_json
+from supcore.evaluation._guessing_check import following_tilt
+from supcore.utils.files import read_json
 from tests.configurations import REPOSITORY
 from tests.unit.attack.streets import streets
 from tests.unit.benchmark import defenses

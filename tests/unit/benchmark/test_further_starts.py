@@ -6,11 +6,11 @@ import torch
 
 from supcore import load_pretrained
 from supcore.attack.attacked_networks import frozen
-from supcore.attack.stripe.race import Scene, Scenes
-from supcore.benchmark.races._matching_costs import _lead_of_false_match, has_matching_costs
-from supcore.benchmark.races.gradient_race import further_starts
+from supcore.attack.screening import Scene, Scenes
+from supcore.benchmark.screening._matching_costs import _lead_of_false_match, has_matching_costs
+from supcore.benchmark.screening.gradient import further_starts
 from supcore.networks import build_network
-from tests.unit.benchmark.test_verdict import held_out
+from tests.unit.benchmark.test_runner import held_out
 
 pytestmark = pytest.mark.thorough
 

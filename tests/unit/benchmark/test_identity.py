@@ -3,15 +3,15 @@
 import pytest
 
 from supcore.benchmark import benchmark
-from supcore.checking.doubts import noting_doubts
 from supcore.errors import SupError
-from supcore.files import read_json, write_json
-from supcore.files.package_files import SHIPPED
-from supcore.imports import code_of
-from supcore.leaderboard.merging import merged_leaderboard
-from supcore.leaderboard.printing import printed, to_table
-from supcore.leaderboard.verdict_table import STORED_ON_OPEN_DATA
 from supcore.networks import build_network
+from supcore.reporting.leaderboards.benchmark_table import STORED_ON_OPEN_DATA
+from supcore.reporting.leaderboards.merging import merged_leaderboard
+from supcore.reporting.leaderboards.printing import printed, to_table
+from supcore.utils.files import read_json, write_json
+from supcore.utils.files.package_files import SHIPPED
+from supcore.utils.imports import code_of
+from supcore.utils.validation.plausibility import noting_doubts
 
 ROW = next(row for row in read_json(SHIPPED / STORED_ON_OPEN_DATA) if row["target"] == "hitnet.onnx")
 EARLIER = SHIPPED / "reference_results/benchmark/supcore_benchmark_2.json"

@@ -7,8 +7,8 @@ from PIL import Image
 
 from supcore import StereoPerturbation
 from supcore.benchmark.pool import POOL, Entry, shipped_entries
-from supcore.compact_sups import Wave, packed
 from supcore.errors import SupError
+from supcore.perturbation.compact import Wave, packed
 from tests.unit.cli.command import STREETS, supcore
 
 MADE_AT = (48, 96)

@@ -13,10 +13,10 @@ import torch
 from supcore.benchmark import attacks, benchmark
 from supcore.benchmark.pairs import divided
 from supcore.benchmark.progress import Progress, Work
-from supcore.checking.doubts import noting_doubts
+from supcore.compat import benchmark_2
 from supcore.data.dataset import stack_pairs
-from supcore.earlier import benchmark_2
 from supcore.metrics import d1_error
+from supcore.utils.validation.plausibility import noting_doubts
 from tests.toy_network import Toy, ToyOptions
 from tests.unit.cli.command import PAIRS, run, supcore
 

@@ -8,11 +8,11 @@ from torch import nn
 from supcore import accelerate, load_pretrained
 from supcore.attack.sup.seen_pairs import tuning_header
 from supcore.benchmark import attacks, benchmark, pool
-from supcore.checking.doubts import noting_doubts
 from supcore.networks import load_weights, save_weights
+from supcore.utils.validation.plausibility import noting_doubts
 from tests.unit.benchmark import defenses
-from tests.unit.benchmark.test_verdict import held_out
-from tests.unit.networks.test_onnx import match
+from tests.unit.benchmark.test_runner import held_out
+from tests.unit.networks.onnx.test_network import match
 
 pytestmark = pytest.mark.thorough
 PAIRS = held_out((64, 128))

@@ -4,7 +4,7 @@ import pandas as pd
 from click.testing import CliRunner
 
 from supcore.cli.main import main
-from supcore.files.package_files import SHIPPED
+from supcore.utils.files.package_files import SHIPPED
 
 STREETS = SHIPPED / "resources" / "streets"
 PAIRS = ("--left", str(STREETS / "left"), "--right", str(STREETS / "right"))

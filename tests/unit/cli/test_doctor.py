@@ -9,11 +9,11 @@ import sys
 import pytest
 import torch
 
-from supcore import installation as checks
+from supcore.cli import installation as checks
 from supcore.data.synthetic import surfaces
-from supcore.files import package_files as shipped
 from supcore.networks import NETWORKS, build_network, load_pretrained, save_weights
 from supcore.networks.registry import NetworkEntry
+from supcore.utils.files import package_files as shipped
 from tests.configurations import REPOSITORY
 from tests.conftest import SMALL
 from tests.unit.cli.command import refused, run
@@ -123,7 +123,7 @@ def test_a_network_that_computes_other_values_than_the_stored_ones_is_reported(t
     monkeypatch.setattr(checks, "STORED", tmp_path / "stored.json")
     monkeypatch.setattr(checks, "SIZES", ((64, 128),))
     checks.STORED.write_text("{}")
-    assert check() == ("no stored values; create them with python -m supcore.installation", True)
+    assert check() == ("no stored values; create them with python -m supcore.cli.installation", True)
     checks.store(["small"])
     assert check() == ("forward and backward match the stored values", False)
     for other in ({"align_corners": True}, {"deformable_layers": (3,)}):

@@ -7,9 +7,9 @@ from supcore.attack.sup.optimization import SupOptions, optimize_sup
 from supcore.cli.common.options import chosen_network
 from supcore.data import find_pairs
 from supcore.data.dataset import StereoDataset
-from supcore.files.tensors import read_tensors
 from supcore.networks import save_weights
 from supcore.perturbation import StereoPerturbation
+from supcore.utils.files.tensors import read_tensors
 from tests.unit.cli.command import DEMO, PAIR, refused, run, supcore
 from tests.unit.networks.small import untrained
 

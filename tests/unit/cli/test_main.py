@@ -11,9 +11,9 @@ from click.testing import CliRunner
 from supcore.cli.main import Commands, main
 from supcore.corruptions import CORRUPTIONS
 from supcore.data.layouts import LAYOUTS
-from supcore.files.package_files import SHIPPED
 from supcore.networks import NETWORKS
 from supcore.studies import STUDIES
+from supcore.utils.files.package_files import SHIPPED
 from tests.unit.cli.command import supcore
 
 

@@ -14,14 +14,14 @@ from safetensors import safe_open
 
 from supcore import load_pretrained, read_pair
 from supcore.benchmark import attacks, open_data
-from supcore.benchmark._whole_scenes import whole_scene_errors
+from supcore.benchmark._full_resolution import whole_scene_errors
 from supcore.benchmark.pairs import BenchmarkPairs
 from supcore.benchmark.pool import Entry
 from supcore.data import StereoSample, read_disparity
 from supcore.data.indexing import index_pairs
-from supcore.leaderboard.verdict_table import STORED_ON_OPEN_DATA
 from supcore.metrics import d1_error
 from supcore.networks import build_network
+from supcore.reporting.leaderboards.benchmark_table import STORED_ON_OPEN_DATA
 from tests.configurations import merged
 from tests.unit.cli.command import PAIR, PAIRS, STREETS, refused, run, supcore
 

@@ -6,10 +6,10 @@ import sys
 import pytest
 import torch
 
-from supcore.files.package_files import SHIPPED
-from supcore.files.tensors import read_tensors
 from supcore.networks import build_network
 from supcore.perturbation import StereoPerturbation
+from supcore.utils.files.package_files import SHIPPED
+from supcore.utils.files.tensors import read_tensors
 from tests.unit.cli.command import PAIR, run, supcore
 
 COMMAND = json.dumps([sys.executable, str(SHIPPED / "examples" / "block_matching.py"), "32"])

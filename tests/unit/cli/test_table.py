@@ -2,8 +2,8 @@
 
 import pytest
 
-from supcore.evaluation import labels
-from supcore.files.package_files import SHIPPED
+from supcore.evaluation import display_names
+from supcore.utils.files.package_files import SHIPPED
 from tests.unit.cli.command import refused, supcore
 
 TRANSFER = SHIPPED / "reference_results/demo/transfer.csv"
@@ -13,7 +13,7 @@ LABEL = "transfer-tile48-0.02-synthetic-driving-ground-truth-d1"
 @pytest.fixture(autouse=True)
 def names(monkeypatch):
     """No name stays for other tests."""
-    monkeypatch.setattr(labels, "_CHOSEN", {})
+    monkeypatch.setattr(display_names, "_CHOSEN", {})
 
 
 def test_a_printed_table_has_the_networks_sources_and_names_that_were_asked_for(tmp_path):

@@ -5,9 +5,9 @@ import re
 import pytest
 from PIL import Image
 
+from supcore.data.download.datasets import dataset_folder
 from supcore.data.indexing import index_pairs
 from supcore.data.layouts import LAYOUTS
-from supcore.download.datasets import dataset_folder
 from supcore.errors import SupError
 
 

@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
+from supcore.compat.first_pairs import cached_change, changed_contents, record_contents
 from supcore.data import file_hashes
 from supcore.data.file_hashes import contents_digest, known_contents
 from supcore.data.manifest import write_manifest
-from supcore.earlier.first_pairs import cached_change, changed_contents, record_contents
 
 
 @pytest.fixture

@@ -9,13 +9,13 @@ import torch
 
 from supcore import StereoPerturbation
 from supcore.attack.sup.seen_pairs import pair_hash, pixel_hash
-from supcore.checking.doubts import noting_doubts
 from supcore.data import StereoDataset, StereoSample, find_pairs, read_image, read_manifest, read_pair, write_manifest
 from supcore.data.dataset import pairs_digest
 from supcore.data.image_cache import open_pairs, write_cache
 from supcore.data.overlap import shared_images
 from supcore.errors import SupError
-from supcore.files import write_json
+from supcore.utils.files import write_json
+from supcore.utils.validation.plausibility import noting_doubts
 from tests.unit.cli.command import STREETS, TOY, refused, run, supcore
 
 SIDES = ("left", "right")

@@ -7,12 +7,12 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from supcore.compat.unused import names_digest
 from supcore.data.conversion import CALIBRATION, write_oak_d
 from supcore.data.image_io import read_image, write_image
 from supcore.data.indexing import index_pairs
 from supcore.data.layouts import LAYOUTS, find_layout
 from supcore.data.layouts.datasets import class_map
-from supcore.earlier.unused import names_digest
 from supcore.errors import SupError
 
 
@@ -245,7 +245,7 @@ NUMBER = 5
 EARLIER = """
 from supcore.data.layouts import Layout
 from supcore.data.pairing import find_files
-from supcore.earlier.functions import in_sibling_folder, pair_files, renamed
+from supcore.compat.functions import in_sibling_folder, pair_files, renamed
 
 
 def by_hand(root, *, left: str = "cam0"):

@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
+from supcore.compat.unused import names_digest
 from supcore.data.indexing import choose, index_pairs
 from supcore.data.manifest import FILES, StereoSample, read_manifest, write_manifest
-from supcore.earlier.unused import names_digest
 from supcore.errors import SupError
 from tests.refusal import check_refusal
 

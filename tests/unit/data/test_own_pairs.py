@@ -9,6 +9,7 @@ import pytest
 import torch
 from PIL import Image
 
+from supcore.compat.unused import names_digest
 from supcore.data import find_pairs, match_pairs, read_pair
 from supcore.data.conversion import cut_frames
 from supcore.data.dataset import StereoDataset, cropped, read_ground_truth, whole_tiles
@@ -16,7 +17,6 @@ from supcore.data.image_io import read_image, write_image
 from supcore.data.indexing import index_pairs
 from supcore.data.layouts import check_layout_options
 from supcore.data.manifest import read_manifest, write_manifest
-from supcore.earlier.unused import names_digest
 from supcore.errors import SupError
 
 

@@ -5,11 +5,11 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from supcore.checking.doubts import noting_doubts
 from supcore.data import find_pairs, read_disparity, read_image
 from supcore.data.conversion import cut_frames
 from supcore.data.synthetic.surfaces import photograph_file
 from supcore.errors import SupError
+from supcore.utils.validation.plausibility import noting_doubts
 from tests.unit.cli.command import DEMO, refused, supcore
 
 # Middlebury's motorcycle at half of its size.

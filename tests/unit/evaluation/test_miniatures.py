@@ -2,15 +2,15 @@
 
 import pytest
 
-from supcore.evaluation.labels import label, print_miniatures, published_label
+from supcore.evaluation.display_names import label, print_miniatures, published_label
 from supcore.evaluation.miniatures import find_miniature, stored_miniature
-from supcore.files import read_json
-from supcore.leaderboard.printing import to_text
-from supcore.leaderboard.ranking import rank
 from supcore.networks import NETWORKS, build_network
 from supcore.networks.layers.blocks import DeformableConvolution
 from supcore.networks.registry import own_options
-from supcore.pages.rendering import to_html
+from supcore.reporting.html.rendering import to_html
+from supcore.reporting.leaderboards.printing import to_text
+from supcore.reporting.leaderboards.ranking import rank
+from supcore.utils.files import read_json
 from supcore.workflow.planning.paper import miniatures, other_weights
 from tests.configurations import REPOSITORY, changed, merged, planned
 

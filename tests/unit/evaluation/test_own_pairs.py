@@ -6,14 +6,14 @@ from dataclasses import replace
 import pytest
 import torch
 
-from supcore.checking.doubts import noting_doubts
 from supcore.data import read_pair
 from supcore.errors import SupError
 from supcore.evaluation.conditions import Condition, corrupted, universal, unperturbed
 from supcore.evaluation.own_pairs import evaluate_pairs
 from supcore.evaluation.own_pairs_summary import summary
-from supcore.evaluation.records import evaluate
+from supcore.evaluation.per_image_errors import evaluate
 from supcore.metrics import d1_error
+from supcore.utils.validation.plausibility import noting_doubts
 from tests.toy_network import build_toy
 
 

@@ -5,7 +5,7 @@ import json
 import matplotlib
 import pytest
 
-from supcore.files.package_files import SHIPPED
+from supcore.utils.files.package_files import SHIPPED
 
 NOTEBOOK = json.loads((SHIPPED / "examples" / "attack_a_pair.ipynb").read_text(encoding="utf-8"))
 

@@ -8,9 +8,9 @@ import torch
 
 from supcore.data.dataset import stack_pairs
 from supcore.data.synthetic import render_scene
-from supcore.files.package_files import SHIPPED
 from supcore.metrics import end_point_error
 from supcore.networks import build_network
+from supcore.utils.files.package_files import SHIPPED
 
 PROGRAM = SHIPPED / "examples" / "block_matching.py"
 

@@ -8,7 +8,7 @@ from torch import nn
 
 from supcore.networks.acceleration import accelerate
 from supcore.networks.acceleration.batch_norm import fold_batch_norm
-from supcore.running.resume import network_identity
+from supcore.utils.runtime.resume import network_identity
 from tests.unit.networks.small import NORMS, RICHEST, SMALL, random_pair, untrained, with_random_norms
 
 CONVOLUTIONS = (nn.Conv2d, nn.Conv3d, nn.ConvTranspose2d, nn.ConvTranspose3d)

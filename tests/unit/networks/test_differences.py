@@ -10,9 +10,9 @@ import yaml
 from supcore import load_pretrained
 from supcore.attack.sup.seen_pairs import tuning_hashes
 from supcore.errors import SupError
-from supcore.files import read_json, sha256
 from supcore.networks import build_network, save_weights
 from supcore.networks.loading.differences import save_difference
+from supcore.utils.files import read_json, sha256
 from supcore.workflow.planning.paper import claimed_run
 from tests.configurations import REPOSITORY, merged, planned
 from tests.released import released_folders

@@ -10,7 +10,7 @@ import torch
 
 from supcore.errors import SupError
 from supcore.networks import build_network
-from supcore.running.resume import network_identity
+from supcore.utils.runtime.resume import network_identity
 from tests.refusal import check_line
 
 NAME = "supcore.networks.external:ExternalNetwork"

@@ -11,7 +11,6 @@ from torch.autograd.profiler import profile
 
 from supcore.networks.acceleration.batch_norm import fold_batch_norm
 from supcore.networks.acceleration.instance_norm import _Normalize
-from supcore.networks.exported import recording
 from supcore.networks.fast import soft_argmin as soft_argmin_module
 from supcore.networks.fast.concatenation_convolution import convolve_concatenation_volume
 from supcore.networks.fast.convolution_3d import Convolution3d, TransposedConvolution3d
@@ -23,6 +22,7 @@ from supcore.networks.fast.thin_convolution import ThinConvolution3d
 from supcore.networks.layers.blocks import DeformableConvolution
 from supcore.networks.layers.cost_volume import concatenation_volume, group_correlation_volume
 from supcore.networks.layers.regression import expected_disparity
+from supcore.networks.onnx import tracing
 from tests.unit.networks.small import with_random_norms
 
 
@@ -185,7 +185,7 @@ def test_3d_convolutions_avoid_pytorchs_slow_kernels(kind, shape):
 def test_a_recorded_graph_avoids_them_too(kind, shape):
     _, plain_class, options = KINDS[kind]
     plain = plain_class(32, 5, 3, **options)
-    graph = recording.recorded(lambda volume: [plain(volume).view(-1)], [torch.zeros(shape)])
+    graph = tracing.recorded(lambda volume: [plain(volume).view(-1)], [torch.zeros(shape)])
     volume = random(*shape)
     with profile() as recorded:
         (found,) = graph(volume)

@@ -14,7 +14,7 @@ import pytest
 import torch
 import torch.nn.functional as F
 
-from supcore.earlier.names import NETWORKS as EARLIER
+from supcore.compat.names import NETWORKS as EARLIER
 from supcore.errors import SupError
 from supcore.networks import build_network, load_pretrained, load_weights, save_weights
 from supcore.networks.registry import ZOO_NETWORKS
@@ -182,7 +182,7 @@ def plain_norm(features):
 def test_a_residual_block_of_foundation_stereo_adds_a_change_that_is_not_negative(zoo, stride):
     from stereo_matching.models.foundation_stereo import modeling_foundation_stereo as package
 
-    from supcore.networks.packaged.foundation_stereo import ResidualBlock
+    from supcore.networks.zoo.foundation_stereo import ResidualBlock
 
     torch.manual_seed(0)
     block = package._FS_ResidualBlock(8, 8, norm_fn="instance", stride=stride)

@@ -4,8 +4,8 @@ import pytest
 import torch
 import torch.nn.functional as F
 
-from supcore.networks.exported._rewriting import rewrite
-from supcore.networks.exported.recording import recorded
+from supcore.networks.onnx._rewriting import rewrite
+from supcore.networks.onnx.tracing import recorded
 
 ROWS = torch.arange(6).view(-1, 1, 1)
 COLUMNS = torch.arange(10).view(-1, 1) - torch.arange(3)  # some count from the end

@@ -4,18 +4,18 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from supcore.evaluation import labels
-from supcore.files import write_json
-from supcore.leaderboard.ranking import leaderboard
-from supcore.pages.rendering import closing_lines, to_html
+from supcore.evaluation import display_names
+from supcore.reporting.html.rendering import closing_lines, to_html
+from supcore.reporting.leaderboards.ranking import leaderboard
 from supcore.reporting.plots.bars import transfer_bars, transfer_heatmap
 from supcore.reporting.plots.curves import error_against_epsilon, sup_curves, training_curves
 from supcore.reporting.plots.pictures import qualitative_panel
 from supcore.reporting.plots.style import series_looks
+from supcore.reporting.reproduction.comparison import compare
+from supcore.reporting.reproduction.paper_figures import paper_summary, summary_rows
 from supcore.reporting.tabular.selection import by_best_reference, reference_note
-from supcore.reproduction.comparison import compare
-from supcore.reproduction.paper_figures import paper_summary, summary_rows
 from supcore.studies import make_study
+from supcore.utils.files import write_json
 from tests.unit.reporting.conftest import make_records
 from tests.unit.studies.rows import frame, inside, legend, row
 
@@ -39,12 +39,12 @@ def test_lines_have_a_gap_where_an_epsilon_was_not_measured():
 
 
 def test_a_network_has_one_color_in_all_figures_and_a_sup_for_several_is_named_after_them(monkeypatch):
-    monkeypatch.setattr(labels, "_RUN", {})
+    monkeypatch.setattr(display_names, "_RUN", {})
     assert series_looks(["aanet", "SUP from PSMNet"])["aanet"] == series_looks(["SUP from AANet"])["SUP from AANet"]
     ensembles = {"left": ["mine", "aanet"], "right": ["mine", "aanet"], "all": ["mine", "aanet", "psmnet"]}
-    labels.print_run({"aanet": ["aanet"], "mine": ["mine"], **ensembles})
-    assert labels.label("all") == "mine + AANet + PSMNet"
-    assert labels.label("left") == "mine + AANet (left)"
+    display_names.print_run({"aanet": ["aanet"], "mine": ["mine"], **ensembles})
+    assert display_names.label("all") == "mine + AANet + PSMNet"
+    assert display_names.label("left") == "mine + AANet (left)"
     shown = [series_looks(names) for names in (["mine"], ["tile16", "SUP from mine", "aanet"])]
     assert shown[0]["mine"] == shown[1]["SUP from mine"]
     assert len({look["color"] for look in shown[1].values()}) == 3
@@ -190,6 +190,6 @@ def test_the_heat_map_explains_its_parentheses_only_if_it_has_any():
 
 
 def test_dollar_signs_in_a_name_are_no_formula(monkeypatch):
-    monkeypatch.setattr(labels, "_CHOSEN", {"mine": "$a^$"})
+    monkeypatch.setattr(display_names, "_CHOSEN", {"mine": "$a^$"})
     figure = transfer_heatmap(frame([row("mine", "mine", 80.0)]))
     assert [name.get_parse_math() for name in figure.axes[0].get_xticklabels()] == [False]

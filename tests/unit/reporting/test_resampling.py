@@ -7,8 +7,8 @@ import pandas as pd
 import pytest
 from scipy import stats
 
+from supcore.reporting.reproduction.contrasts import design_contrasts, tile_contrasts
 from supcore.reporting.statistics.resampling import Comparison, Estimate, estimate, limiting_factor, verdict_on
-from supcore.reproduction.contrasts import design_contrasts, tile_contrasts
 
 RATIO = 0.7
 MEAN = 30.0

@@ -9,12 +9,12 @@ import yaml
 from snakemake.utils import update_config
 
 from supcore import StereoPerturbation, __version__
-from supcore.evaluation import labels
-from supcore.files import sha256, write_json
+from supcore.evaluation import display_names
 from supcore.reporting.tabular.printed_tables import _with_protocol, document, to_markdown
 from supcore.studies import make_study
 from supcore.studies._reports.recorded import recorded_facts
 from supcore.studies.plans import PLANS
+from supcore.utils.files import sha256, write_json
 from supcore.workflow.planning.overlap import stated_overlaps
 from supcore.workflow.planning.paper import claimed_names
 from supcore.workflow.planning.pictures import featured_scene
@@ -62,7 +62,7 @@ def printed(monkeypatch, tmp_path):
 
     def of(overlay="{}", study="transfer"):
         plan = plan_with(overlay)
-        monkeypatch.setattr(labels, "_RUN", plan.names)
+        monkeypatch.setattr(display_names, "_RUN", plan.names)
         rows = []
         for target in plan.networks:
             for source, size, epsilon, seed in plan.perturbations("kitti2015", target):

@@ -9,8 +9,8 @@ from supcore.data.dataset import StereoPair
 from supcore.evaluation.predictions import Target
 from supcore.evaluation.study_job import StudyJob
 from supcore.networks import load_pretrained
-from supcore.running.seeding import derived_seed
 from supcore.studies import make_study
+from supcore.utils.runtime.seeding import derived_seed
 from tests.unit.attack.streets import streets
 
 

@@ -6,22 +6,22 @@ import pytest
 import torch
 from torch import nn
 
-from supcore.checking.doubts import noting_doubts
 from supcore.data.dataset import StereoPair
 from supcore.errors import SupError
 from supcore.evaluation.conditions import Condition
+from supcore.evaluation.per_image_errors import write_records
 from supcore.evaluation.predictions import Target, with_clean
-from supcore.evaluation.records import write_records
 from supcore.networks import StereoNetwork
 from supcore.networks.acceleration import accelerate
+from supcore.reporting.reproduction.published import load_published
 from supcore.reporting.statistics.summary import write_csv
 from supcore.reporting.tabular.stored_tables import read_csv
-from supcore.reproduction.published import load_published
 from supcore.studies import make_study
 from supcore.studies._encoders import Encoder
+from supcore.utils.validation.plausibility import noting_doubts
 from supcore.workflow.planning.planned_studies import PlannedStudies
 from tests.configurations import REPOSITORY, merged, planned
-from tests.unit.networks.own.plain import as_users_module
+from tests.unit.networks.custom.plain import as_users_module
 from tests.unit.networks.small import SMALL, random_pair, sides, untrained
 
 CLEAN = Condition("none")

@@ -5,8 +5,8 @@ import pandas as pd
 import pytest
 
 from supcore.errors import SupError
-from supcore.reproduction.comparison import compare
-from supcore.reproduction.paper_figures import paper_plot, plot_ids
+from supcore.reporting.reproduction.comparison import compare
+from supcore.reporting.reproduction.paper_figures import paper_plot, plot_ids
 from supcore.studies import make_study
 from tests.unit.studies.rows import corruption_rows, figure_of, frame, inside, legend, row, study_rows, transfer_rows
 

@@ -13,7 +13,7 @@ from supcore.networks.acceleration import accelerate
 from supcore.networks.layers.blocks import DeformableConvolution
 from supcore.studies import make_study
 from tests.configurations import REPOSITORY
-from tests.unit.networks.own.plain import as_users_module
+from tests.unit.networks.custom.plain import as_users_module
 
 STREETS = REPOSITORY / "resources/streets"
 SMALL = {"base_channels": 2, "block_counts": (1, 1, 1, 1), "pooling_sizes": (8, 4, 2, 1), "max_disparity": 16}

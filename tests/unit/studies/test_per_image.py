@@ -7,8 +7,8 @@ import pytest
 import torch
 
 from supcore.data.dataset import StereoPair
+from supcore.evaluation.per_image_errors import write_records
 from supcore.evaluation.predictions import Target
-from supcore.evaluation.records import write_records
 from supcore.evaluation.study_job import StudyJob
 from supcore.networks import load_pretrained
 from supcore.studies import make_study

@@ -25,7 +25,7 @@ from supcore import reporting
 from supcore.studies import STUDIES
 from supcore.studies.plans.corruptions import published_conditions
 from supcore.networks import NETWORKS
-import supcore.leaderboard.picture
+import supcore.reporting.leaderboards.picture
 
 reporting.bars, reporting.curves
 published_conditions()

@@ -2,8 +2,8 @@
 
 import pytest
 
-from supcore.evaluation import labels
-from supcore.leaderboard.ranking import leaderboard
+from supcore.evaluation import display_names
+from supcore.reporting.leaderboards.ranking import leaderboard
 from supcore.reporting.plots.curves import error_against_epsilon
 from supcore.reporting.statistics.summary import sort_table
 from supcore.reporting.tabular.latex_tables import to_latex
@@ -16,7 +16,7 @@ NAMES = {"psmnet": ["psmnet"], "student": ["student"], "lines": [], "both": ["ps
 
 @pytest.fixture(autouse=True)
 def _run(monkeypatch):
-    monkeypatch.setattr(labels, "_RUN", NAMES)
+    monkeypatch.setattr(display_names, "_RUN", NAMES)
 
 
 def table(*cells, **common):
@@ -55,8 +55,8 @@ def test_a_clearly_beaten_own_sup_is_named_in_the_warnings_and_in_both_prints(ow
 def test_the_remedy_is_not_what_has_been_tried():
     errors = table(("psmnet", "psmnet", 10), ("psmnet", "lines", 30), ("psmnet", "psmnet", 5, 0.01))
     assert make_study("transfer", {}).failed_attacks(errors) == [
-        f"the white-box attack on PSMNet has failed: on {labels.label(errors['dataset'][0])} at epsilon 0.02, D1 is "
-        "10.0 % under the white-box SUP, but 30.0 % under lines; set sups.step_rule: multistart"
+        f"the white-box attack on PSMNet has failed: on {display_names.label(errors['dataset'][0])} at "
+        "epsilon 0.02, D1 is 10.0 % under the white-box SUP, but 30.0 % under lines; set sups.step_rule: multistart"
     ]
     assert "increase sups.steps" in make_study("transfer", {"multistarts": ["psmnet"]}).failed_attacks(errors)[0]
 
@@ -82,9 +82,9 @@ def test_one_table_has_all_epsilons_with_the_papers_numbers_beside_a_stand_in(pu
 
 
 def test_tables_and_figures_follow_the_order_of_the_run_and_csv_files_do_not(monkeypatch):
-    monkeypatch.setattr(labels, "_RUN", {})
-    labels.print_run({"psmnet": ["psmnet"]})
-    labels.print_run({"zebra": ["zebra"], "aanet": ["aanet"], "psmnet": ["psmnet"], "lines": []})
+    monkeypatch.setattr(display_names, "_RUN", {})
+    display_names.print_run({"psmnet": ["psmnet"]})
+    display_names.print_run({"zebra": ["zebra"], "aanet": ["aanet"], "psmnet": ["psmnet"], "lines": []})
     networks = ["psmnet", "aanet", "zebra"]
     errors = table(*[(name, name, 40) for name in networks], ("aanet", "lines", 9), ("aanet", "noise", 3))
     matrix, _ = make_study("transfer", {}).matrices(errors)
@@ -104,7 +104,7 @@ SEARCHES = {"psmnet_stripes": ["psmnet"], "student_stripes": ["student"]}
 
 @pytest.mark.parametrize("settings", [{"searches": SEARCHES, "merged": list(SEARCHES)}, {}], ids=["run", "bare CSV"])
 def test_the_stripes_of_all_networks_share_a_row_that_counts_for_the_highest_error(monkeypatch, settings):
-    monkeypatch.setattr(labels, "_RUN", NAMES | SEARCHES)
+    monkeypatch.setattr(display_names, "_RUN", NAMES | SEARCHES)
     cells = [("psmnet", "psmnet_stripes", 60), ("student", "student_stripes", 7), ("student", "lines", 5)]
     errors = table(("psmnet", "psmnet", 40), ("student", "psmnet", 9), *cells)
     study = make_study("transfer", settings)
@@ -123,7 +123,7 @@ def test_the_stripes_of_all_networks_share_a_row_that_counts_for_the_highest_err
 
 
 def test_an_ensemble_is_a_white_box_attack_and_transferred_stripes_are_not(monkeypatch):
-    monkeypatch.setattr(labels, "_RUN", NAMES | SEARCHES)
+    monkeypatch.setattr(display_names, "_RUN", NAMES | SEARCHES)
     errors = table(*[(target, source, 9) for target in ("psmnet", "student") for source in ("both", "psmnet_stripes")])
     matrix, _ = make_study("transfer", {"searches": SEARCHES, "merged": []}).matrices(errors)
     assert matrix.bold.sum(axis="columns").to_dict() == {"both": 2, "psmnet_stripes": 0}
@@ -138,4 +138,4 @@ def test_a_fixed_pattern_counts_for_the_worst_error_but_is_no_transferred_sup():
 def test_the_distilled_robust_design_is_printed_by_its_full_name():
     names = ["design_distilled", "design_distilled_0", "robust design (distilled)"]
     printed = ["robust design (distilled)", "robust design (distilled) 0", "robust design (distilled)"]
-    assert list(map(labels.label, names)) == printed
+    assert list(map(display_names.label, names)) == printed

@@ -7,7 +7,7 @@ import torch
 import torch.distributed as dist
 
 from supcore.training import Piecewise, train_stereo
-from supcore.training.processes import training_statistics
+from supcore.training.distributed import training_statistics
 
 pytestmark = pytest.mark.thorough
 

@@ -8,14 +8,14 @@ from torch import nn
 
 from docs.extensions.stored_runs import RUNS, plan_of
 from supcore import accelerate, defend, from_module, load_pretrained
-from supcore.checking.doubts import noting_doubts
 from supcore.data import StereoDataset, find_pairs
 from supcore.errors import SupError
-from supcore.files.tensors import read_tensors
 from supcore.networks import build_network, save_weights
 from supcore.training import TrainingOptions, _check_budget
 from supcore.training._defense import _training_options
 from supcore.training._methods import METHODS
+from supcore.utils.files.tensors import read_tensors
+from supcore.utils.validation.plausibility import noting_doubts
 from tests.configurations import REPOSITORY
 from tests.toy_network import build_toy
 

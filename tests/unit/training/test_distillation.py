@@ -8,17 +8,17 @@ import pytest
 import torch
 
 from supcore import load_pretrained
-from supcore.checking.doubts import noting_doubts
 from supcore.data.augmentation import AugmentationOptions
 from supcore.data.dataset import StereoDataset, StereoPair
 from supcore.data.manifest import StereoSample
 from supcore.errors import SupError
-from supcore.files.package_files import shipped_file
 from supcore.networks.fast.alterations import has_altered_part
 from supcore.training import Piecewise, train_stereo
 from supcore.training.distillation import Distillation, TaughtPairs, copy_features
 from supcore.training.distillation._student_crops import student_crop
-from supcore.training.labels import labeled
+from supcore.training.pseudo_labels import labeled
+from supcore.utils.files.package_files import shipped_file
+from supcore.utils.validation.plausibility import noting_doubts
 from tests.unit.networks.small import SMALL, random_pair, untrained, with_random_norms
 
 DESIGN = "psmnet_deform25_patchmatch"

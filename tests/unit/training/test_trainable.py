@@ -7,7 +7,7 @@ import torch
 
 from supcore.errors import SupError
 from supcore.networks import build_network, load_pretrained
-from supcore.training.processes import freeze_batch_norm
+from supcore.training.distributed import freeze_batch_norm
 from supcore.training.trainable import freeze_all_but
 from tests.unit.networks.small import random_pair, untrained, with_random_norms
 

@@ -11,13 +11,13 @@ from supcore.attack.options import per_image_options
 from supcore.corruptions import corrupt
 from supcore.data.dataset import StereoDataset, find_pairs
 from supcore.data.synthetic import render_scene
+from supcore.evaluation.intervals import mean_interval
 from supcore.metrics import d1_error, end_point_error
-from supcore.reporting.statistics.intervals import mean_interval
-from supcore.running.stage_versions import VERSIONS
 from supcore.training import TrainingOptions, train_stereo
+from supcore.utils.runtime.stage_versions import VERSIONS
 from tests.configurations import REPOSITORY
-from tests.unit.networks.own.test_habits import NAME
-from tests.unit.networks.test_onnx import export, match
+from tests.unit.networks.custom.test_habits import NAME
+from tests.unit.networks.onnx.test_network import export, match
 
 STREETS = REPOSITORY / "resources/streets"
 SIZE = (96, 96)
@@ -120,4 +120,4 @@ def test_the_numbers_of_a_stage_move_only_with_its_version(stage, tmp_path):
     measured = [float(number) for number in stage(tmp_path)]
     assert VERSIONS[stage.__name__] == version, f"store the new version here, with {measured}"
     # Processors round differently, and the sign of a small gradient may follow.
-    assert measured == pytest.approx(numbers, rel=5e-3), "raise the version in supcore/running/stage_versions.py"
+    assert measured == pytest.approx(numbers, rel=5e-3), "raise the version in supcore/utils/runtime/stage_versions.py"

@@ -4,12 +4,12 @@ import pytest
 import torch
 
 from supcore.attack.options import _SCENE_BUDGETS, SCENE_PREDICTIONS
-from supcore.attack.stripe.race import Scenes
-from supcore.attack.stripe.stripe_run import search_scene_stripes
-from supcore.compact_sups import Wave
+from supcore.attack.screening import Scenes
+from supcore.attack.stripe.resumable_search import search_scene_stripes
 from supcore.data.dataset import StereoDataset
 from supcore.data.image_io import write_image
 from supcore.networks import StereoNetwork
+from supcore.perturbation.compact import Wave
 
 SIZE = (32, 64)
 ROAD = torch.arange(4.0, 4 + SIZE[0])  # the disparity of each row

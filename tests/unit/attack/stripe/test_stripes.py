@@ -3,8 +3,8 @@
 import pytest
 import torch
 
+from supcore.attack.stripe.resumable_search import search_stripes
 from supcore.attack.stripe.stripe_patterns import FIXED_PATTERNS, Attempt, fixed_stripes, next_pattern, strongest
-from supcore.attack.stripe.stripe_run import search_stripes
 from supcore.attack.stripe.stripe_search import StripeSearch
 from supcore.attack.stripe.stripes import Stripes, draw_stripes
 from supcore.data.dataset import StereoDataset, find_pairs

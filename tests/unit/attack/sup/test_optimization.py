@@ -16,7 +16,7 @@ from supcore.attack.sup.validation import SupValidator
 from supcore.data.dataset import StereoDataset, stack_pairs
 from supcore.errors import SupError
 from supcore.perturbation import StereoPerturbation
-from supcore.running.seeding import torch_generator
+from supcore.utils.runtime.seeding import torch_generator
 from tests.toy_network import build_toy
 from tests.unit.attack.test_attacked_networks import OneView
 

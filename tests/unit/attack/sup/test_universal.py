@@ -6,9 +6,9 @@ import torch
 from supcore.attack import UniversalAttack
 from supcore.attack.options import Goal
 from supcore.attack.sup.universal import nearness
-from supcore.checking.inputs import InputError
 from supcore.errors import SupError
 from supcore.perturbation import StereoPerturbation
+from supcore.utils.validation.inputs import InputError
 
 SIZE = (32, 64)
 TILE = (8, 16)

@@ -6,7 +6,7 @@ from supcore.attack.options import Goal
 from supcore.attack.sup.validation import SupValidator
 from supcore.metrics import d1_error, end_point_error, target_success
 from supcore.perturbation import StereoPerturbation
-from supcore.running.seeding import torch_generator
+from supcore.utils.runtime.seeding import torch_generator
 
 pytestmark = pytest.mark.thorough
 

@@ -13,10 +13,10 @@ from supcore.attack.sup.seen_pairs import searched_pairs_header
 from supcore.data import read_disparity
 from supcore.data.manifest import StereoSample
 from supcore.errors import SupError
-from supcore.files.tensors import read_tensors
 from supcore.networks import load_pretrained, save_weights
-from supcore.running.progress import StepProgress
 from supcore.training._methods import METHODS
+from supcore.utils.files.tensors import read_tensors
+from supcore.utils.runtime.progress import StepProgress
 from tests.toy_network import Toy, build_toy
 from tests.unit.benchmark.defenses import Plain
 from tests.unit.cli.command import DEMO, PAIRS, STREETS, TOY, refused, run, supcore

@@ -14,7 +14,7 @@ from snakemake_interface_logger_plugins.common import LogEvent
 from supcore.cli.files import TEMPLATES
 from supcore.cli.run import _create_missing_logs, _sorted_arguments, default_config
 from supcore.cli.run._warnings import each_warning_once
-from supcore.files.package_files import shipped_file
+from supcore.utils.files.package_files import shipped_file
 from supcore.workflow.snakemake_internals import LOGGER
 from tests.configurations import REPOSITORY
 from tests.unit.cli.command import refused, run, supcore
@@ -115,7 +115,7 @@ def test_an_error_of_a_job_without_a_log_can_be_printed(tmp_path):
 def test_a_warning_is_printed_once_although_the_workflow_may_start_twice(capsys):
     with each_warning_once():
         for _ in range(2):
-            logging.getLogger("supcore.download").warning("of the library")
+            logging.getLogger("supcore.data.download").warning("of the library")
         records = [logging.makeLogRecord({"msg": "of Snakemake", "levelno": logging.WARNING}) for _ in range(2)]
         assert [bool(LOGGER.filter(record)) for record in records] == [True, False]
     assert capsys.readouterr().err == "of the library\n"
@@ -132,7 +132,7 @@ def test_neither_the_summary_nor_the_planner_repeats_the_warning_of_a_job():
 
 def test_without_the_packages_of_the_workflow_one_line_says_what_to_install(monkeypatch):
     find = importlib.util.find_spec
-    monkeypatch.setattr("supcore.imports.find_spec", lambda name: None if name == "snakemake" else find(name))
+    monkeypatch.setattr("supcore.utils.imports.find_spec", lambda name: None if name == "snakemake" else find(name))
     assert refused("run") == "Error: supcore run needs snakemake: pip install 'supcore[workflow]'"
 
 

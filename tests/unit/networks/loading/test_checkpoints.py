@@ -9,10 +9,10 @@ import pytest
 import torch
 from safetensors.torch import save_file
 
-from supcore.checking.doubts import noting_doubts
 from supcore.errors import SupError
 from supcore.networks import build_network, load_pretrained, load_weights, save_weights
 from supcore.networks.loading.checkpoints import read_state_dict
+from supcore.utils.validation.plausibility import noting_doubts
 from tests.unit.networks.small import untrained
 
 LEGACY = {"_use_new_zipfile_serialization": False}

@@ -12,10 +12,10 @@ from safetensors.torch import save_file
 from torch import nn
 from torch.nn.utils import parametrizations
 
-from supcore.checking.doubts import noting_doubts
 from supcore.errors import SupError
 from supcore.networks import load_pretrained, load_weights, save_weights
-from tests.unit.files.test_torch_files import DTYPES, SEEDED
+from supcore.utils.validation.plausibility import noting_doubts
+from tests.unit.utils.files.test_torch_files import DTYPES, SEEDED
 
 pytestmark = pytest.mark.filterwarnings("ignore::FutureWarning")  # the old weight_norm is deprecated
 

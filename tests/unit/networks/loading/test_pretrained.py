@@ -8,12 +8,12 @@ import pytest
 import torch
 import yaml
 
-from supcore.checking.doubts import noting_doubts
 from supcore.errors import SupError
-from supcore.files import sha256, write_json
-from supcore.files.package_files import SHIPPED, shipped_file
 from supcore.networks import build_network, load_pretrained, load_weights, save_weights
 from supcore.networks.loading.pretrained import bundled_networks, verify_hash
+from supcore.utils.files import sha256, write_json
+from supcore.utils.files.package_files import SHIPPED, shipped_file
+from supcore.utils.validation.plausibility import noting_doubts
 from tests.conftest import SMALL
 
 CONFIG = yaml.safe_load((SHIPPED / "config/config.yaml").read_text())

@@ -17,12 +17,12 @@ from hypothesis import given
 from hypothesis import strategies as st
 from torch import nn
 
-from supcore.checking.doubts import noting_doubts
 from supcore.errors import SupError
-from supcore.files.tensors import read_torch
 from supcore.networks.loading.state_dicts import read_state_dict
+from supcore.utils.files.tensors import read_torch
+from supcore.utils.validation.plausibility import noting_doubts
 from tests.refusal import check_refusal
-from tests.unit.files.test_torch_files import CONTENTS, SEEDED, old_file, saved, tensor, views
+from tests.unit.utils.files.test_torch_files import CONTENTS, SEEDED, old_file, saved, tensor, views
 
 pytestmark = pytest.mark.filterwarnings("ignore")  # PyTorch warns of much that is saved here
 

@@ -7,9 +7,9 @@ import pytest
 import torch
 from torch import nn
 
-from supcore.checking.doubts import DoubtError, noting_doubts
 from supcore.errors import SupError
 from supcore.networks import build_network, load_pretrained, load_weights, save_weights
+from supcore.utils.validation.plausibility import DoubtError, noting_doubts
 
 
 # ---- kinds of modules ------------------------------------------------------------------------------------------------

@@ -7,8 +7,8 @@ import torch
 
 from supcore.errors import SupError
 from supcore.perturbation import StereoPerturbation
-from supcore.running.seeding import torch_generator
 from supcore.training import AdversarialFinetuning, train_stereo, validate
+from supcore.utils.runtime.seeding import torch_generator
 from tests.unit.networks.small import untrained
 
 pytestmark = pytest.mark.thorough

@@ -12,8 +12,8 @@ from supcore.attack.stripe.stripe_patterns import fixed_stripes
 from supcore.attack.stripe.stripes import draw_stripes
 from supcore.errors import SupError
 from supcore.training import StripeFinetuning, train_stereo, validate
+from supcore.training.distributed import Shard
 from supcore.training.finetuning.stripes import add_random_stripes
-from supcore.training.processes import Shard
 
 TRUTH = torch.full((2, 1, 32, 64), 5.0)
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from supcore.files.yaml_files import read_yaml
+from supcore.utils.files.yaml_files import read_yaml
 from supcore.workflow.config.configuration import read_plan
 from tests.configurations import REPOSITORY, merged, planned
 

@@ -20,8 +20,8 @@ from snakemake.iocontainers import Namedlist
 
 from supcore import __version__
 from supcore.errors import SupError
-from supcore.evaluation import labels
-from supcore.running import provenance
+from supcore.evaluation import display_names
+from supcore.utils.runtime import provenance
 from supcore.workflow.jobs.job import Job, job
 from supcore.workflow.jobs.job_errors import explain_error, note_lasting_error
 from supcore.workflow.jobs.job_lock import lock_job
@@ -56,7 +56,7 @@ def run_job(folder, params, attempt):
 
 
 def test_a_job_prints_the_names_of_the_configuration(tmp_path, monkeypatch):
-    monkeypatch.setattr(labels, "_CHOSEN", {})
+    monkeypatch.setattr(display_names, "_CHOSEN", {})
     for name in ("supcore", "py.warnings"):  # a job keeps its handlers until its process ends
         monkeypatch.setattr(logging.getLogger(name), "handlers", [])
     nothing = Namedlist()
@@ -71,7 +71,7 @@ def test_a_job_prints_the_names_of_the_configuration(tmp_path, monkeypatch):
         config=settings,
     )
     with job(snakemake):
-        assert labels.label("psmnet") == "Ours"
+        assert display_names.label("psmnet") == "Ours"
 
 
 @pytest.mark.parametrize("variable", ["SUPCORE_FOLLOWED", "SUPCORE_SHOWN_WARNINGS"])

@@ -14,16 +14,16 @@ import yaml
 from snakemake.iocontainers import Namedlist
 from supcore.workflow.launch.changed_pairs import ChangedPairs
 
-from supcore.checking.doubts import noting_doubts
+from supcore.compat.first_pairs import record_contents
 from supcore.data.damage import doubt_damaged_files
 from supcore.data.dataset import StereoDataset
 from supcore.data.image_io import read_image
 from supcore.data.manifest import StereoSample, read_manifest
-from supcore.earlier.first_pairs import record_contents
 from supcore.errors import SupError
-from supcore.files import sha256, write_json
 from supcore.networks import save_weights
-from supcore.training.labels import labeled
+from supcore.training.pseudo_labels import labeled
+from supcore.utils.files import sha256, write_json
+from supcore.utils.validation.plausibility import noting_doubts
 from supcore.workflow.jobs._teacher import taught_pairs
 from supcore.workflow.jobs.clean_predictions import stored_predictions
 from supcore.workflow.jobs.job import Job

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from supcore.files.package_files import SHIPPED, portable_path, resolve_path
+from supcore.utils.files.package_files import SHIPPED, portable_path, resolve_path
 from supcore.workflow.planning.configured_files import file_content, find_places
 from supcore.workflow.planning.plan import Plan
 

@@ -6,8 +6,8 @@ import shutil
 import pytest
 
 from supcore.errors import SupError
-from supcore.reproduction.comparison import compare
-from supcore.reproduction.published import load_published
+from supcore.reporting.reproduction.comparison import compare
+from supcore.reporting.reproduction.published import load_published
 from supcore.workflow.planning.paper import TABLES, claimed_names, finetuned_against_stripes, paper_cells, paper_plots
 from supcore.workflow.planning.plan import Plan
 from supcore.workflow.planning.planned_studies import PlannedStudies

@@ -4,7 +4,7 @@ import copy
 
 import pytest
 
-from supcore.download.registry import HubSource
+from supcore.data.download.registry import HubSource
 from supcore.errors import SupError
 from supcore.workflow.config.checks import missing_files
 from supcore.workflow.config.configuration import checked_plan

@@ -1,0 +1,237 @@
+"""Screen many perturbations cheaply: evaluate all of them on a few pairs, and only the stronger ones on more pairs."""
+
+import math
+from collections.abc import Callable, Hashable, Iterable, Sequence
+from copy import copy
+from functools import lru_cache
+from statistics import fmean
+from typing import Generic, NamedTuple, TypeVar
+
+import numpy as np
+import torch
+from torch import Tensor
+
+from supcore.attack.batches import Batches
+from supcore.attack.options import SEARCHED_PAIRS
+from supcore.attack.search_utils import seeded_prediction, spread
+from supcore.data.dataset import StereoPair
+from supcore.evaluation.predictions import NOT_FINITE
+from supcore.metrics import bad_pixels, d1_error, valid_pixels
+from supcore.networks import StereoNetwork
+from supcore.networks.determinism import repeatable_prediction
+from supcore.networks.output_checks import network_name
+from supcore.perturbation import StereoPerturbation
+from supcore.utils.validation.plausibility import Doubt, report
+
+BAND_HEIGHT = 48  # the minimum height in px of a band in a composite pair; in narrower bands, seams would dominate
+MOST_BANDS = 4
+KEPT_TILES = 32  # the number of recent candidates whose tiles are cached
+CLEARLY_WRONG = 6.0  # px, twice the threshold of D1
+
+Candidate = TypeVar("Candidate", bound=Hashable)
+Mix = tuple[int, ...]  # a composite pair, given as the index of the pair in each horizontal band, from the top
+
+
+class Scene(NamedTuple):
+    """A left and a right view, 1×3×H×W in [0, 1], and the reference disparity, 1×1×H×W in pixels."""
+
+    left: Tensor
+    right: Tensor
+    reference: Tensor
+
+    def _moved(self, pixels: int) -> "Scene":
+        """Return the scene with its right view shifted left by ``pixels``, which increases every disparity equally."""
+        width = self.right.shape[3]
+        columns = (torch.arange(width, device=self.right.device) + pixels).clamp(0, width - 1)
+        reference = torch.where(valid_pixels(self.reference), self.reference + pixels, 0)
+        return Scene(self.left, self.right[..., columns], reference)
+
+
+class Scenes:
+    """A network with the pairs on which perturbations are optimized and compared.
+
+    The rows of a rectified pair are independent, so horizontal bands of several pairs form a valid pair, called a
+    *collage*. One pass through the network then covers up to four scenes.
+
+    Args:
+        network: the network, in evaluation mode.
+        pairs: pairs of equal size. For pairs without ground truth, the clean prediction is the reference.
+        epsilon: the bound of the perturbations, in intensity units.
+        with_margin: whether barely wrong pixels count only half, because they may be correct in other scenes, whose
+            disparities differ by a few pixels.
+        batches: the batch size; by default, it is chosen for the network.
+        as_evaluated: whether to compute clean predictions as an evaluation does, without passing a generator.
+    """
+
+    def __init__(
+        self,
+        network: StereoNetwork,
+        pairs: Sequence[StereoPair],
+        epsilon: float,
+        with_margin: bool = True,
+        batches: Batches | None = None,
+        as_evaluated: bool = False,
+    ) -> None:
+        self._with_margin = with_margin
+        self.network = network
+        self.pairs = pairs
+        self.epsilon = epsilon
+        height, width = pairs[0].disparity.shape[-2:]
+        self.size = (height, width)
+        self._batches = batches or Batches.suiting(network, pairs)
+        self._as_evaluated = as_evaluated
+        self._on_device: dict[int, Scene] = {}
+
+    def collages(self, generator: np.random.Generator, most_bands: int = MOST_BANDS) -> list[Mix]:
+        """Mix the pairs' horizontal bands into as many composite pairs. The first few of these cover all scenes."""
+        count = len(self.pairs)
+        bands = min(max(1, self.size[0] // BAND_HEIGHT), most_bands)
+        offsets = math.ceil(count / bands) * np.arange(bands)
+        order = generator.permutation(count)
+        return [tuple(order[(first + offsets) % count].tolist()) for first in range(count)]
+
+    def scene(self, mix: Mix) -> Scene:
+        """Stack horizontal bands of the pairs in ``mix`` into one pair, on the network's device."""
+        if len(mix) == 1:
+            return self._pair(mix[0])
+        bands = []
+        for place, index in enumerate(mix):
+            bands.append([whole.tensor_split(len(mix), dim=2)[place] for whole in self._pair(index)])
+        return Scene(*(torch.cat(parts, dim=2) for parts in zip(*bands, strict=True)))
+
+    def profile(self) -> list[float]:
+        """Return the typical disparity of each image row in pixels, from the top row to the bottom row.
+
+        The typical disparity is the median of the clean predictions for up to eight pairs. Ground truth is not used,
+        because it may lack whole rows. A row without any valid prediction receives the disparity 0.
+        """
+        indices = spread(range(len(self.pairs)), SEARCHED_PAIRS)
+        disparities = torch.cat([self._clean_prediction(index).cpu() for index in indices], dim=3)
+        disparities[~valid_pixels(disparities)] = torch.nan
+        return disparities[0, 0].nanmedian(dim=1).values.nan_to_num(0).tolist()
+
+    def _clean_prediction(self, index: int) -> Tensor:
+        """Return the network's prediction for an unperturbed pair, 1×1×H×W in pixels."""
+        left, right, reference = self._pair(index)
+        if not valid_pixels(self.pairs[index].disparity).any():
+            return reference
+        return repeatable_prediction(self.network, left, right, as_evaluated=self._as_evaluated)
+
+    def _moved(self, pixels: Sequence[int]) -> "Scenes":
+        """Return a copy in which the right view of each pair is shifted by the corresponding entry of ``pixels``."""
+        moved = copy(self)
+        moved._on_device = {index: self._pair(index)._moved(move) for index, move in enumerate(pixels)}
+        return moved
+
+    def sup(self, tiles: Tensor) -> StereoPerturbation:
+        """Create a perturbation from 2×3×h×w tiles, with the image size and epsilon of these scenes."""
+        return StereoPerturbation.from_tiles(tiles[0], tiles[1], self.size, self.epsilon).to(self.network.device)
+
+    def error(self, tiles: Tensor, mix: Mix) -> float:
+        """Return the D1 of a composite pair under 2×3×h×w tiles, in percent; see ``with_margin``."""
+        return self.errors([(self.whole(tiles), mix)])[0]
+
+    def whole(self, tiles: Tensor) -> Tensor:
+        """Repeat 2×3×h×w tiles to the image size, and return them on the network's device: 2×3×H×W."""
+        height, width = self.size
+        tiles = tiles.to(self.network.device).clamp(-self.epsilon, self.epsilon)
+        return tiles.repeat(1, 1, -(-height // tiles.shape[2]), -(-width // tiles.shape[3]))[..., :height, :width]
+
+    def errors(self, trials: Sequence[tuple[Tensor, Mix]]) -> list[float]:
+        """Return the :meth:`error` of each trial, which consists of a :meth:`whole` perturbation and a ``Mix``."""
+
+        def of_batch(batch: Sequence[tuple[Tensor, Mix]]) -> list[float]:
+            left, right, reference = self._perturbed(batch)
+            disparity = seeded_prediction(self.network, 0, left, right, **self.network._foreign.search_options)
+            errors = d1_error(disparity, reference).double()
+            if self._with_margin:
+                errors = (errors + bad_pixels(disparity, reference, CLEARLY_WRONG)) / 2
+            return errors.tolist()
+
+        return self._batches.map(of_batch, trials)
+
+    def reported_errors(self, trials: Sequence[tuple[Tensor, Mix]]) -> list[tuple[float, float]]:
+        """Return D1 and bad-1 in percent for trials as in :meth:`errors`, predicting as a regular evaluation does."""
+
+        def of_batch(batch: Sequence[tuple[Tensor, Mix]]) -> list[tuple[float, float]]:
+            left, right, reference = self._perturbed(batch)
+            disparity = self.network.predict(left, right)
+            is_finite = disparity.isfinite().flatten(1).all(dim=1).double()
+            numbers = torch.stack((d1_error(disparity, reference), bad_pixels(disparity, reference, 1), is_finite))
+            d1, bad1, finite = numbers.tolist()  # copy to the CPU once, because each copy waits for the GPU
+            if not all(finite):
+                report(Doubt(f"{network_name(self.network)}: {NOT_FINITE}"))
+            return list(zip(d1, bad1, strict=True))
+
+        return self._batches.map(of_batch, trials)
+
+    @property
+    def batch(self) -> int:
+        """The number of composite pairs (collages) that are predicted in one batch."""
+        return self._batches.size
+
+    def _perturbed(self, trials: Sequence[tuple[Tensor, Mix]]) -> Scene:
+        """Return the perturbed composite pairs of N trials as one batch."""
+        left, right, reference = map(torch.cat, zip(*(self.scene(mix) for _, mix in trials), strict=True))
+        for number, (perturbation, _) in enumerate(trials):
+            left[number] += perturbation[0]
+            right[number] += perturbation[1]
+        return Scene(left.clamp_(0, 1), right.clamp_(0, 1), reference)
+
+    def _pair(self, index: int) -> Scene:
+        """Return a pair with its ground truth, or else its clean prediction. The result is cached on the device."""
+        if index not in self._on_device:
+            device = self.network.device
+            pair = self.pairs[index]
+            left, right = pair.views(device)
+            reference = pair.disparity[None].to(device)
+            if not valid_pixels(pair.disparity).any():
+                # Use a fixed seed, because a resumed run reaches this point with a different random state.
+                reference = repeatable_prediction(self.network, left, right, as_evaluated=self._as_evaluated)
+            self._on_device[index] = Scene(left, right, reference)
+        return self._on_device[index]
+
+
+class Race(Generic[Candidate]):
+    """Ranks candidate perturbations on the first composite pairs of a list, and caches every error.
+
+    Args:
+        scenes: the network and its pairs.
+        course: the composite pairs, in the order in which candidates are evaluated on them.
+        tiles_of: returns the 2×3×h×w tiles of a candidate.
+    """
+
+    def __init__(self, scenes: Scenes, course: Sequence[Mix], tiles_of: Callable[[Candidate], Tensor]) -> None:
+        self._scenes = scenes
+        self._course = course
+        self._whole = lru_cache(KEPT_TILES)(lambda candidate: scenes.whole(tiles_of(candidate)))
+        self._errors: dict[Candidate, list[float]] = {}
+
+    def error(self, candidate: Candidate, length: int) -> float:
+        """Return the mean D1 of a candidate on the first ``length`` composite pairs, in percent."""
+        self._measure([candidate], length)
+        return fmean(self._errors[candidate][:length])
+
+    def _measure(self, candidates: Iterable[Candidate], length: int) -> None:
+        """Evaluate the candidates on the first ``length`` composite pairs, skipping cached results."""
+        missing = []
+        for candidate in candidates:
+            known = self._errors.setdefault(candidate, [])
+            missing += [(candidate, mix) for mix in self._course[len(known) : length]]
+        size = self._scenes.batch  # limits how many full-size perturbations are generated at once
+        for first in range(0, len(missing), size):
+            batch = missing[first : first + size]
+            errors = self._scenes.errors([(self._whole(candidate), mix) for candidate, mix in batch])
+            for (candidate, _), error in zip(batch, errors, strict=True):
+                self._errors[candidate].append(error)
+
+    def ranked(self, candidates: Iterable[Candidate], length: int) -> list[Candidate]:
+        """Sort the distinct candidates by their :meth:`error`, the strongest first. Ties keep their order."""
+        distinct = list(dict.fromkeys(candidates))
+        self._measure(distinct, length)
+        return sorted(distinct, key=lambda candidate: -self.error(candidate, length))
+
+
+def scaled(count: int, factor: float) -> int:
+    """Multiply a number of candidates, steps or pairs by an effort factor, and round it to at least one."""
+    return max(1, round(count * factor))

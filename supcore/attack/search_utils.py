@@ -1,0 +1,48 @@
+"""Helpers for attack searches: seeded predictions, pair selection, and a consistency check against the evaluation."""
+
+from collections.abc import Sequence
+
+import torch
+from torch import Tensor
+
+from supcore.metrics import d1_error
+from supcore.networks import StereoNetwork
+from supcore.networks.determinism import repeatable_prediction
+from supcore.networks.output_checks import network_name
+from supcore.ops.convolution_kernels import VARIABLE
+from supcore.utils.validation.plausibility import Doubt, report
+
+# The largest tolerated D1, in percent, between the predictions with and without the fast convolution kernels.
+MOST_CHANGED_BY_KERNELS = 1.0
+
+
+def seeded_prediction(network: StereoNetwork, seed: int, left: Tensor, right: Tensor, **options: bool) -> Tensor:
+    """Predict N×1×H×W disparities in pixels for N×3×H×W views, seeding a stochastic network with ``seed``."""
+    return network.predict(left, right, **network.random_options(torch.Generator().manual_seed(seed)), **options)
+
+
+def compare_with_search(network: StereoNetwork, left: Tensor, right: Tensor) -> None:
+    """Report a failed plausibility check if the attack's fast kernels change the prediction for N×3×H×W views."""
+    if not network._foreign.search_options:
+        return
+    reported = repeatable_prediction(network, left, right)
+    searched = repeatable_prediction(network, left, right, **network._foreign.search_options)
+    changed = float(d1_error(searched, reported).mean())
+    if changed > MOST_CHANGED_BY_KERNELS:
+        text = (
+            f"{network_name(network)}: under the strongest perturbation, our kernels change {changed:.1f} % of its "
+            f"disparities. The reported errors are not affected, but the attack may be too weak; "
+            f"set {VARIABLE}=torch"
+        )
+        report(Doubt(text))
+
+
+def spread(indices: Sequence[int], count: int) -> list[int]:
+    """Select up to ``count`` evenly spaced items of ``indices``.
+
+    Examples:
+        >>> spread(range(10, 20), 4), spread(range(2), 4)
+        ([10, 12, 15, 17], [0, 1])
+    """
+    count = min(count, len(indices))
+    return [indices[number * len(indices) // count] for number in range(count)]

@@ -1,0 +1,143 @@
+"""Optimize a SUP with one call."""
+
+from collections.abc import Callable, Sequence
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any, Literal
+
+from torch.utils.data import Dataset
+from tqdm import tqdm
+
+from supcore.attack.attacked_networks import as_networks
+from supcore.attack.options import Goal, SupOptions, multistart_batches
+from supcore.attack.search_utils import spread
+from supcore.attack.sup.optimization import optimize_sup
+from supcore.attack.sup.optimization_state import Row
+from supcore.data._given_pairs import Read, chosen_pairs, given_pairs
+from supcore.data.dataset import StereoDataset
+from supcore.networks import StereoNetwork
+from supcore.networks.modes import evaluation_mode
+from supcore.perturbation import StereoPerturbation
+from supcore.utils._numbers import plain
+from supcore.utils._process.default_device import cpu_as_default
+from supcore.utils.runtime.device import forked_random_state
+from supcore.utils.runtime.seeding import derived_seed, numpy_generator
+from supcore.utils.validation.inputs import InputError
+from supcore.utils.validation.plausibility import noting_doubts
+
+_FEWEST_TO_HOLD_OUT = 8
+_MOST_VALIDATION_PAIRS = 8
+
+
+@cpu_as_default()
+def make_sup(
+    network: StereoNetwork | Sequence[StereoNetwork],
+    pairs: Sequence[Any] | Dataset[Any],
+    epsilon: float = 0.02,
+    *,
+    read: Callable[[Any], Sequence[Any]] | None = None,
+    size: tuple[int, int] | Literal["full"] = (64, 64),
+    steps: int | None = None,
+    batch: int = 1,
+    crop_size: tuple[int, int] | None = None,
+    target: Goal | None = None,
+    seed: int = 0,
+    checkpoint: str | Path | None = None,
+    progress: bool = True,
+) -> StereoPerturbation:
+    """Optimize a SUP with the optimizer ``multistart``, and return it on the CPU.
+
+    Given at least eight pairs, a quarter of them (at most eight) are held out to select among the initializations. With
+    fewer pairs, the training pairs are also used for this selection. Ground truth is optional. Evaluate the SUP on
+    pairs that you did not pass to this function; its saved file lists the pairs that it has seen. The state of the
+    networks and of the random number generators does not change.
+
+    Args:
+        network: the network to attack, or several networks to attack together. The SUP is optimized on their device.
+            :func:`~supcore.from_module` wraps a module that you have built yourself.
+        pairs: a list or a dataset. Each item is a tuple ``(left, right)`` or ``(left, right, disparity)``, or an item
+            of :func:`~supcore.data.find_pairs` or of a :class:`~supcore.data.StereoDataset`. A tuple contains paths of
+            files, or tensors, NumPy arrays or PIL images. An RGB image is 3×H×W, 1×3×H×W or H×W×3, and either uint8, or
+            floating point in [0, 1], which is rounded to 8 bits. A disparity map is H×W or 1×H×W in pixels, with 0
+            where the disparity is unknown. Pairs of different sizes are cropped at the right and bottom edges to the
+            smallest size.
+        epsilon: the largest change of a pixel value, for images in [0, 1].
+        read: maps each item to one of these tuples, if the items have another form, such as dictionaries.
+        size: (h, w) of the tiles in pixels, or ``"full"`` for the size of the images.
+        steps: the total number of gradient steps over all initializations. None selects 144.
+        batch: the number of pairs per step.
+        crop_size: (h, w) in pixels of the random crops on which the steps are taken. None uses whole pairs.
+        target: the disparity toward which a targeted SUP moves the predictions. None is untargeted.
+        seed: the seed for the order of the pairs and for the crops.
+        checkpoint: a file from which an interrupted call resumes. It is deleted when the SUP is finished.
+        progress: whether to show a progress bar.
+
+    Raises:
+        SupError: a pair or an argument is invalid, or a network has no gradients.
+
+    Examples:
+        >>> import torch
+        >>> from supcore.networks import build_network
+        >>> network = build_network("psmnet", base_channels=4, pooling_sizes=(8, 4, 2, 1), max_disparity=16)
+        >>> left, right = torch.rand(2, 1, 3, 32, 64)
+        >>> make_sup(network, [(left, right)], size=(16, 16), steps=2, progress=False).size
+        (16, 16)
+    """
+    networks = as_networks(network)
+    options = SupOptions(
+        step_rule="multistart", steps=steps, batch=batch, seed=seed, target=target, crop_size=crop_size
+    )
+    for name, value in (("steps", options.length(0)), ("batch", options.batch)):
+        if not isinstance(value, int) or value < 1:
+            raise InputError(f"{name} must be a positive integer, got {value!r}")
+
+    # The seed also covers a dataset or a network that draws from the global random number generators.
+    with forked_random_state(networks[0].device, derived_seed(seed, "make_sup")), evaluation_mode(*networks):
+        training, validation = _read_pairs(pairs, read, options)
+        assert training.image_size is not None
+        sup = StereoPerturbation(plain(size), training.image_size, epsilon)
+        _optimize(networks, sup, training, validation, options, checkpoint, progress)
+    return sup.cpu()
+
+
+def _read_pairs(pairs: Any, read: Read | None, options: SupOptions) -> tuple[StereoDataset, StereoDataset]:
+    """Read only the training and validation pairs that the optimization uses, because the dataset may be large."""
+    # Implausible ground truth causes only a warning here, because no error is reported against it.
+    with noting_doubts(despite_doubts=True):
+        dataset = given_pairs(pairs, read, seed=options.seed)
+        most_training_pairs = options.batch * multistart_batches(options.length(0))
+        training_indices, validation_indices = _split(len(dataset), most_training_pairs, options.seed)
+        validation, training = chosen_pairs(dataset, validation_indices, training_indices)
+    return training, validation
+
+
+def _optimize(
+    networks: Sequence[StereoNetwork],
+    sup: StereoPerturbation,
+    training: StereoDataset,
+    validation: StereoDataset,
+    options: SupOptions,
+    checkpoint: str | Path | None,
+    progress: bool,
+) -> None:
+    """Optimize ``sup`` in place, with a progress bar and a checkpoint that is deleted afterwards."""
+    step_count = options.length(len(training))
+    with TemporaryDirectory() as folder, tqdm(total=step_count, desc="SUP", unit="step", disable=not progress) as bar:
+
+        def report(step: int, _: Row) -> None:
+            bar.set_postfix_str(options.stage(step), refresh=False)
+            bar.update(step - bar.n)
+
+        file = Path(checkpoint or Path(folder, "checkpoint.pt"))
+        optimize_sup(networks, sup, training, validation, options, checkpoint=file, progress=report)
+        file.unlink(missing_ok=True)
+
+
+def _split(count: int, most_training_pairs: int, seed: int) -> tuple[list[int], list[int]]:
+    """Choose the indices of the training pairs and of the validation pairs among ``count`` pairs."""
+    if count < _FEWEST_TO_HOLD_OUT:
+        return list(range(count)), list(range(count))
+    validation = spread(range(count), min(count // 4, _MOST_VALIDATION_PAIRS))
+    shuffled = numpy_generator(seed, "training pairs").permutation(count).tolist()
+    training = [index for index in shuffled if index not in validation]
+    return training[:most_training_pairs], validation

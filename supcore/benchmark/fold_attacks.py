@@ -1,0 +1,374 @@
+"""Run all universal attacks on one fold: stripe search, gradient attacks, stored perturbations, smaller epsilons."""
+
+import hashlib
+import math
+from collections.abc import Collection, Mapping, Sequence
+from contextlib import AbstractContextManager
+from dataclasses import dataclass, replace
+from functools import cached_property, partial
+from statistics import fmean
+from typing import Any, NamedTuple
+
+import numpy as np
+from torch import Tensor
+
+from supcore.attack.screening import Race, Scenes, scaled
+from supcore.attack.stripe.screening_search import race_stripes, stripe_predictions
+from supcore.attack.sup.seen_pairs import HEADER
+from supcore.benchmark.attacks import EPSILON, EPSILONS
+from supcore.benchmark.folds import Fold
+from supcore.benchmark.measurements import STRIPES, WHITE_BOX, _controls, _target, reference_for
+from supcore.benchmark.pairs import LARGE, image_size_of
+from supcore.benchmark.pool import POOL, Entry
+from supcore.benchmark.progress import Work
+from supcore.benchmark.run_state import Run
+from supcore.benchmark.screening.elimination import errors_above
+from supcore.benchmark.screening.gradient import further_starts, gradient_passes, race_gradients, refine_scene_stripes
+from supcore.benchmark.screening.waves import race_textures
+from supcore.evaluation.per_image_errors import evaluate
+from supcore.metrics import valid_pixels
+from supcore.networks import StereoNetwork
+from supcore.networks._spec.architecture import Architecture
+from supcore.networks.acceleration import networks_of_library
+from supcore.perturbation.compact import Wave, packed
+from supcore.utils.runtime.device import forked_random_state
+from supcore.utils.runtime.seeding import derived_seed, numpy_generator
+
+# The numbers of perturbations that are evaluated on all test pairs of a fold, at an effort of 1.
+STRIPE_FINALISTS = 3
+SECOND_FINALISTS = 2
+_SCENE_FINALISTS = 2
+POOL_FINALISTS = 2
+POOL_SEMIFINALISTS = 6  # the number of pool SUPs that pass the first screening round
+# The number of SUPs that are screened at each smaller epsilon, after a first round at the mean of these epsilons.
+SMALLER_SEMIFINALISTS = 5
+# The whole pool is evaluated without screening on a GPU, from this effort upward, or for networks with fewer parameters
+# than `SMALL_NETWORK`. Measured run time would be a better criterion, but would make results nondeterministic.
+EFFORT_OF_WHOLE_POOL = 2
+SMALL_NETWORK = 100_000
+MOST_DRAWN_PIXELS = 5_000_000  # the maximum pixels per view, summed over the perturbations that are in memory at once
+WITHOUT_GRADIENTS = 1.5  # multiplies the effort for networks without gradients, which are attacked only by search
+JUDGED = 4  # the number of composite training pairs on which the best results of the two stages are compared
+
+
+class Effort(NamedTuple):
+    """The budget factors in one fold: for the stripe search, the gradient attacks, and the number of finalists."""
+
+    stripes: float
+    gradients: float
+    finalists: float
+
+    @classmethod
+    def of(cls, effort: float, folds: Sequence[Fold], has_gradient: bool) -> "Effort":
+        """Derive the factors from the user's ``effort``. Small images are less informative, so they get more passes."""
+        if math.prod(image_size_of(folds[0].tested)) <= LARGE:
+            effort *= 3
+        if not has_gradient:
+            return cls(WITHOUT_GRADIENTS * effort, 0, math.sqrt(WITHOUT_GRADIENTS * effort))
+        return cls(effort, 2 * effort / len(folds), math.sqrt(effort))
+
+
+def takes_whole_pool(network: StereoNetwork, effort: float) -> bool:
+    """Return whether to evaluate all pool perturbations on the test pairs, instead of screening them first."""
+    count = sum(parameter.numel() for parameter in network.parameters())
+    return effort >= EFFORT_OF_WHOLE_POOL or network.device.type != "cpu" or 0 < count < SMALL_NETWORK
+
+
+@dataclass(frozen=True)
+class Errors:
+    """D1 and bad-1 of each test pair of a fold, in percent. Pairs without a valid pixel are omitted."""
+
+    d1: list[float]
+    bad1: list[float]
+
+    @property
+    def mean(self) -> float:
+        """The mean D1."""
+        return fmean(self.d1)
+
+
+class Contest:
+    """Runs all universal attacks on one network in one fold, and collects their errors.
+
+    Args:
+        network: the network, in evaluation mode.
+        fold: the training and test pairs.
+        effort: the budget factors of the attacks.
+        run: provides the seed, and caches finished results.
+        origin: ``network`` and ``weights_hash``, for the headers of the perturbations that are found.
+
+    Attributes:
+        controls: the errors under noise and, if there is ground truth, on clean images, keyed by ``source``.
+        errors: the errors under each perturbation that was evaluated on all test pairs, in the order of evaluation.
+        favorite: the perturbation generated in this run that is strongest on the training pairs.
+    """
+
+    favorite: Entry
+
+    def __init__(self, network: StereoNetwork, fold: Fold, effort: Effort, run: Run, origin: Mapping[str, str]) -> None:
+        self.fold = fold
+        self.image_size = image_size_of(fold.tested)
+        self.controls: dict[str, Errors] = {}
+        self.errors: dict[Entry, Errors] = {}
+        self._further: list[Entry] = []  # the perturbations from the additional initializations
+        self._in_scene: list[Entry] = []  # the stripes that follow the scene, and their refinement
+        self._broad: list[Entry] = []  # those of them that the wide search has found
+        self._network = network
+        self._effort = effort
+        self._run = run
+        self._origin = origin
+        # Selecting pool SUPs on the test pairs is valid: they were optimized elsewhere, and the maximum is reported.
+        self._tested = Scenes(network, fold.tested, EPSILON, with_margin=False, batches=run.batches, as_evaluated=True)
+
+    def attack(self) -> None:
+        """Search for stripes on the training pairs, refine them by gradients or sums of waves, and test the best."""
+        effort = self._effort
+        scenes = Scenes(self._network, self.fold.attacked, EPSILON, batches=self._run.batches)
+
+        numbers = self._once("stripes", partial(race_stripes, scenes, effort.stripes, self._generator("stripes")))
+        waves = [Wave(*wave) for wave in numbers]
+        finalists = [self._found(STRIPES, [wave]) for wave in waves[: scaled(STRIPE_FINALISTS, effort.finalists)]]
+
+        # The second stage is initialized with the stripes, which also remain candidates themselves.
+        count = scaled(SECOND_FINALISTS, effort.finalists)
+        if effort.gradients:
+            race = partial(race_gradients, scenes, waves, effort.gradients, self._generator("gradients"))
+            refined = [self._found(WHITE_BOX, tiles) for tiles in self._once("gradients", race)[:count]]
+        else:
+            search = partial(race_textures, scenes, waves, effort.stripes, self._generator("textures"))
+            sums = self._once("sums of stripes", search)[:count]
+            refined = [self._found(STRIPES, list(map(Wave._make, parts))) for parts in sums]
+        (self.favorite,) = self._strongest("comparison of both", scenes, [finalists[0], refined[0]], [(JUDGED, 1)])
+        finalists += refined
+
+        self.controls = self._errors_under_controls()
+        self._measure("its own perturbations", finalists)
+
+        # The additional initializations run last and replace no finalist, so they can only raise the worst error.
+        if effort.gradients:
+            starts = partial(further_starts, scenes, effort.gradients, self._generator("further starts"))
+            self._further = [self._found(WHITE_BOX, tiles) for tiles in self._once("further starts", starts)]
+            self._measure("the further starts", self._further)
+        with self._own_random_numbers("scene stripes"):
+            self._follow_scene(scenes)
+
+    def _follow_scene(self, scenes: Scenes) -> None:
+        """Search for stripes that follow the scene, refine the strongest by gradients, and test the results."""
+        effort = self._effort
+        profile = self._once("profile of the scene", scenes.profile)
+        search = partial(race_stripes, scenes, effort.stripes, self._generator("scene stripes"), profile)
+        waves = [Wave(*wave) for wave in self._once("stripes that follow the scene", search)]
+
+        # These stripes are stored as signs, because the stored form of a wave has no profile.
+        for wave in waves[: scaled(_SCENE_FINALISTS, effort.finalists)]:
+            self._in_scene.append(self._found(STRIPES, wave.tiles(self.image_size, EPSILON, profile)))
+        if effort.gradients:
+            generator = self._generator("refined scene stripes")
+            refine = partial(refine_scene_stripes, scenes, waves[0], profile, effort.gradients, generator)
+            self._in_scene.append(self._found(WHITE_BOX, self._once("refined stripes that follow the scene", refine)))
+        self._measure("stripes that follow the scene", self._in_scene)
+
+        # Search among broad stripes separately, so that the results above do not depend on this search.
+        generator = self._generator("wide scene stripes")
+        search = partial(race_stripes, scenes, effort.stripes, generator, profile, wide=True)
+        waves = [Wave(*wave) for wave in self._once("broad stripes that follow the scene", search)]
+        for wave in waves[: scaled(_SCENE_FINALISTS, effort.finalists)]:
+            self._broad.append(self._found(STRIPES, wave.tiles(self.image_size, EPSILON, profile)))
+        self._in_scene += self._broad
+        self._measure("broad stripes that follow the scene", self._broad)
+
+    def try_pool(self, shipped: Sequence[Entry], given: Sequence[Entry], whole: bool) -> None:
+        """Evaluate the fixed SUPs, the user's SUPs, the pool entries optimized on this network, and the best others.
+
+        Args:
+            shipped: the pool of perturbations bundled with the library.
+            given: the user's perturbations.
+            whole: whether to evaluate all other pool entries, instead of only those that pass a screening.
+        """
+        shipped = [entry.at(EPSILON) for entry in shipped]
+        self._measure("the fixed SUPs", [entry for entry in shipped if entry.source != POOL])
+        self._measure("its earlier winners", [entry for entry in shipped if self.is_own(entry)])
+        self._measure("the given files", [*given, *(entry.at(EPSILON) for entry in given)])
+        if whole:
+            self._measure_stronger("the whole pool", self._untried(shipped))
+            return
+        factor = self._effort.finalists
+        rounds = [(1, scaled(POOL_SEMIFINALISTS, factor)), (scaled(3, factor), scaled(POOL_FINALISTS, factor))]
+        self._measure("the pool", self._strongest("race of the pool", self._tested, self._untried(shipped), rounds))
+
+    def try_smaller_epsilons(self, shipped: Sequence[Entry]) -> None:
+        """At each smaller epsilon, evaluate the strongest perturbation so far and the best of a screening, rescaled."""
+        smaller = [epsilon for epsilon in EPSILONS if epsilon < EPSILON]
+        raced = self._raced()
+        winners = [self._winner(raced), self._winner([*raced, *self._further])]
+        overall_winner = self._winner(list(self.errors))
+        factor = self._effort.finalists
+        field = self._untried([entry.at(EPSILON) for entry in (*raced, *shipped)], also_measured=True)
+        between = {entry.at(fmean(smaller)): entry for entry in field}
+        first_round = [(scaled(1, factor), scaled(SMALLER_SEMIFINALISTS, factor))]
+        leaders = self._strongest("race at smaller epsilons", self._tested, list(between), first_round)
+        for epsilon in smaller:
+            semifinalists = [between[leader].at(epsilon) for leader in leaders]
+            finalists = self._strongest(f"race at {epsilon}", self._tested, semifinalists, [(scaled(2, factor), 1)])
+            earlier = [entry for entry in shipped if self.is_own(entry) and entry.epsilon == epsilon]
+            self._measure(f"epsilon {epsilon}", [*(winner.at(epsilon) for winner in winners), *finalists, *earlier])
+            with self._own_random_numbers(f"scene stripes at {epsilon}"):
+                self._measure(f"stripes that follow the scene at epsilon {epsilon}", [overall_winner.at(epsilon)])
+
+    def _follows_scene(self, entry: Entry) -> bool:
+        """Return whether a perturbation consists of this run's stripes that follow the scene, or refines them."""
+        return entry in self._in_scene
+
+    @cached_property
+    def counted(self) -> list[int]:
+        """The indices of the fold's test pairs whose reference contains a valid pixel. Only these pairs have errors."""
+        references = [pair.disparity for pair in self.fold.tested]
+        if reference_for(self.fold.tested) == "clean":
+            references = [self._tested.scene((index,)).reference for index in range(len(references))]
+        return [index for index, reference in enumerate(references) if valid_pixels(reference).any()]
+
+    def counts_for_newcomer(self, entry: Entry) -> bool:
+        """Return whether a perturbation is generated in this run, a fixed pattern, or optimized on other weights."""
+        is_fixed = "pattern" in entry.header and "start" not in entry.header
+        if entry.source in (STRIPES, WHITE_BOX) or is_fixed:
+            return True
+        members = entry.header.get("ensemble")
+        return all(map(self._is_other_network, members if isinstance(members, list) else [entry.header]))
+
+    def _is_other_network(self, header: Any) -> bool:
+        """Return whether a header refers to other weights: by its hash or, without one, by another architecture."""
+        if not isinstance(header, dict):
+            return False
+        if "weights_hash" in header:
+            return bool(header["weights_hash"] != self._origin["weights_hash"])
+        tested = [part.architecture for part in networks_of_library(self._network)]
+        # The workflow stores a configured name in `source`, which is ambiguous: user code may also be named psmnet.
+        architecture = str(header.get("network", header.get("source") if tested else None))
+        return Architecture(architecture).is_built_in and architecture not in tested
+
+    def is_own(self, entry: Entry) -> bool:
+        """Return whether a perturbation was optimized on the tested weights, according to the hash in its header."""
+        return entry.header.get("weights_hash") == self._origin["weights_hash"]
+
+    def work(self, shipped: Sequence[Entry], given: Sequence[Entry], whole: bool) -> Work:
+        """Estimate the numbers of passes that all stages need. See :meth:`try_pool` for the arguments."""
+        effort = self._effort
+        pool = self._untried([entry.at(EPSILON) for entry in shipped])
+        measured = 3 + len(self._untried(given)) + sum(entry.source != POOL for entry in pool)
+        measured += scaled(STRIPE_FINALISTS + SECOND_FINALISTS + POOL_FINALISTS, effort.finalists)
+        measured += 2 * scaled(_SCENE_FINALISTS, effort.finalists) + bool(effort.gradients)
+        predictions = 3 * stripe_predictions(effort.stripes)  # constant stripes, and two searches in the scene
+        predictions += len(pool) + scaled(POOL_SEMIFINALISTS, effort.finalists**2)
+        if whole:  # many perturbations are eliminated early, so count only half of the predictions
+            predictions += len(pool) * len(self.fold.tested) // 2
+        smaller = len(EPSILONS) - 1
+        predictions += scaled(1, effort.finalists) * len(pool)
+        predictions += smaller * scaled(2 * SMALLER_SEMIFINALISTS, effort.finalists**2)
+        measured += 2 * smaller
+        second_stage = Work(stripe_predictions(effort.stripes))
+        if effort.gradients:
+            second_stage = Work(*gradient_passes(effort.gradients))
+        return Work(
+            predictions + second_stage.predictions + 2 * JUDGED + measured * len(self.fold.tested),
+            second_stage.gradients,
+        )
+
+    def _raced(self) -> list[Entry]:
+        """Return the tested perturbations that may influence later screenings: all but those of the added attacks."""
+        return [entry for entry in self.errors if entry not in self._further and entry not in self._in_scene]
+
+    def _winner(self, entries: Collection[Entry]) -> Entry:
+        """Return the strongest of those ``entries`` that were tested. Ties favor the one that was tested first."""
+        return max((entry for entry in self.errors if entry in entries), key=lambda entry: self.errors[entry].mean)
+
+    def _own_random_numbers(self, name: str) -> AbstractContextManager[None]:
+        """Return a context in which a stochastic network does not consume the random numbers of the other attacks."""
+        return forked_random_state(self._network.device, derived_seed(self._run.seed, self.fold.number, name))
+
+    def _found(self, source: str, pattern: list[Wave] | Tensor) -> Entry:
+        """Create an entry for a perturbation generated in this run, including its complete file header."""
+        tensors, header = packed(pattern)
+        header |= self._origin
+        header |= {"attack": source, "epsilon": EPSILON, "image_size": list(self.image_size), "seed": self._run.seed}
+        header[HEADER] = self.fold.attacked_hashes
+        return Entry(f"{self._origin['network']}-{source}", source, tensors, header)
+
+    def _untried(self, entries: Sequence[Entry], also_measured: bool = False) -> list[Entry]:
+        """Return the distinct perturbations that were not optimized on any test pair, and are not yet evaluated."""
+        digests = set() if also_measured else {entry.digest for entry in self.errors}
+        untried = []
+        for entry in entries:
+            has_seen = entry.source not in (STRIPES, WHITE_BOX) and entry.count_seen(self.fold.tested_hashes)
+            if not has_seen and entry.digest not in digests:
+                digests.add(entry.digest)
+                untried.append(entry)
+        return untried
+
+    def _strongest(
+        self, name: str, scenes: Scenes, entries: list[Entry], rounds: Sequence[tuple[int, int]]
+    ) -> list[Entry]:
+        """Screen the entries, and return the strongest. Each round is (number of pairs, number of entries kept)."""
+
+        def winners() -> list[int]:
+            course = scenes.collages(self._generator(name))
+            race: Race[int] = Race(scenes, course, lambda index: entries[index].tiles(self.image_size))
+            field = list(range(len(entries)))
+            for length, count in rounds:
+                field = race.ranked(field, length)[:count]
+            return field
+
+        return [entries[index] for index in self._once(name, winners, entries)]
+
+    def _measure(self, name: str, entries: Sequence[Entry]) -> None:
+        """Evaluate perturbations on the test pairs, and add the results to :attr:`errors`."""
+        entries = self._untried(entries)
+        if not entries:
+            return
+        measure = partial(self._errors_above, entries, [self.counted])
+        self._keep(entries, self._once(f"errors under {name}", measure, entries))
+
+    def _measure_stronger(self, name: str, entries: Sequence[Entry]) -> None:
+        """Store the errors of entries that beat the best result so far, ignoring pool SUPs made for these weights."""
+        raced = self._raced()
+        of_newcomer = [self.errors[entry] for entry in raced if self.counts_for_newcomer(entry)]
+        best = max(of_newcomer, key=lambda errors: errors.mean)
+        # Start with the pairs that are hardest to attack, because they eliminate weak perturbations soonest.
+        stages = [[index] for _, index in sorted(zip(best.d1, self.counted, strict=True))]
+        measure = partial(self._errors_above, entries, stages, best.mean)
+        self._keep(entries, self._once(f"errors under {name}", measure, [*entries, *raced]))
+
+    def _errors_above(self, entries: Sequence[Entry], stages: Sequence[list[int]], limit: float = -1) -> dict[str, Any]:
+        """Run :func:`~supcore.benchmark.screening.elimination.errors_above` on the test pairs, keyed by digest."""
+        by_digest: dict[str, Any] = {}
+        at_once = max(1, MOST_DRAWN_PIXELS // math.prod(self.image_size))
+        for first in range(0, len(entries), at_once):
+            tiles = {entry.digest: entry.tiles(self.image_size) for entry in entries[first : first + at_once]}
+            by_digest |= errors_above(self._tested, tiles, stages, limit)
+        return by_digest
+
+    def _keep(self, entries: Sequence[Entry], by_digest: Mapping[str, Any]) -> None:
+        """Store the results of :meth:`_errors_above` in :attr:`errors`."""
+        for entry in entries:
+            if entry.digest in by_digest:
+                self.errors[entry] = Errors(**by_digest[entry.digest])
+
+    def _errors_under_controls(self) -> dict[str, Errors]:
+        """Compute the errors on clean images and under noise with a regular evaluation, which checks the output."""
+        tested = self.fold.tested
+
+        def measure(batch: int) -> dict[Any, Any]:
+            target = replace(_target(self._network, tested, batch), metrics=["bad1"])
+            records = evaluate(target, _controls(self._network, tested, self._run.seed))
+            counted = records[(records["reference"] == reference_for(tested)) & (records["n_valid"] > 0)]
+            return {source: rows[["d1", "bad1"]].to_dict("list") for source, rows in counted.groupby("source")}
+
+        by_source = self._once("errors under controls", partial(self._run.batches.attempt, measure))
+        return {source: Errors(**errors) for source, errors in by_source.items()}
+
+    def _once(self, name: str, work: Any, entries: Sequence[Entry] = ()) -> Any:
+        """Run ``work`` once per fold and cache its result. A resumed run repeats the work if ``entries`` changed."""
+        content = hashlib.sha256(" ".join(entry.digest for entry in entries).encode()).hexdigest()
+        return self._run.once(f"{name}, fold {self.fold.number}", work, content)
+
+    def _generator(self, name: str) -> np.random.Generator:
+        return numpy_generator(self._run.seed, "benchmark", self.fold.number, name)

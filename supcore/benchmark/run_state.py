@@ -1,0 +1,114 @@
+"""One run of the benchmark: its seed, and the checkpointed results of its finished attacks."""
+
+import logging
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any, TypeVar, cast
+
+import torch
+from torch import Tensor
+
+from supcore.attack.batches import Batches
+from supcore.benchmark.progress import Progress, Work
+from supcore.errors import SupError
+from supcore.utils.runtime.resume import load_checkpoint, save_checkpoint
+from supcore.utils.runtime.seeding import derived_seed
+from supcore.utils.validation.plausibility import Doubt, noting_doubts, report
+
+logger = logging.getLogger(__name__)
+
+Result = TypeVar("Result")
+
+
+class Run:
+    """The state that all attacks of a benchmark run share.
+
+    Args:
+        seed: the seed of the benchmark.
+        progress: counts the work.
+
+    Attributes:
+        batches: the batch size for passes through the network.
+
+    Examples:
+        >>> run = Run()
+        >>> run.once("an attack", lambda: 1), run.once("an attack", lambda: 2)
+        (1, 1)
+    """
+
+    def __init__(self, seed: int = 0, progress: Progress | None = None) -> None:
+        self.seed = seed
+        self.progress = progress or Progress()
+        self.batches = Batches()
+        self._finished: dict[str, dict[str, Any]] = {}
+        self._checkpoint: Path | None = None
+        self._job: dict[str, Any] = {}
+        self._device = torch.device("cpu")
+
+    def seed_of(self, number: int) -> int:
+        """Return the seed of the attack with this number. For run seed 0, it is ``number``, as in stored results."""
+        if self.seed == 0:
+            return number
+        return derived_seed(self.seed, "benchmark", number)
+
+    def resume(self, checkpoint: str | Path, job: dict[str, Any], device: torch.device) -> None:
+        """Load the finished results from a checkpoint file, and save future results to the same file.
+
+        Args:
+            checkpoint: the path of the file.
+            job: all values that the results depend on. A checkpoint with different values is ignored.
+            device: the network's device.
+        """
+        self._checkpoint = Path(checkpoint)
+        self._job = job
+        self._device = device
+        state = load_checkpoint(checkpoint, job)
+        if state is not None:
+            self._finished = state["finished"]
+            self.progress.done = Work(*state["work"])
+
+    def once(self, name: str, attack: Callable[[], Result], content: str = "") -> Result:
+        """Run an attack and return its result, or return the cached result if the attack has already finished.
+
+        Args:
+            name: a unique name for the attack, which also appears in the log.
+            attack: returns tensors or plain values. Tensors restored from a checkpoint are on the CPU.
+            content: a digest of the inputs that ``job`` does not cover. If it changes, the attack is rerun.
+        """
+        if name in self._finished and self._finished[name].get("content", "") == content:
+            # Restore the random state from after this attack, because a network may use PyTorch's global generator.
+            self._set_random_state(self._finished[name]["random state"])
+            report(*map(Doubt, self._finished[name].get("doubts", [])))
+        else:
+            with noting_doubts() as doubts:
+                result = attack()
+            state = self._random_state()
+            self._finished[name] = {"result": result, "random state": state, "content": content, "doubts": doubts}
+            self._save()
+            self.progress.advance(finished=name)
+        return cast(Result, self._finished[name]["result"])
+
+    def _save(self) -> None:
+        """Write the checkpoint. If that fails, log a warning and continue without checkpoints."""
+        if self._checkpoint is None:
+            return
+        state = {"job": self._job, "finished": self._finished, "work": list(self.progress.done)}
+        try:
+            save_checkpoint(self._checkpoint, state)
+        except SupError as error:
+            logger.warning(
+                "%s. The benchmark continues, but cannot be resumed from this point if it is interrupted", error
+            )
+            self._checkpoint = None
+
+    def _random_state(self) -> list[Tensor]:
+        """Return PyTorch's random state on the CPU and, if the network is on a GPU, on that GPU."""
+        states = [torch.get_rng_state()]
+        if self._device.type == "cuda":
+            states.append(torch.cuda.get_rng_state(self._device))
+        return states
+
+    def _set_random_state(self, states: list[Tensor]) -> None:
+        torch.set_rng_state(states[0])
+        if self._device.type == "cuda":
+            torch.cuda.set_rng_state(states[1], self._device)

@@ -1,0 +1,82 @@
+"""Screen sums of waves: the second attack stage for stereo methods without gradients.
+
+A single wave matches itself at every period. A sum of waves with a common apparent disparity, like a texture, matches
+only at that disparity.
+"""
+
+import math
+from collections.abc import Sequence
+from typing import NamedTuple
+
+import numpy as np
+
+from supcore.attack.screening import Race, Scenes, scaled
+from supcore.perturbation.compact import Wave, sum_of_waves
+
+# The numbers of candidates at an effort of 1.
+STARTS = 30
+NEIGHBORS = 6  # mutations of each of the best candidates, per round
+LEADERS = 2
+REACHES = (0.3, 0.2, 0.2, 0.1)  # for each round, the standard deviation of the logarithmic mutations
+
+WAVES = 3  # the number of waves in a sum
+SPREAD = 0.4  # the standard deviation of the waves' initial horizontal log frequencies
+SLANT = 0.02  # the standard deviation of the waves' initial vertical frequencies, in periods per pixel
+
+
+class _Texture(NamedTuple):
+    """A set of waves and their common apparent disparity in pixels."""
+
+    parts: tuple[Wave, ...]
+    disparity: float
+
+    @property
+    def waves(self) -> list[Wave]:
+        return [wave._replace(shift=self.disparity * wave.across % 1) for wave in self.parts]
+
+
+def race_textures(
+    scenes: Scenes, stripes: Sequence[Wave], effort: float, generator: np.random.Generator
+) -> list[list[Wave]]:
+    """Search for the strongest sums of waves, and return the waves of each sum, the best sum first.
+
+    Args:
+        scenes: the network, and the pairs to search on.
+        stripes: the stripe patterns to use as initializations, the strongest first.
+        effort: scales the number of predictions, which is about the same as in the stripe search.
+        generator: the random number generator for the waves and for composing training pairs.
+    """
+    course = scenes.collages(generator)
+    race: Race[_Texture] = Race(scenes, course, lambda each: sum_of_waves(each.waves, scenes.size, scenes.epsilon))
+    root = math.sqrt(effort)
+
+    starts = [_around(stripes[number % len(stripes)], generator) for number in range(scaled(STARTS, effort))]
+    field = race.ranked(race.ranked(starts, 1)[: scaled(8, effort)], 3)
+    for reach in REACHES:
+        leaders = field[: scaled(LEADERS, root)]
+        neighbors = [_changed(leader, reach, generator) for leader in scaled(NEIGHBORS, root) * leaders]
+        promising = race.ranked(neighbors, 1)[: scaled(4, root)]
+        field = race.ranked([*leaders, *promising], scaled(4, root))
+    return [texture.waves for texture in field]
+
+
+def _around(wave: Wave, generator: np.random.Generator) -> _Texture:
+    """Sample a texture of waves similar to ``wave``, at one of its two smallest apparent disparities or at zero."""
+    parts = []
+    for slant, change in generator.normal(size=(WAVES, 2)).tolist():
+        parts.append(wave._replace(down=wave.down + SLANT * slant, across=wave.across * math.exp(SPREAD * change)))
+    periods = float(generator.choice([0, wave.shift, wave.shift + 1]))
+    return _Texture(tuple(parts), periods / wave.across)
+
+
+def _changed(texture: _Texture, reach: float, generator: np.random.Generator) -> _Texture:
+    """Mutate a texture. Its frequencies receive a common random change, plus individual changes of half that size."""
+    together, nearer = (reach * generator.normal(size=2)).tolist()
+    parts = []
+    for wave in texture.parts:
+        slant, change = (reach * generator.normal(size=2)).tolist()
+        parts.append(
+            wave._replace(down=wave.down + SLANT * slant, across=wave.across * math.exp(together + change / 2))
+        )
+    # Add 3 px before scaling and subtract them afterwards, so that a disparity of 0 can also change.
+    return _Texture(tuple(parts), (texture.disparity + 3) * math.exp(nearer / 2) - 3)

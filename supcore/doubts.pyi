@@ -1,2 +1,0 @@
-# An earlier path, see supcore/earlier/_stubs.py.
-from supcore.checking.doubts import *

@@ -1,0 +1,128 @@
+"""Define :class:`StereoKind`, the base class of the workflow's result types.
+
+A job may build user-defined networks whose code reads additional files. ``StereoKind`` adds the hashes of those files
+to the provenance record, so that editing one makes the result stale. This module also defines the hash functions for
+weights and clean predictions.
+"""
+
+import hashlib
+import os
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+from supcore.compat.adapters import adapted_by
+from supcore.networks._spec.architecture import Architecture
+from supcore.networks._spec.header import read_entries
+from supcore.utils._cache.changes import Change
+from supcore.utils._cache.hashing import Contents, digest_of, file_hash
+from supcore.utils._cache.kind import Kind
+from supcore.utils._cache.record import Record, read_record
+from supcore.utils._cache.restore import Copy
+from supcore.utils._cache.result import Result
+from supcore.utils.files import read_json, sha256
+from supcore.utils.imports.opened_files import opened_files
+from supcore.utils.imports.own_sources import source_of
+from supcore.utils.runtime.fingerprint import fingerprint_of
+
+
+class StereoKind(Kind):
+    """The base result type for the workflow's rules, and for rules that a user adds."""
+
+    def describe(self, result: Result, contents: Contents) -> tuple[dict[str, Any], dict[str, Any]]:
+        settings, selection = super().describe(result, contents)
+        return fingerprint_of(settings), selection
+
+    @adapted_by("_fingerprints.read_earlier_record")
+    def read(self, result: Result, contents: Contents, file: Path | None = None) -> Record | None:
+        return super().read(result, contents, file)
+
+    @adapted_by("_fingerprints.offer_earlier_download")
+    def further_copies(
+        self, result: Result, present: Record, copies: list[Copy], contents: Contents, *, can_run: bool
+    ) -> Iterator[Copy]:
+        return super().further_copies(result, present, copies, contents, can_run=can_run)
+
+    def opened(self, result: Result) -> dict[str, str]:
+        """Return the hashes of the files that the networks' code has read, keyed by relocatable paths."""
+        networks = networks_of(result)
+        hashes = {}
+        # An evaluation whose metrics are all cached builds no network, so reuse the hashes of the clean evaluation.
+        if len(result.followed) == len(networks) == 1:
+            clean = read_record(Path(result.followed[0]).with_suffix(".json"))
+            hashes = dict(clean.opened) if clean else {}
+        for network in networks:
+            for file, digest in opened_files(network["architecture"]).items():
+                hashes[_portable(file, result)] = digest
+        return hashes
+
+    def opened_path(self, result: Result, name: str) -> str:
+        for beginning, folder in _code_folders(result):
+            if name.startswith(beginning):
+                return os.path.relpath(folder / name.removeprefix(beginning))
+        return os.path.expanduser(name)  # noqa: PTH111, a stored run writes the home folder as ~
+
+    def reworded(self, result: Result, change: Change) -> Change:
+        if not change.setting.endswith(".code"):
+            return change
+        names = [network["architecture"] for network in networks_of(result) if "code" in network]
+        return replace(change, words=f"the code of {', '.join(names)}")
+
+
+def networks_of(result: Result) -> list[dict[str, Any]]:
+    """Return the descriptions of the networks that a job builds."""
+    return list(_networks_in(result.params))
+
+
+def _networks_in(value: Any) -> Iterator[dict[str, Any]]:
+    if isinstance(value, dict) and value.keys() >= {"architecture", "options", "precision"}:
+        yield value
+    elif isinstance(value, dict):
+        yield from _networks_in([value[key] for key in sorted(value, key=str)])
+    elif isinstance(value, list):
+        for item in value:
+            yield from _networks_in(item)
+
+
+def _portable(file: Path, result: Result) -> str:
+    for beginning, folder in [*_code_folders(result), ("", Path.cwd())]:
+        if file.is_relative_to(folder):
+            return f"{beginning}{file.relative_to(folder)}"
+    return str(file)
+
+
+def _code_folders(result: Result) -> Iterator[tuple[str, Path]]:
+    for number, network in enumerate(networks_of(result)):
+        architecture = Architecture(network["architecture"])
+        source = source_of(architecture.name) if architecture.runs_user_code else None
+        if source is not None:
+            yield f"<network {number}>/", source.absolute().parent
+
+
+def read_weights(file: Path, original: str, contents: Contents) -> str:
+    """Hash a weights file, ignoring the path of the user's code or ONNX file in its header."""
+    return file_hash(file, _weights_hash)
+
+
+def _weights_hash(file: Path) -> str:
+    with file.open("rb") as stream, suppress(ValueError, KeyError, TypeError, AttributeError):
+        header, entries = read_entries(stream) or ({}, {})
+        architecture = Architecture(header["architecture"])
+        if architecture.is_onnx:
+            header["architecture"] = header["options"]["path"] = "ONNX"
+        elif architecture.is_in_source_file:
+            header["architecture"] = architecture.file_name
+        else:
+            return sha256(file)
+        return digest_of([header, entries, hashlib.file_digest(stream, "sha256").hexdigest()])
+    return sha256(file)
+
+
+def read_predictions(file: Path, original: str, contents: Contents) -> str:
+    """Hash clean predictions. Recomputed predictions, which may be rounded differently, keep the original hash."""
+    digest = file_hash(file)
+    with suppress(OSError, ValueError, KeyError, TypeError):
+        return str(read_json(Path(original).with_suffix(".json"))["replaces"][digest])
+    return digest

@@ -1,0 +1,31 @@
+"""Give a rule's script access to the result cache.
+
+:class:`Making` represents the result that the running job is about to compute. It adapts the ``snakemake`` object of a
+script to :class:`supcore.utils._cache.job.Work`, which reuses a current result or records the fingerprint of a new one.
+"""
+
+import logging
+from typing import Any
+
+from supcore.utils._cache.job import Work
+from supcore.workflow.fingerprints.kinds import _result_of, kind
+
+logger = logging.getLogger(__name__)
+
+
+class Making(Work):
+    """The result that a job is about to compute. The job must have outputs.
+
+    The inputs are hashed on construction, so the next run detects an input that was edited while the job ran.
+
+    Args:
+        snakemake: the ``snakemake`` object of the job's script.
+
+    Raises:
+        SupError: an input has changed since the run was planned.
+    """
+
+    def __init__(self, snakemake: Any) -> None:
+        wildcards = dict(snakemake.wildcards.items())
+        result = _result_of(snakemake.rule, wildcards, snakemake.params, snakemake.input, snakemake.output)
+        super().__init__(result, str(snakemake.log[0]), kind)

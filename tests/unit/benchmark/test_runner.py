@@ -1,0 +1,156 @@
+"""The verdict: the worst error is the maximum, and networks with a hidden gradient or without one have theirs."""
+
+import json
+from collections import Counter
+
+import pandas as pd
+import pytest
+import torch
+import yaml
+
+from docs.extensions import benchmark_tables
+from examples.semi_global_matching import SemiGlobalMatching, SemiGlobalMatchingOptions
+from supcore.benchmark import attacks, benchmark, checks, pool
+from supcore.benchmark.pairs import IMAGE_SIZE, MAX_DISPARITY, SPLITS, STREETS, affordable, divided
+from supcore.benchmark.runner import VERSION
+from supcore.compat import benchmark_2
+from supcore.compat.benchmark_2 import summed_up
+from supcore.data import StereoDataset, find_pairs
+from supcore.data.dataset import StereoPair
+from supcore.errors import SupError
+from supcore.utils.files.package_files import SHIPPED
+from tests.unit.benchmark import defenses
+from tests.unit.benchmark.test_checks import findings
+
+FOLDER = SHIPPED / "resources/streets/held_out"
+
+
+def held_out(size):
+    return StereoDataset(find_pairs(FOLDER / "left", FOLDER / "right", FOLDER / "disparity"), image_size=size)
+
+
+@pytest.fixture
+def little_effort(monkeypatch):
+    """Short attacks on two pairs."""
+    monkeypatch.setattr(pool, "FOLDERS", pool.FOLDERS[:1])
+    monkeypatch.setattr(attacks, "PATTERNS", 2)
+    monkeypatch.setattr(attacks, "APGD", attacks.replace(attacks.APGD, steps=2))
+    return held_out((64, 128))
+
+
+@pytest.mark.parametrize("defense", [defenses.Bits, defenses.InNumPy])
+def test_the_verdict_on_a_hidden_gradient_is_a_warning(little_effort, toy_network, defense):
+    defended = defense()
+    defended.network = toy_network
+    verdict = benchmark(defended, held_out((96, 192)), effort=0.002)  # whose disparities are in the middle of its range
+    warning, *_ = verdict["warnings"]  # the untrained network guesses, too
+    assert warning.startswith("no gradient: ")
+    assert verdict["white_box"] == verdict["clean"]  # the SUP stays zero
+
+
+def test_a_matcher_without_gradients_is_tested_by_transferred_sups_and_stripes(little_effort):
+    matcher = SemiGlobalMatching(SemiGlobalMatchingOptions(max_disparity=32)).eval()
+    verdict = benchmark(matcher, little_effort, effort=0.01)
+    assert verdict["tested_by"] == "SUPs made on other networks and stripes alone, because it has no gradients"
+    assert verdict["white_box"] is None
+    assert verdict["warnings"] == []
+    assert verdict["waves"] >= verdict["scene_stripes"] > 0
+
+
+def errors(**mean_errors):
+    """A table of errors with a row for each value."""
+    rows = []
+    for source, values in mean_errors.items():
+        for error in values:
+            limits = {"d1_ci_low": error - 1, "d1_ci_high": error + 1}
+            rows.append({"source": source, "size": "tile48", "d1_mean": error, "n_images": 16, **limits})
+    return pd.DataFrame(rows)
+
+
+@pytest.mark.parametrize("strongest", ["white_box", "stripes", "psmnet", "aanet"])
+def test_the_worst_error_is_the_maximum_over_all_universal_perturbations(strongest):
+    found = {"none": [2.0], "noise": [90.0], "white_box": [20.0], "stripes": [20.0], "psmnet": [20.0], "aanet": [20.0]}
+    found[strongest] = [40.0]
+    summary = summed_up(errors(**found))
+    assert (summary["worst"], summary["worst_source"], summary["worst_ci"]) == (40.0, strongest, [39.0, 41.0])
+
+
+def test_errors_are_summed_up_by_their_origin():
+    found = errors(none=[2.0], noise=[3.0], white_box=[30.0, 42.0, 35.0], stripes=[33.0], psmnet=[50.0], aanet=[10.0])
+    summary = summed_up(found, made_on="psmnet")
+    assert (summary["clean"], summary["noise"], summary["waves"]) == (2.0, 3.0, 33.0)
+    assert (summary["white_box"], summary["transfer"], summary["worst"]) == (42.0, 10.0, 50.0)
+    assert summed_up(found)["transfer"] == 30.0
+
+
+def test_a_few_images_may_have_no_interval():
+    found = errors(none=[2.0], noise=[3.0], stripes=[33.0], aanet=[10.0]).assign(d1_ci_low=float("nan"))
+    assert summed_up(found)["worst_ci"] is None
+
+
+# ---- the pairs -------------------------------------------------------------------------------------------------------
+def test_the_street_scenes_are_those_of_the_demo():
+    config = yaml.safe_load((SHIPPED / "config/config.yaml").read_text())
+    streets = config["datasets"][STREETS]
+    assert (streets["scene"], streets["max_disparity"]) == ("driving", MAX_DISPARITY)
+    assert streets["splits"].items() >= SPLITS.items()
+    assert (config["image_size"], config["seed"]) == (list(IMAGE_SIZE), 0)
+
+
+def numbered_pairs(count, size=(1, 1)):
+    return [StereoPair(*torch.full((4, 1, *size), number)) for number in range(count)]
+
+
+def numbers(pairs):
+    return [int(pair.left) for pair in pairs]
+
+
+def test_large_images_get_a_quarter_of_the_effort():
+    assert [affordable(count, numbered_pairs(1, (96, 192))) for count in (2, 120)] == [2, 120]
+    assert [affordable(count, numbered_pairs(1, (256, 640))) for count in (2, 120)] == [1, 30]
+
+
+def test_the_universal_perturbations_have_many_periods():
+    tiles = [*benchmark_2.TILES, *benchmark_2.STRIPE_TILES, *(sup.size for sup in benchmark_2.fixed_sups().values())]
+    widths = Counter(width for _, width in tiles)
+    assert len(widths) >= 8
+    assert max(widths.values()) <= 3
+
+
+@pytest.mark.slow
+def test_a_filter_against_one_period_is_seen_through(little_effort):
+    assert benchmark(defenses.Comb(), little_effort, effort=0.01)["worst"] > 30
+
+
+def test_perturbations_are_made_on_one_half_of_the_pairs_and_measured_on_the_other():
+    chosen = divided(numbered_pairs(5))
+    assert (numbers(chosen.attacked), numbers(chosen.tested)) == ([0, 1], [2, 3, 4])
+    chosen = divided(numbered_pairs(160))
+    assert (numbers(chosen.attacked), numbers(chosen.tested)) == (list(range(0, 80, 2)), list(range(80, 160, 5)))
+    assert chosen.identity != divided(numbered_pairs(162)).identity
+    with pytest.raises(SupError, match=r"^the benchmark got 1 stereo pair; pass at least two"):
+        divided(["a"])
+
+
+def test_the_stored_verdicts_are_of_this_version():
+    stored = json.loads((SHIPPED / "resources/benchmark_verdicts.json").read_text())
+    assert {row["conditions"]["benchmark"] for row in stored} == {VERSION}
+    assert len(stored) == 6
+    assert all(row["warnings"] == [] for row in stored)
+    assert stored == json.loads((SHIPPED / "reference_results/benchmark/leaderboard.json").read_text())
+
+
+@pytest.mark.parametrize("name", ["leaderboard", "kitti2015", "open_data"])
+def test_stored_rows_have_one_seed_their_effort_todays_warnings_and_their_proofs_in_the_pool(name):
+    rows = json.loads((SHIPPED / f"reference_results/benchmark/{name}.json").read_text())
+    assert rows == benchmark_tables.rows_of(name), "run `make result-tables`"
+    shipped = {entry.file_name for entry in pool.shipped_entries()}
+    for row in rows:
+        effort = 3 if row["weights"] in ("balanced", "defended") else 1
+        assert (row["conditions"]["benchmark"], row["seed"], row["effort"]) == (VERSION, 0, effort)
+        assert (benchmark_tables.initializations_cell(row["checks"]) == "yes") == row.get("shipped", False)
+        assert findings(row["warnings"]) == findings(checks.warnings_of(row["checks"]))
+        assert " /" not in row["command"], "run the command without --root, so that it works on any machine"
+        for point in (row, *row.get("curve", [])):
+            assert not any(" /" in proof["command"] for proof in point["proofs"])
+            assert {proof["file"] for proof in point["proofs"]} <= shipped

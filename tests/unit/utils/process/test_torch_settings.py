@@ -1,0 +1,98 @@
+"""A user's code does not override the PyTorch settings of a job or of the calling program."""
+
+from contextlib import suppress
+
+import pytest
+import torch
+
+from supcore.networks import build_network
+from supcore.utils._process.torch_settings import restoring_torch_settings
+from supcore.utils.imports import import_from
+from supcore.utils.runtime.device import use_full_float32
+
+MODULE = """
+import torch
+
+{at_import}
+
+class Matcher(torch.nn.Module):
+    def forward(self, left, right):
+        {in_forward}
+        return 1 + (left - right).abs().mean(1, keepdim=True)
+
+def build():
+    {in_builder}
+    return Matcher(), dict(values="0..1", output=0, factor=1, padding_unit=1)
+"""
+BENCHMARK = "torch.backends.cudnn.benchmark = True"
+needs_new_switches = pytest.mark.skipif(not hasattr(torch.backends, "fp32_precision"), reason="needs PyTorch 2.9")
+
+
+def settings():
+    values = [
+        torch.backends.cuda.matmul.allow_tf32,
+        torch.backends.cudnn.allow_tf32,
+        torch.backends.cudnn.benchmark,
+        torch.get_float32_matmul_precision(),
+        torch.get_deterministic_debug_mode(),
+        torch.get_num_threads(),
+        torch.is_grad_enabled(),
+    ]
+    with suppress(AttributeError):
+        values += [torch.backends.cudnn.conv.fp32_precision, torch.backends.mkldnn.conv.fp32_precision]
+    return values
+
+
+@pytest.fixture
+def as_in_a_job():
+    with restoring_torch_settings():
+        use_full_float32()
+        yield settings()
+
+
+def write_module(folder, **lines):
+    file = folder / "changes_settings.py"
+    file.write_text(MODULE.format_map({"at_import": "", "in_builder": "", "in_forward": ""} | lines))
+    return file
+
+
+@pytest.mark.parametrize("place", ["at_import", "in_builder"])
+@pytest.mark.parametrize(
+    "line",
+    [
+        BENCHMARK,
+        "torch.backends.cuda.matmul.allow_tf32 = torch.backends.cudnn.allow_tf32 = True",
+        "torch.set_float32_matmul_precision('medium')",
+        "torch.use_deterministic_algorithms(True)",
+        "torch.set_num_threads(torch.get_num_threads() + 1)",
+        "torch.set_grad_enabled(False)",
+        pytest.param("torch.backends.fp32_precision = 'tf32'", marks=needs_new_switches),
+        pytest.param("torch.backends.cudnn.conv.fp32_precision = 'tf32'", marks=needs_new_switches),
+        pytest.param("torch.backends.mkldnn.conv.fp32_precision = 'bf16'", marks=needs_new_switches),
+    ],
+)
+def test_building_a_network_changes_no_setting(as_in_a_job, tmp_path, caplog, place, line):
+    build_network(f"{write_module(tmp_path, **{place: line})}:build")
+    assert settings() == as_in_a_job
+    assert "global PyTorch settings" not in caplog.text
+
+
+def test_the_callers_own_choice_is_kept(as_in_a_job, tmp_path):
+    torch.backends.cudnn.benchmark = True
+    build_network(f"{write_module(tmp_path, at_import='torch.backends.cudnn.benchmark = False')}:build")
+    assert torch.backends.cudnn.benchmark
+
+
+def test_a_change_in_the_forward_pass_is_reported_once_and_reaches_no_other_network(as_in_a_job, tmp_path, caplog):
+    network = build_network(f"{write_module(tmp_path, in_forward=BENCHMARK)}:build")
+    for _ in range(2):
+        network.predict(*torch.rand(2, 1, 3, 16, 32))
+    assert settings() == as_in_a_job
+    assert caplog.text.count("changes global PyTorch settings while it runs (torch.backends.cudnn.benchmark)") == 1
+
+
+def test_importing_another_extension_changes_no_setting(as_in_a_job, tmp_path, monkeypatch):
+    (tmp_path / "benchmarking_extension.py").write_text(f"import torch\n{BENCHMARK}\nNAME = 1")
+    monkeypatch.syspath_prepend(tmp_path)
+    assert import_from("benchmarking_extension:NAME") == 1
+    assert settings() == as_in_a_job
