@@ -92,7 +92,7 @@ try:
         CALL.arguments, folders=(RESULTS, SHARED), is_made=CALL.has_rule_for
     )
 except SupError as error:
-    raise refusal(error) from None
+    raise workflow_error(error) from None
 
 for asked, place in TARGETS_ELSEWHERE.items():
 
@@ -112,7 +112,7 @@ if CALL.is_main:
     try:
         refuse_choices(CALL.options.chosen_jobs, RULE_NAMES)
     except SupError as error:
-        raise refusal(error) from None
+        raise workflow_error(error) from None
 for line in set_resources(CALL, RULE_NAMES):
     if CALL.is_main:
         logger.warning(line)

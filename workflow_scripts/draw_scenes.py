@@ -1,6 +1,6 @@
 """Draw the effect of each source's strongest SUP on two scenes: those with the median and the largest error."""
 
-from supcore.evaluation.display_names import label
+from supcore.evaluation.display_names import display_name
 from supcore.perturbation import StereoPerturbation
 from supcore.reporting.plots.pictures import qualitative_panel, scene_name
 from supcore.reporting.plots.style import save_figure
@@ -48,7 +48,8 @@ with job(snakemake) as running:
         first_figure = 2 * number
         for place, (rank, scene) in enumerate(scenes.items(), start=first_figure):
             name = scene_name([sample.left for sample in pairs.samples], scene.image).replace("$", r"\$")
-            title = f"{label(attack['network'])} on {label(attack['dataset'])}, {rank} scene: {scene.describe(name)}"
+            subject = f"{display_name(attack['network'])} on {display_name(attack['dataset'])}"
+            title = f"{subject}, {rank} scene: {scene.describe(name)}"
             figure = draw_scene(network, pairs, sup, scene.image, title)
             pdf = snakemake.output.pdf[place]
             png = snakemake.output.png[place]

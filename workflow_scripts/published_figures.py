@@ -5,7 +5,7 @@ from pathlib import Path
 import pandas as pd
 from matplotlib.figure import Figure
 
-from supcore.evaluation.display_names import label
+from supcore.evaluation.display_names import display_name
 from supcore.reporting.plots.bars import grouped_bars
 from supcore.reporting.plots.curves import line_panels
 from supcore.reporting.plots.style import save_figure, styled
@@ -20,8 +20,8 @@ from supcore.workflow.jobs.tables import published_numbers
 def draw_sampling_efficiency(rows: pd.DataFrame) -> Figure:
     """Plot each network's D1 against the number of SUP training samples, with ±1 standard deviation over images."""
     band = rows.assign(d1_ci_low=rows["d1_mean"] - rows["d1_std"], d1_ci_high=rows["d1_mean"] + rows["d1_std"])
-    lines = {label(str(network)): line for network, line in band.groupby("network", sort=False)}
-    return line_panels({"published": lines}, lines, label("kitti2015"), x="training_samples")
+    lines = {display_name(str(network)): line for network, line in band.groupby("network", sort=False)}
+    return line_panels({"published": lines}, lines, display_name("kitti2015"), x="training_samples")
 
 
 @styled

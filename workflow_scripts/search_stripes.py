@@ -3,7 +3,7 @@
 import pandas as pd
 
 from supcore.attack.options import _SCENE_BUDGETS, STRIPE_ROUNDS
-from supcore.attack.search_utils import spread
+from supcore.attack.search_utils import evenly_spaced
 from supcore.attack.stripe.plain_stripes import draw_pattern
 from supcore.attack.stripe.resumable_search import (
     PlainStripeSearch,
@@ -46,7 +46,7 @@ with job(snakemake) as running:
     crop_size = params.attack.get("crop_size")
     identity = job_identity(snakemake)
     if predictions == "quick":
-        indices = spread(range(len(pairs)), 1 + len(STRIPE_ROUNDS))
+        indices = evenly_spaced(range(len(pairs)), 1 + len(STRIPE_ROUNDS))
         search = PlainStripeSearch(networks, sup, pairs, indices, search_seed, crop_size)
         pattern, error, trials = search.run_with_checkpoint(params.checkpoint, identity)
         sup.left, sup.right = draw_pattern(pattern, sup.size, sup.epsilon)

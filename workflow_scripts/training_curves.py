@@ -7,7 +7,7 @@ from pathlib import Path
 import pandas as pd
 from safetensors import safe_open
 
-from supcore.evaluation.display_names import label, print_run
+from supcore.evaluation.display_names import display_name, print_run
 from supcore.reporting.plots.curves import sup_curves, training_curves
 from supcore.reporting.plots.style import save_figure
 from supcore.utils.runtime.provenance import read_provenance
@@ -34,7 +34,7 @@ with job(snakemake):
     counts = Counter(name for name, *_ in params.histories)
     histories = {}
     for number, ((name, *details), file) in enumerate(zip(params.histories, snakemake.input.histories, strict=True)):
-        entry = label(name)
+        entry = display_name(name)
         if counts[name] > 1:
             entry = ", ".join([entry, *details])
         histories[entry] = pd.read_csv(file)

@@ -7,7 +7,7 @@ import pandas as pd
 from docs.extensions.stored_runs import REPOSITORY, STORED
 from supcore.benchmark.network_names import matcher_name
 from supcore.reporting.leaderboards.row import (
-    Row,
+    BenchmarkResult,
     caveats,
     curve_cells,
     error_cells,
@@ -27,7 +27,7 @@ INITIALIZATIONS = "extra initializations"
 POOL_TERMS = {"raced": "screened", "measured": "exhaustive"}
 
 
-def rows_of(name: str) -> list[Row]:
+def rows_of(name: str) -> list[BenchmarkResult]:
     """The rows of a leaderboard, from the files that their commands wrote."""
     return [read_json(file) for file in sorted(FOLDER.glob(f"rows/{name}-*.json"))]
 
@@ -114,7 +114,7 @@ def trials(name: str) -> str:
     return str(table.reset_index().to_markdown(index=False, disable_numparse=True))
 
 
-def _tried_name(row: Row) -> str:
+def _tried_name(row: BenchmarkResult) -> str:
     """The name that all trainings of a recipe share, with the gradient if that is not the one of the ranked row."""
     name = matcher_name(row).rstrip("0123456789") if "recipe" in row else matcher_name(row)
     is_cut = row["target"] == "raft_small" and row["options"].get("detach_flow", True)

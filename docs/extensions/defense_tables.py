@@ -15,7 +15,7 @@ from docs.extensions.benchmark_tables import INITIALIZATIONS, initializations_ce
 from docs.extensions.stored_runs import RUNS, STORED, plan_of
 from supcore.corruptions import GROUPS
 from supcore.evaluation.columns import CLEAN, NO_CORRUPTION
-from supcore.evaluation.display_names import label
+from supcore.evaluation.display_names import display_name
 from supcore.utils.files import read_json
 
 NETWORKS = ["anynet", "anynet_defended", "rtstereonet", "rtstereonet_defended"]
@@ -41,7 +41,7 @@ def _errors(file: str) -> pd.DataFrame:
 def _name(network: str) -> str:
     """The name of a network in the tables of its run."""
     names: dict[str, str] = plan_of(*RUNS["released_finetuning"]).config["names"]
-    return names.get(network, label(network))
+    return names.get(network, display_name(network))
 
 
 def chosen_waves() -> dict[str, dict[str, str]]:
@@ -108,7 +108,7 @@ def methods(folder: str) -> str:
             trainings = rows.filter([network + ending for ending in endings], axis="index")
             if trainings.empty:
                 continue
-            cells = {"network": label(network), "fine-tuning": method}
+            cells = {"network": display_name(network), "fine-tuning": method}
             for heading, key in columns.items():
                 cells[heading] = " / ".join(f"{value:.1f}" for value in trainings[key].dropna())
             cells["effort"] = " / ".join(f"{effort:g}" for effort in trainings["effort"].unique())
@@ -125,8 +125,8 @@ def cost(folder: str) -> str:
     for network, rows in errors.groupby(errors["target"].str.partition("_defended")[0]):
         for dataset, on_dataset in rows.groupby("dataset"):
             is_released = on_dataset["target"] == network
-            cells = {"network": label(str(network)), "training runs": str((~is_released).sum())}
-            cells["measured on"] = label(str(dataset))
+            cells = {"network": display_name(str(network)), "training runs": str((~is_released).sum())}
+            cells["measured on"] = display_name(str(dataset))
             for heading, column in {"D1": "d1_mean", "bad-1": "bad1_mean", "EPE (px)": "epe_mean"}.items():
                 before, after = (
                     on_dataset.loc[is_released, column].item(),
@@ -146,7 +146,7 @@ def attacks(folder: str) -> str:
     columns = {}
     for network in ("anynet", "rtstereonet"):
         first, *twins = (network + ending for ending in METHODS["`--method universal`"])
-        for target, title in ((network, label(network)), (first, f"{label(network)}, defended")):
+        for target, title in ((network, display_name(network)), (first, f"{display_name(network)}, defended")):
             cells = {"benchmark": f"{benchmarks.loc[target, 'worst']:.1f}", "benchmark, effort 10": ""}
             if target == first:
                 longer = read_json(STORED / f"benchmark/defended/kitti2015-{first}-effort10.json")

@@ -13,7 +13,7 @@ import torch
 from docs.extensions.stored_runs import STORED
 from supcore.attack.stripe.plain_stripes import draw_pattern
 from supcore.evaluation.columns import CLEAN, NO_CORRUPTION, NOISE
-from supcore.evaluation.display_names import label, ordered
+from supcore.evaluation.display_names import display_name, ordered
 from supcore.utils.files.tensors import read_tensors
 
 PERIOD = 8  # px, of the control
@@ -34,10 +34,10 @@ def strongest(folder: str) -> str:
         column = attacked[attacked["target"] == network].sort_values("seed")
         white_box = column.loc[column["source"] == network, "d1_mean"]
         winner = column.loc[column["d1_mean"].idxmax()]
-        cells = {"network": label(network), "clean": f"{clean[network]:.1f}"}
+        cells = {"network": display_name(network), "clean": f"{clean[network]:.1f}"}
         cells["white-box SUPs"] = " / ".join(f"{error:.1f}" for error in white_box)
         cells["strongest SUP"] = f"{winner['d1_mean']:.1f}"
-        cells["source of the strongest SUP"] = label(winner["source"])
+        cells["source of the strongest SUP"] = display_name(winner["source"])
         printed.append(cells)
     return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))
 
@@ -54,7 +54,7 @@ def starts(folder: str) -> str:
             shares.append(100 * float((signs == stripes).double().mean()))
         if "start" not in header:
             continue
-        cells = {"source": label(header["source"]), "ε": f"{header['epsilon']:g}"}
+        cells = {"source": display_name(header["source"]), "ε": f"{header['epsilon']:g}"}
         cells["seed"] = file.parent.name.removeprefix("seed")
         for name in ("zero", "stripes", "refined stripes"):
             score = f"{header['candidates'][name]:.1f}"
@@ -73,7 +73,7 @@ def added(folder: str) -> str:
     table = pd.DataFrame(
         {"clean": clean, "error increase (points)": rise, "error increase (% of clean)": 100 * rise / clean}
     )
-    table = table.loc[ordered(table.index)].rename(index=label).rename_axis("network")
+    table = table.loc[ordered(table.index)].rename(index=display_name).rename_axis("network")
     return str(table.to_markdown(floatfmt=("", ".1f", ".2f", ".1f")))
 
 
@@ -94,7 +94,7 @@ def geometry(folder: str) -> str:
 
 def _by_condition(rows: pd.DataFrame, texts: "pd.Series[str]") -> str:
     """A text for each row of a study, by network and condition."""
-    conditions = rows["source"].map(label).mask(rows["source"] == rows["target"], "white-box SUP")
+    conditions = rows["source"].map(display_name).mask(rows["source"] == rows["target"], "white-box SUP")
     cells = rows.assign(text=texts, condition=conditions).pivot(index="target", columns="condition", values="text")
-    cells = cells.loc[ordered(rows["target"]), conditions.unique()].rename(index=label).rename_axis("network")
+    cells = cells.loc[ordered(rows["target"]), conditions.unique()].rename(index=display_name).rename_axis("network")
     return str(cells.to_markdown(disable_numparse=True))

@@ -8,7 +8,7 @@
 import pandas as pd
 
 from docs.extensions.stored_runs import STORED
-from supcore.evaluation.display_names import label
+from supcore.evaluation.display_names import display_name
 from supcore.utils.files import read_json
 
 PRETRAINED = "none"  # the method of the pretrained weights
@@ -36,7 +36,7 @@ def _table(runs: pd.DataFrame, columns: dict[str, str], lists_runs: bool) -> str
     """Format one row per network and method. A cell is the median over the training runs, or lists all of them."""
     printed = []
     for (network, method), rows in runs.groupby(["network", "method"], observed=True):
-        cells = {"network": label(str(network)), "method": method if method == PRETRAINED else f"`{method}`"}
+        cells = {"network": display_name(str(network)), "method": method if method == PRETRAINED else f"`{method}`"}
         for heading, column in columns.items():
             values = rows[column].dropna()
             shown = values if lists_runs or values.empty else [values.median()]

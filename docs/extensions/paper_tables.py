@@ -12,7 +12,7 @@ import numpy as np
 import pandas as pd
 
 from supcore.evaluation.columns import CLEAN
-from supcore.evaluation.display_names import label
+from supcore.evaluation.display_names import display_name
 from supcore.evaluation.intervals import mean_interval
 from supcore.evaluation.metric_registry import METRICS
 from supcore.evaluation.published.paper_frames import FRAMES
@@ -88,7 +88,7 @@ def _mean(mean: float, low: float, high: float) -> str:
 def _images(row: dict[Any, Any]) -> str:
     """What is done to the images."""
     if row["condition"]:
-        return label(row["condition"].removeprefix("corruption "))
+        return display_name(row["condition"].removeprefix("corruption "))
     if row["source"] == CLEAN:
         return "clean"
     return f"SUP, ε = {row['epsilon']}"

@@ -33,7 +33,7 @@ from docs.extensions import (
 )
 from docs.extensions.stored_runs import EXPERIMENTS, STORED, names_of, study_of
 from supcore.evaluation.columns import SEARCHED
-from supcore.evaluation.display_names import SORT_KEYS, label
+from supcore.evaluation.display_names import SORT_KEYS, display_name
 from supcore.evaluation.intervals import FEWEST_IMAGES
 from supcore.reporting.statistics.summary import read_table
 from supcore.reporting.tabular.printed_tables import to_markdown
@@ -83,11 +83,11 @@ def table(description: str) -> str:
 
     cell_text = _with_interval if description.endswith(" intervals") else _over_seeds
     cells = errors.groupby([*row_columns, columns], sort=False).apply(cell_text).unstack(columns, fill_value="")
-    cells = cells[_sorted(columns, cells.columns)].rename(columns=label).reset_index()
+    cells = cells[_sorted(columns, cells.columns)].rename(columns=display_name).reset_index()
     for column in reversed(row_columns):
         order = _sorted(column, pd.Index(cells[column].unique()))
         cells = cells.sort_values(column, key=lambda names, order=order: names.map(order.index), kind="stable")
-        cells[column] = cells[column].map(label)
+        cells[column] = cells[column].map(display_name)
     return str(cells.to_markdown(index=False, disable_numparse=True))
 
 
@@ -130,7 +130,7 @@ def crops(frames: str) -> str:
     runs = pd.read_csv(REPOSITORY / "reference_results/released/crops.csv").rename(columns={"d1": "d1_mean"})
     printed = []
     for (network, crop, steps), seeds in runs[runs["frames"] == frames].groupby(["network", "crop", "steps"]):
-        cells = {"network": label(str(network)), "crop": str(crop).replace("x", " × "), "steps": steps}
+        cells = {"network": display_name(str(network)), "crop": str(crop).replace("x", " × "), "steps": steps}
         cells["CPU seconds"] = f"{seeds['cpu_seconds'].mean():.0f}"
         cells["D1"] = _over_seeds(seeds)
         printed.append(cells)

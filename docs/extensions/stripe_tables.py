@@ -10,7 +10,7 @@ from matplotlib.figure import Figure
 
 from docs.extensions.stored_runs import RUNS, STORED, plan_of
 from supcore.evaluation.columns import CLEAN, NOISE
-from supcore.evaluation.display_names import label, ordered
+from supcore.evaluation.display_names import display_name, ordered
 from supcore.reporting.plots.curves import line_panels
 from supcore.reporting.plots.style import figure_style
 from supcore.reporting.statistics.resampling import Comparison, estimate
@@ -69,7 +69,7 @@ def gain(folder: str) -> str:
                 noise = errors[network, NOISE]
                 comparisons.append(Comparison(errors[network, source], noise, "kitti2015", network, source))
         whole, each = estimate(comparisons, "difference")
-        columns[title] = {label(network): f"{each[network].value:.1f}" for network in ordered(each)}
+        columns[title] = {display_name(network): f"{each[network].value:.1f}" for network in ordered(each)}
         columns[title]["*mean*"] = str(whole)
     return str(pd.DataFrame(columns).rename_axis("network").to_markdown(disable_numparse=True))
 
@@ -82,6 +82,6 @@ def figure(folder: str) -> Figure:
         rows = errors[errors["target"] == network]
         stripes = rows[rows["source"] != NOISE]
         noise = rows[rows["source"] == NOISE].drop(columns=PERIOD).merge(stripes[[PERIOD]], how="cross")
-        panels[label(network)] = {"horizontal stripes": stripes, "random noise": noise}
+        panels[display_name(network)] = {"horizontal stripes": stripes, "random noise": noise}
     with figure_style():
         return line_panels(panels, ["horizontal stripes", "random noise"], "KITTI 2015, ε = 0.02", x=PERIOD)

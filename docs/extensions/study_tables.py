@@ -9,7 +9,7 @@ import pandas as pd
 
 from docs.extensions.stored_runs import STORED
 from supcore.evaluation.columns import CLEAN, NOISE
-from supcore.evaluation.display_names import label, ordered
+from supcore.evaluation.display_names import display_name, ordered
 
 PLACES = {
     "the same data set": "other KITTI frames",
@@ -33,13 +33,13 @@ def transfer(folder: str) -> str:
     errors = errors.assign(kind=kinds.mask(errors["source"] == errors["target"], "own"))
     means = errors.groupby(["target", "dataset", "kind"])["d1_mean"].mean().unstack()
     means = means[["clean", "noise", "others", "own"]]
-    rows = {label(network): means.loc[network] for network in ordered(errors["target"])}
+    rows = {display_name(network): means.loc[network] for network in ordered(errors["target"])}
     rows["*mean*"] = means.groupby("dataset").mean()
     printed = []
     for name, of_network in rows.items():
         cells = {"network": name}
         for dataset in ordered(errors["dataset"]):
-            cells[label(dataset)] = " / ".join(f"{d1:.1f}" for d1 in of_network.loc[dataset])
+            cells[display_name(dataset)] = " / ".join(f"{d1:.1f}" for d1 in of_network.loc[dataset])
         printed.append(cells)
     return str(pd.DataFrame(printed).to_markdown(index=False, disable_numparse=True))
 
@@ -66,7 +66,7 @@ def paired(folders: str) -> str:
     contrasts = pd.concat(pd.read_csv(STORED / folder / "contrasts.csv") for folder in folders.split())
     printed = []
     for (network, condition), rows in contrasts.fillna({"verdict": ""}).groupby(["network", "condition"], sort=False):
-        cells = {"network": label(str(network))}
+        cells = {"network": display_name(str(network))}
         cells["condition"] = str(condition).partition(", ")[2]
         for stored, printed_term in TERMS.items():
             cells["condition"] = cells["condition"].replace(stored, printed_term)

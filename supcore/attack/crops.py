@@ -9,7 +9,7 @@ from torch import Tensor
 from supcore.errors import SupError
 from supcore.networks import StereoNetwork
 from supcore.networks._spec.bare_modules import check_network
-from supcore.networks.base import stated
+from supcore.networks.base import declared_attribute
 
 Sides = tuple[int, int]
 
@@ -60,7 +60,7 @@ def usable_crop_size(crop_size: Sides | None, networks: Sequence[StereoNetwork])
         _check_crop_size(crop_size)
     for network in networks:
         check_network(network)
-    if any(stated(network, "fixed_image_size") is not None for network in networks):
+    if any(declared_attribute(network, "fixed_image_size") is not None for network in networks):
         return None
     return crop_size
 

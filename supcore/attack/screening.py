@@ -13,7 +13,7 @@ from torch import Tensor
 
 from supcore.attack.batches import Batches
 from supcore.attack.options import SEARCHED_PAIRS
-from supcore.attack.search_utils import seeded_prediction, spread
+from supcore.attack.search_utils import evenly_spaced, seeded_prediction
 from supcore.data.dataset import StereoPair
 from supcore.evaluation.predictions import NOT_FINITE
 from supcore.metrics import bad_pixels, d1_error, valid_pixels
@@ -21,7 +21,7 @@ from supcore.networks import StereoNetwork
 from supcore.networks.determinism import repeatable_prediction
 from supcore.networks.output_checks import network_name
 from supcore.perturbation import StereoPerturbation
-from supcore.utils.validation.plausibility import Doubt, report
+from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 BAND_HEIGHT = 48  # the minimum height in px of a band in a composite pair; in narrower bands, seams would dominate
 MOST_BANDS = 4
@@ -32,22 +32,22 @@ Candidate = TypeVar("Candidate", bound=Hashable)
 Mix = tuple[int, ...]  # a composite pair, given as the index of the pair in each horizontal band, from the top
 
 
-class Scene(NamedTuple):
+class SearchPair(NamedTuple):
     """A left and a right view, 1×3×H×W in [0, 1], and the reference disparity, 1×1×H×W in pixels."""
 
     left: Tensor
     right: Tensor
     reference: Tensor
 
-    def _moved(self, pixels: int) -> "Scene":
+    def _moved(self, pixels: int) -> "SearchPair":
         """Return the scene with its right view shifted left by ``pixels``, which increases every disparity equally."""
         width = self.right.shape[3]
         columns = (torch.arange(width, device=self.right.device) + pixels).clamp(0, width - 1)
         reference = torch.where(valid_pixels(self.reference), self.reference + pixels, 0)
-        return Scene(self.left, self.right[..., columns], reference)
+        return SearchPair(self.left, self.right[..., columns], reference)
 
 
-class Scenes:
+class SearchContext:
     """A network with the pairs on which perturbations are optimized and compared.
 
     The rows of a rectified pair are independent, so horizontal bands of several pairs form a valid pair, called a
@@ -80,7 +80,7 @@ class Scenes:
         self.size = (height, width)
         self._batches = batches or Batches.suiting(network, pairs)
         self._as_evaluated = as_evaluated
-        self._on_device: dict[int, Scene] = {}
+        self._on_device: dict[int, SearchPair] = {}
 
     def collages(self, generator: np.random.Generator, most_bands: int = MOST_BANDS) -> list[Mix]:
         """Mix the pairs' horizontal bands into as many composite pairs. The first few of these cover all scenes."""
@@ -90,14 +90,14 @@ class Scenes:
         order = generator.permutation(count)
         return [tuple(order[(first + offsets) % count].tolist()) for first in range(count)]
 
-    def scene(self, mix: Mix) -> Scene:
+    def scene(self, mix: Mix) -> SearchPair:
         """Stack horizontal bands of the pairs in ``mix`` into one pair, on the network's device."""
         if len(mix) == 1:
             return self._pair(mix[0])
         bands = []
         for place, index in enumerate(mix):
             bands.append([whole.tensor_split(len(mix), dim=2)[place] for whole in self._pair(index)])
-        return Scene(*(torch.cat(parts, dim=2) for parts in zip(*bands, strict=True)))
+        return SearchPair(*(torch.cat(parts, dim=2) for parts in zip(*bands, strict=True)))
 
     def profile(self) -> list[float]:
         """Return the typical disparity of each image row in pixels, from the top row to the bottom row.
@@ -105,7 +105,7 @@ class Scenes:
         The typical disparity is the median of the clean predictions for up to eight pairs. Ground truth is not used,
         because it may lack whole rows. A row without any valid prediction receives the disparity 0.
         """
-        indices = spread(range(len(self.pairs)), SEARCHED_PAIRS)
+        indices = evenly_spaced(range(len(self.pairs)), SEARCHED_PAIRS)
         disparities = torch.cat([self._clean_prediction(index).cpu() for index in indices], dim=3)
         disparities[~valid_pixels(disparities)] = torch.nan
         return disparities[0, 0].nanmedian(dim=1).values.nan_to_num(0).tolist()
@@ -117,7 +117,7 @@ class Scenes:
             return reference
         return repeatable_prediction(self.network, left, right, as_evaluated=self._as_evaluated)
 
-    def _moved(self, pixels: Sequence[int]) -> "Scenes":
+    def _moved(self, pixels: Sequence[int]) -> "SearchContext":
         """Return a copy in which the right view of each pair is shifted by the corresponding entry of ``pixels``."""
         moved = copy(self)
         moved._on_device = {index: self._pair(index)._moved(move) for index, move in enumerate(pixels)}
@@ -160,7 +160,7 @@ class Scenes:
             numbers = torch.stack((d1_error(disparity, reference), bad_pixels(disparity, reference, 1), is_finite))
             d1, bad1, finite = numbers.tolist()  # copy to the CPU once, because each copy waits for the GPU
             if not all(finite):
-                report(Doubt(f"{network_name(self.network)}: {NOT_FINITE}"))
+                report_failed_checks(FailedCheck(f"{network_name(self.network)}: {NOT_FINITE}"))
             return list(zip(d1, bad1, strict=True))
 
         return self._batches.map(of_batch, trials)
@@ -170,15 +170,15 @@ class Scenes:
         """The number of composite pairs (collages) that are predicted in one batch."""
         return self._batches.size
 
-    def _perturbed(self, trials: Sequence[tuple[Tensor, Mix]]) -> Scene:
+    def _perturbed(self, trials: Sequence[tuple[Tensor, Mix]]) -> SearchPair:
         """Return the perturbed composite pairs of N trials as one batch."""
         left, right, reference = map(torch.cat, zip(*(self.scene(mix) for _, mix in trials), strict=True))
         for number, (perturbation, _) in enumerate(trials):
             left[number] += perturbation[0]
             right[number] += perturbation[1]
-        return Scene(left.clamp_(0, 1), right.clamp_(0, 1), reference)
+        return SearchPair(left.clamp_(0, 1), right.clamp_(0, 1), reference)
 
-    def _pair(self, index: int) -> Scene:
+    def _pair(self, index: int) -> SearchPair:
         """Return a pair with its ground truth, or else its clean prediction. The result is cached on the device."""
         if index not in self._on_device:
             device = self.network.device
@@ -188,11 +188,11 @@ class Scenes:
             if not valid_pixels(pair.disparity).any():
                 # Use a fixed seed, because a resumed run reaches this point with a different random state.
                 reference = repeatable_prediction(self.network, left, right, as_evaluated=self._as_evaluated)
-            self._on_device[index] = Scene(left, right, reference)
+            self._on_device[index] = SearchPair(left, right, reference)
         return self._on_device[index]
 
 
-class Race(Generic[Candidate]):
+class Screening(Generic[Candidate]):
     """Ranks candidate perturbations on the first composite pairs of a list, and caches every error.
 
     Args:
@@ -201,7 +201,7 @@ class Race(Generic[Candidate]):
         tiles_of: returns the 2×3×h×w tiles of a candidate.
     """
 
-    def __init__(self, scenes: Scenes, course: Sequence[Mix], tiles_of: Callable[[Candidate], Tensor]) -> None:
+    def __init__(self, scenes: SearchContext, course: Sequence[Mix], tiles_of: Callable[[Candidate], Tensor]) -> None:
         self._scenes = scenes
         self._course = course
         self._whole = lru_cache(KEPT_TILES)(lambda candidate: scenes.whole(tiles_of(candidate)))
@@ -232,6 +232,6 @@ class Race(Generic[Candidate]):
         return sorted(distinct, key=lambda candidate: -self.error(candidate, length))
 
 
-def scaled(count: int, factor: float) -> int:
+def scale_by_effort(count: int, factor: float) -> int:
     """Multiply a number of candidates, steps or pairs by an effort factor, and round it to at least one."""
     return max(1, round(count * factor))

@@ -10,7 +10,7 @@ from supcore.networks import StereoNetwork
 from supcore.networks.determinism import repeatable_prediction
 from supcore.networks.output_checks import network_name
 from supcore.ops.convolution_kernels import VARIABLE
-from supcore.utils.validation.plausibility import Doubt, report
+from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 # The largest tolerated D1, in percent, between the predictions with and without the fast convolution kernels.
 MOST_CHANGED_BY_KERNELS = 1.0
@@ -34,14 +34,14 @@ def compare_with_search(network: StereoNetwork, left: Tensor, right: Tensor) -> 
             f"disparities. The reported errors are not affected, but the attack may be too weak; "
             f"set {VARIABLE}=torch"
         )
-        report(Doubt(text))
+        report_failed_checks(FailedCheck(text))
 
 
-def spread(indices: Sequence[int], count: int) -> list[int]:
+def evenly_spaced(indices: Sequence[int], count: int) -> list[int]:
     """Select up to ``count`` evenly spaced items of ``indices``.
 
     Examples:
-        >>> spread(range(10, 20), 4), spread(range(2), 4)
+        >>> evenly_spaced(range(10, 20), 4), evenly_spaced(range(2), 4)
         ([10, 12, 15, 17], [0, 1])
     """
     count = min(count, len(indices))

@@ -5,22 +5,22 @@ from dataclasses import replace
 from statistics import fmean
 
 from supcore.benchmark.pairs import BenchmarkPairs, image_size_of
-from supcore.benchmark.pool import Entry
-from supcore.benchmark.result import Row
+from supcore.benchmark.pool import PoolEntry
+from supcore.benchmark.result import BenchmarkResult
 from supcore.data.dataset import StereoPair, load_pair
 from supcore.errors import sanitized
 from supcore.metrics import d1_error
 from supcore.networks import StereoNetwork
-from supcore.networks.base import stated
+from supcore.networks.base import declared_attribute
 from supcore.networks.determinism import repeatable_prediction
 
 
 def whole_scene_errors(
     network: StereoNetwork,
     pairs: BenchmarkPairs,
-    winners: Sequence[Entry],
+    winners: Sequence[PoolEntry],
     log: Callable[[str], object] | None = None,
-) -> Row:
+) -> BenchmarkResult:
     """Compute ``whole_clean`` and ``whole_attacked``: D1 in percent at full resolution, including occluded pixels.
 
     Both values are None if the network cannot process the size of a scene.
@@ -32,12 +32,12 @@ def whole_scene_errors(
         log: called with the reason if the evaluation is skipped.
     """
 
-    def left_out(reason: str) -> Row:
+    def left_out(reason: str) -> BenchmarkResult:
         if log:
             log(f"skipping the evaluation on whole scenes: {reason}")
         return {"whole_clean": None, "whole_attacked": None}
 
-    if stated(network, "fixed_image_size") is not None:
+    if declared_attribute(network, "fixed_image_size") is not None:
         return left_out("the network accepts only one image size")
     errors = []
     for indices, winner in zip(pairs.folds, winners, strict=True):
@@ -52,7 +52,7 @@ def whole_scene_errors(
     return {"whole_clean": fmean(clean), "whole_attacked": fmean(attacked)}
 
 
-def _clean_and_attacked(network: StereoNetwork, scene: StereoPair, winner: Entry) -> list[float]:
+def _clean_and_attacked(network: StereoNetwork, scene: StereoPair, winner: PoolEntry) -> list[float]:
     """Return the D1 of one scene in percent, without and with the perturbation."""
     sup = winner.sup(image_size_of([scene])).to(network.device)
     clean = scene.views(network.device)

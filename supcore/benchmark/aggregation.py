@@ -8,10 +8,10 @@ import numpy as np
 import torch
 
 from supcore.benchmark.attacks import EPSILON, EPSILONS, FIXED
-from supcore.benchmark.fold_attacks import Contest, Errors
+from supcore.benchmark.fold_attacks import Errors, FoldAttacks
 from supcore.benchmark.measurements import STRIPES, WHITE_BOX
-from supcore.benchmark.pool import Entry
-from supcore.benchmark.result import Point, Proof, Row
+from supcore.benchmark.pool import PoolEntry
+from supcore.benchmark.result import BenchmarkResult, Point, Proof
 from supcore.data.dataset import StereoPair
 from supcore.evaluation.columns import CLEAN, NOISE
 from supcore.evaluation.intervals import mean_interval
@@ -22,10 +22,10 @@ OWN = (STRIPES, WHITE_BOX)
 ATTACK_NAMES = {WHITE_BOX: "white-box SUP", STRIPES: "stripes"}
 CONSTANTS = 400  # the maximum number of disparities tried as a constant map; they are at least 0.5 px apart
 
-Winners = dict[Contest, Entry]
+Winners = dict[FoldAttacks, PoolEntry]
 
 
-def outcome(contests: Sequence[Contest], made_on: str | None) -> Row:
+def outcome(contests: Sequence[FoldAttacks], made_on: str | None) -> BenchmarkResult:
     """Summarize the errors under universal perturbations, see :func:`supcore.benchmark.benchmark`.
 
     Args:
@@ -34,11 +34,14 @@ def outcome(contests: Sequence[Contest], made_on: str | None) -> Row:
     """
     best = winners(contests)
     worst = _errors(best)
-    sizes = [size_text(entry.sup(contest.image_size).size, contest.image_size) for contest, entry in best.items()]
+    sizes = [
+        size_text(entry.sup(fold_attacks.image_size).size, fold_attacks.image_size)
+        for fold_attacks, entry in best.items()
+    ]
     as_newcomer = winners(contests, contests[0].counts_for_newcomer)
     transferred = transferred_errors(contests, made_on)
 
-    row: Row = {
+    row: BenchmarkResult = {
         "worst": worst.mean,
         "worst_by_image": [round(error, 4) for error in worst.d1],
         "worst_bad1": fmean(worst.bad1),
@@ -49,47 +52,47 @@ def outcome(contests: Sequence[Contest], made_on: str | None) -> Row:
         "worst_size": "+".join(dict.fromkeys(sizes)),
         "worst_as_newcomer": _errors(as_newcomer).mean,
         "found": _largest(contests, OWN),
-        "found_blind": _errors({contest: contest.favorite for contest in contests}).mean,
+        "found_blind": _errors({fold_attacks: fold_attacks.favorite for fold_attacks in contests}).mean,
         "clean": None,
         "clean_bad1": None,
-        "noise": _joined([contest.controls[NOISE] for contest in contests]).mean,
+        "noise": _joined([fold_attacks.controls[NOISE] for fold_attacks in contests]).mean,
         "white_box": _largest(contests, [WHITE_BOX]),
         "transfer": fmean(transferred) if transferred else None,
         "waves": _largest(contests, [STRIPES]),
         "n_images": len(worst.d1),
-        "n_sups": max(sum(entry.epsilon == EPSILON for entry in contest.errors) for contest in contests),
-        "proofs": [_proof(contest, entry) for contest, entry in best.items()],
+        "n_sups": max(sum(entry.epsilon == EPSILON for entry in fold_attacks.errors) for fold_attacks in contests),
+        "proofs": [_proof(fold_attacks, entry) for fold_attacks, entry in best.items()],
         "curve": [_point(epsilon, chosen) for epsilon, chosen in winners_by_epsilon(contests).items()],
     }
-    in_scene = winners(contests, lambda entry: any(contest._follows_scene(entry) for contest in contests))
+    in_scene = winners(contests, lambda entry: any(fold_attacks._follows_scene(entry) for fold_attacks in contests))
     row["scene_stripes"] = _errors(in_scene).mean
     if CLEAN in contests[0].controls:
-        clean = _joined([contest.controls[CLEAN] for contest in contests])
+        clean = _joined([fold_attacks.controls[CLEAN] for fold_attacks in contests])
         row["clean"] = clean.mean
         row["clean_bad1"] = fmean(clean.bad1)
     return row
 
 
-def winners(contests: Sequence[Contest], counts: Callable[[Entry], bool] = lambda entry: True) -> Winners:
+def winners(contests: Sequence[FoldAttacks], counts: Callable[[PoolEntry], bool] = lambda entry: True) -> Winners:
     """Return each fold's strongest perturbation among those that satisfy ``counts``. Ties favor the first."""
     strongest = {}
-    for contest in contests:
-        means = {entry: errors.mean for entry, errors in contest.errors.items() if counts(entry)}
+    for fold_attacks in contests:
+        means = {entry: errors.mean for entry, errors in fold_attacks.errors.items() if counts(entry)}
         if means:
-            strongest[contest] = max(means, key=means.__getitem__)
+            strongest[fold_attacks] = max(means, key=means.__getitem__)
     return strongest
 
 
-def winners_by_epsilon(contests: Sequence[Contest]) -> dict[float, Winners]:
+def winners_by_epsilon(contests: Sequence[FoldAttacks]) -> dict[float, Winners]:
     """Return each fold's strongest perturbation for each of ``EPSILONS``, including those with a smaller epsilon."""
     return {epsilon: winners(contests, partial(_is_within, epsilon)) for epsilon in EPSILONS}
 
 
-def _is_within(epsilon: float, entry: Entry) -> bool:
+def _is_within(epsilon: float, entry: PoolEntry) -> bool:
     return entry.epsilon <= epsilon * (1 + 1e-6)
 
 
-def transferred_errors(contests: Sequence[Contest], made_on: str | None) -> list[float]:
+def transferred_errors(contests: Sequence[FoldAttacks], made_on: str | None) -> list[float]:
     """Return D1 in percent under each fixed SUP of another architecture that was not optimized on a test pair."""
     errors = [_largest(contests, [source]) for source in FIXED if source != made_on]
     return [error for error in errors if error is not None]
@@ -111,14 +114,14 @@ def constant_error(pairs: Sequence[StereoPair]) -> float | None:
     return 100 * min(errors)
 
 
-def _largest(contests: Sequence[Contest], sources: Collection[str]) -> float | None:
+def _largest(all_folds: Sequence[FoldAttacks], sources: Collection[str]) -> float | None:
     """Return D1 in percent under each fold's strongest perturbation from ``sources``, or None if a fold has none."""
-    strongest = winners(contests, lambda entry: entry.source in sources)
-    return _errors(strongest).mean if len(strongest) == len(contests) else None
+    strongest = winners(all_folds, lambda entry: entry.source in sources)
+    return _errors(strongest).mean if len(strongest) == len(all_folds) else None
 
 
 def _errors(chosen: Winners) -> Errors:
-    return _joined([contest.errors[entry] for contest, entry in chosen.items()])
+    return _joined([fold_attacks.errors[entry] for fold_attacks, entry in chosen.items()])
 
 
 def _joined(of_folds: Sequence[Errors]) -> Errors:
@@ -145,15 +148,15 @@ def _point(epsilon: float, chosen: Winners) -> Point:
         "worst_ci": _interval(errors),
         "worst_bad1": fmean(errors.bad1),
         "worst_by_image": [round(error, 4) for error in errors.d1],
-        "proofs": [_proof(contest, entry) for contest, entry in chosen.items()],
+        "proofs": [_proof(fold_attacks, entry) for fold_attacks, entry in chosen.items()],
     }
 
 
-def _proof(contest: Contest, entry: Entry) -> Proof:
+def _proof(fold_attacks: FoldAttacks, entry: PoolEntry) -> Proof:
     """Return the result entry that describes the strongest perturbation of a fold."""
-    errors = contest.errors[entry]
+    errors = fold_attacks.errors[entry]
     return {
-        "fold": contest.fold.number,
+        "fold": fold_attacks.fold.number,
         "file": entry.file_name,
         "attack": _in_words(entry),
         "d1": errors.mean,
@@ -162,7 +165,7 @@ def _proof(contest: Contest, entry: Entry) -> Proof:
     }
 
 
-def _in_words(entry: Entry) -> str:
+def _in_words(entry: PoolEntry) -> str:
     """Describe the origin of a perturbation in words."""
     if entry.source in OWN:
         return ATTACK_NAMES[entry.source]

@@ -10,8 +10,8 @@ from supcore.attack.image_specific.per_image import PerImageAttack
 from supcore.attack.image_specific.per_image_stripes import PerImageStripes
 from supcore.attack.options import PER_IMAGE_ATTACKS
 from supcore.benchmark.pairs import image_size_of
-from supcore.benchmark.progress import Work
-from supcore.benchmark.run_state import Run
+from supcore.benchmark.progress import PassCost
+from supcore.benchmark.run_state import RunState
 from supcore.data.dataset import StereoPair
 from supcore.evaluation.conditions import Batch, Perturb
 from supcore.networks import StereoNetwork
@@ -44,7 +44,7 @@ def zero_sup(tile: tuple[int, int], pairs: Sequence[StereoPair]) -> StereoPertur
     return StereoPerturbation((min(tile[0], height), min(tile[1], width)), (height, width), EPSILON)
 
 
-def apgd(network: StereoNetwork, is_random: bool, run: Run | None = None, is_longer: bool = False) -> Perturb:
+def apgd(network: StereoNetwork, is_random: bool, run: RunState | None = None, is_longer: bool = False) -> Perturb:
     """Return a function that attacks each pair of a batch with Auto-PGD.
 
     Args:
@@ -53,7 +53,7 @@ def apgd(network: StereoNetwork, is_random: bool, run: Run | None = None, is_lon
         run: provides the seed, and caches finished results.
         is_longer: multiply the number of steps by :data:`LONGER`.
     """
-    run = run or Run()
+    run = run or RunState()
     options = replace(APGD, draws=DRAWS) if is_random else APGD
     if is_longer:
         options = replace(options, steps=LONGER * options.steps)
@@ -61,19 +61,19 @@ def apgd(network: StereoNetwork, is_random: bool, run: Run | None = None, is_lon
     return _for_each_pair("longer Auto-PGD" if is_longer else "Auto-PGD", attack, run)
 
 
-def apgd_work(is_random: bool) -> Work:
+def apgd_work(is_random: bool) -> PassCost:
     """Return the numbers of forward and backward passes that :func:`apgd` needs for one pair."""
-    return Work(predictions=1, gradients=(APGD.steps + 1) * (DRAWS if is_random else 1))
+    return PassCost(predictions=1, gradients=(APGD.steps + 1) * (DRAWS if is_random else 1))
 
 
-def stripes(network: StereoNetwork, patterns: int = PATTERNS, run: Run | None = None) -> Perturb:
+def stripes(network: StereoNetwork, patterns: int = PATTERNS, run: RunState | None = None) -> Perturb:
     """Return a gradient-free attack that selects the strongest of ``patterns`` stripe patterns for each pair."""
-    run = run or Run()
+    run = run or RunState()
     attack = PerImageStripes(network, EPSILON, patterns, TILE, run.seed)
     return _for_each_pair("stripes", attack, run)
 
 
-def _for_each_pair(name: str, attack: PerImageAttack | PerImageStripes, run: Run) -> Perturb:
+def _for_each_pair(name: str, attack: PerImageAttack | PerImageStripes, run: RunState) -> Perturb:
     """Wrap a per-image attack as the ``perturb`` function of an evaluation, with its results cached in ``run``."""
 
     def perturb(batch: Batch) -> tuple[Tensor, Tensor]:

@@ -12,16 +12,16 @@ from typing import Any, NamedTuple
 import numpy as np
 from torch import Tensor
 
-from supcore.attack.screening import Race, Scenes, scaled
+from supcore.attack.screening import Screening, SearchContext, scale_by_effort
 from supcore.attack.stripe.screening_search import race_stripes, stripe_predictions
 from supcore.attack.sup.seen_pairs import HEADER
 from supcore.benchmark.attacks import EPSILON, EPSILONS
 from supcore.benchmark.folds import Fold
 from supcore.benchmark.measurements import STRIPES, WHITE_BOX, _controls, _target, reference_for
 from supcore.benchmark.pairs import LARGE, image_size_of
-from supcore.benchmark.pool import POOL, Entry
-from supcore.benchmark.progress import Work
-from supcore.benchmark.run_state import Run
+from supcore.benchmark.pool import POOL, PoolEntry
+from supcore.benchmark.progress import PassCost
+from supcore.benchmark.run_state import RunState
 from supcore.benchmark.screening.elimination import errors_above
 from supcore.benchmark.screening.gradient import further_starts, gradient_passes, race_gradients, refine_scene_stripes
 from supcore.benchmark.screening.waves import race_textures
@@ -87,7 +87,7 @@ class Errors:
         return fmean(self.d1)
 
 
-class Contest:
+class FoldAttacks:
     """Runs all universal attacks on one network in one fold, and collects their errors.
 
     Args:
@@ -103,42 +103,48 @@ class Contest:
         favorite: the perturbation generated in this run that is strongest on the training pairs.
     """
 
-    favorite: Entry
+    favorite: PoolEntry
 
-    def __init__(self, network: StereoNetwork, fold: Fold, effort: Effort, run: Run, origin: Mapping[str, str]) -> None:
+    def __init__(
+        self, network: StereoNetwork, fold: Fold, effort: Effort, run: RunState, origin: Mapping[str, str]
+    ) -> None:
         self.fold = fold
         self.image_size = image_size_of(fold.tested)
         self.controls: dict[str, Errors] = {}
-        self.errors: dict[Entry, Errors] = {}
-        self._further: list[Entry] = []  # the perturbations from the additional initializations
-        self._in_scene: list[Entry] = []  # the stripes that follow the scene, and their refinement
-        self._broad: list[Entry] = []  # those of them that the wide search has found
+        self.errors: dict[PoolEntry, Errors] = {}
+        self._further: list[PoolEntry] = []  # the perturbations from the additional initializations
+        self._in_scene: list[PoolEntry] = []  # the stripes that follow the scene, and their refinement
+        self._broad: list[PoolEntry] = []  # those of them that the wide search has found
         self._network = network
         self._effort = effort
         self._run = run
         self._origin = origin
         # Selecting pool SUPs on the test pairs is valid: they were optimized elsewhere, and the maximum is reported.
-        self._tested = Scenes(network, fold.tested, EPSILON, with_margin=False, batches=run.batches, as_evaluated=True)
+        self._tested = SearchContext(
+            network, fold.tested, EPSILON, with_margin=False, batches=run.batches, as_evaluated=True
+        )
 
     def attack(self) -> None:
         """Search for stripes on the training pairs, refine them by gradients or sums of waves, and test the best."""
         effort = self._effort
-        scenes = Scenes(self._network, self.fold.attacked, EPSILON, batches=self._run.batches)
+        context = SearchContext(self._network, self.fold.attacked, EPSILON, batches=self._run.batches)
 
-        numbers = self._once("stripes", partial(race_stripes, scenes, effort.stripes, self._generator("stripes")))
+        numbers = self._once("stripes", partial(race_stripes, context, effort.stripes, self._generator("stripes")))
         waves = [Wave(*wave) for wave in numbers]
-        finalists = [self._found(STRIPES, [wave]) for wave in waves[: scaled(STRIPE_FINALISTS, effort.finalists)]]
+        finalists = [
+            self._found(STRIPES, [wave]) for wave in waves[: scale_by_effort(STRIPE_FINALISTS, effort.finalists)]
+        ]
 
         # The second stage is initialized with the stripes, which also remain candidates themselves.
-        count = scaled(SECOND_FINALISTS, effort.finalists)
+        count = scale_by_effort(SECOND_FINALISTS, effort.finalists)
         if effort.gradients:
-            race = partial(race_gradients, scenes, waves, effort.gradients, self._generator("gradients"))
-            refined = [self._found(WHITE_BOX, tiles) for tiles in self._once("gradients", race)[:count]]
+            screening = partial(race_gradients, context, waves, effort.gradients, self._generator("gradients"))
+            refined = [self._found(WHITE_BOX, tiles) for tiles in self._once("gradients", screening)[:count]]
         else:
-            search = partial(race_textures, scenes, waves, effort.stripes, self._generator("textures"))
+            search = partial(race_textures, context, waves, effort.stripes, self._generator("textures"))
             sums = self._once("sums of stripes", search)[:count]
             refined = [self._found(STRIPES, list(map(Wave._make, parts))) for parts in sums]
-        (self.favorite,) = self._strongest("comparison of both", scenes, [finalists[0], refined[0]], [(JUDGED, 1)])
+        (self.favorite,) = self._strongest("comparison of both", context, [finalists[0], refined[0]], [(JUDGED, 1)])
         finalists += refined
 
         self.controls = self._errors_under_controls()
@@ -146,38 +152,38 @@ class Contest:
 
         # The additional initializations run last and replace no finalist, so they can only raise the worst error.
         if effort.gradients:
-            starts = partial(further_starts, scenes, effort.gradients, self._generator("further starts"))
+            starts = partial(further_starts, context, effort.gradients, self._generator("further starts"))
             self._further = [self._found(WHITE_BOX, tiles) for tiles in self._once("further starts", starts)]
             self._measure("the further starts", self._further)
         with self._own_random_numbers("scene stripes"):
-            self._follow_scene(scenes)
+            self._follow_scene(context)
 
-    def _follow_scene(self, scenes: Scenes) -> None:
+    def _follow_scene(self, context: SearchContext) -> None:
         """Search for stripes that follow the scene, refine the strongest by gradients, and test the results."""
         effort = self._effort
-        profile = self._once("profile of the scene", scenes.profile)
-        search = partial(race_stripes, scenes, effort.stripes, self._generator("scene stripes"), profile)
+        profile = self._once("profile of the scene", context.profile)
+        search = partial(race_stripes, context, effort.stripes, self._generator("scene stripes"), profile)
         waves = [Wave(*wave) for wave in self._once("stripes that follow the scene", search)]
 
         # These stripes are stored as signs, because the stored form of a wave has no profile.
-        for wave in waves[: scaled(_SCENE_FINALISTS, effort.finalists)]:
+        for wave in waves[: scale_by_effort(_SCENE_FINALISTS, effort.finalists)]:
             self._in_scene.append(self._found(STRIPES, wave.tiles(self.image_size, EPSILON, profile)))
         if effort.gradients:
             generator = self._generator("refined scene stripes")
-            refine = partial(refine_scene_stripes, scenes, waves[0], profile, effort.gradients, generator)
+            refine = partial(refine_scene_stripes, context, waves[0], profile, effort.gradients, generator)
             self._in_scene.append(self._found(WHITE_BOX, self._once("refined stripes that follow the scene", refine)))
         self._measure("stripes that follow the scene", self._in_scene)
 
         # Search among broad stripes separately, so that the results above do not depend on this search.
         generator = self._generator("wide scene stripes")
-        search = partial(race_stripes, scenes, effort.stripes, generator, profile, wide=True)
+        search = partial(race_stripes, context, effort.stripes, generator, profile, wide=True)
         waves = [Wave(*wave) for wave in self._once("broad stripes that follow the scene", search)]
-        for wave in waves[: scaled(_SCENE_FINALISTS, effort.finalists)]:
+        for wave in waves[: scale_by_effort(_SCENE_FINALISTS, effort.finalists)]:
             self._broad.append(self._found(STRIPES, wave.tiles(self.image_size, EPSILON, profile)))
         self._in_scene += self._broad
         self._measure("broad stripes that follow the scene", self._broad)
 
-    def try_pool(self, shipped: Sequence[Entry], given: Sequence[Entry], whole: bool) -> None:
+    def try_pool(self, shipped: Sequence[PoolEntry], given: Sequence[PoolEntry], whole: bool) -> None:
         """Evaluate the fixed SUPs, the user's SUPs, the pool entries optimized on this network, and the best others.
 
         Args:
@@ -193,10 +199,13 @@ class Contest:
             self._measure_stronger("the whole pool", self._untried(shipped))
             return
         factor = self._effort.finalists
-        rounds = [(1, scaled(POOL_SEMIFINALISTS, factor)), (scaled(3, factor), scaled(POOL_FINALISTS, factor))]
+        rounds = [
+            (1, scale_by_effort(POOL_SEMIFINALISTS, factor)),
+            (scale_by_effort(3, factor), scale_by_effort(POOL_FINALISTS, factor)),
+        ]
         self._measure("the pool", self._strongest("race of the pool", self._tested, self._untried(shipped), rounds))
 
-    def try_smaller_epsilons(self, shipped: Sequence[Entry]) -> None:
+    def try_smaller_epsilons(self, shipped: Sequence[PoolEntry]) -> None:
         """At each smaller epsilon, evaluate the strongest perturbation so far and the best of a screening, rescaled."""
         smaller = [epsilon for epsilon in EPSILONS if epsilon < EPSILON]
         raced = self._raced()
@@ -205,17 +214,19 @@ class Contest:
         factor = self._effort.finalists
         field = self._untried([entry.at(EPSILON) for entry in (*raced, *shipped)], also_measured=True)
         between = {entry.at(fmean(smaller)): entry for entry in field}
-        first_round = [(scaled(1, factor), scaled(SMALLER_SEMIFINALISTS, factor))]
+        first_round = [(scale_by_effort(1, factor), scale_by_effort(SMALLER_SEMIFINALISTS, factor))]
         leaders = self._strongest("race at smaller epsilons", self._tested, list(between), first_round)
         for epsilon in smaller:
             semifinalists = [between[leader].at(epsilon) for leader in leaders]
-            finalists = self._strongest(f"race at {epsilon}", self._tested, semifinalists, [(scaled(2, factor), 1)])
+            finalists = self._strongest(
+                f"race at {epsilon}", self._tested, semifinalists, [(scale_by_effort(2, factor), 1)]
+            )
             earlier = [entry for entry in shipped if self.is_own(entry) and entry.epsilon == epsilon]
             self._measure(f"epsilon {epsilon}", [*(winner.at(epsilon) for winner in winners), *finalists, *earlier])
             with self._own_random_numbers(f"scene stripes at {epsilon}"):
                 self._measure(f"stripes that follow the scene at epsilon {epsilon}", [overall_winner.at(epsilon)])
 
-    def _follows_scene(self, entry: Entry) -> bool:
+    def _follows_scene(self, entry: PoolEntry) -> bool:
         """Return whether a perturbation consists of this run's stripes that follow the scene, or refines them."""
         return entry in self._in_scene
 
@@ -227,7 +238,7 @@ class Contest:
             references = [self._tested.scene((index,)).reference for index in range(len(references))]
         return [index for index, reference in enumerate(references) if valid_pixels(reference).any()]
 
-    def counts_for_newcomer(self, entry: Entry) -> bool:
+    def counts_for_newcomer(self, entry: PoolEntry) -> bool:
         """Return whether a perturbation is generated in this run, a fixed pattern, or optimized on other weights."""
         is_fixed = "pattern" in entry.header and "start" not in entry.header
         if entry.source in (STRIPES, WHITE_BOX) or is_fixed:
@@ -246,38 +257,38 @@ class Contest:
         architecture = str(header.get("network", header.get("source") if tested else None))
         return Architecture(architecture).is_built_in and architecture not in tested
 
-    def is_own(self, entry: Entry) -> bool:
+    def is_own(self, entry: PoolEntry) -> bool:
         """Return whether a perturbation was optimized on the tested weights, according to the hash in its header."""
         return entry.header.get("weights_hash") == self._origin["weights_hash"]
 
-    def work(self, shipped: Sequence[Entry], given: Sequence[Entry], whole: bool) -> Work:
+    def work(self, shipped: Sequence[PoolEntry], given: Sequence[PoolEntry], whole: bool) -> PassCost:
         """Estimate the numbers of passes that all stages need. See :meth:`try_pool` for the arguments."""
         effort = self._effort
         pool = self._untried([entry.at(EPSILON) for entry in shipped])
         measured = 3 + len(self._untried(given)) + sum(entry.source != POOL for entry in pool)
-        measured += scaled(STRIPE_FINALISTS + SECOND_FINALISTS + POOL_FINALISTS, effort.finalists)
-        measured += 2 * scaled(_SCENE_FINALISTS, effort.finalists) + bool(effort.gradients)
+        measured += scale_by_effort(STRIPE_FINALISTS + SECOND_FINALISTS + POOL_FINALISTS, effort.finalists)
+        measured += 2 * scale_by_effort(_SCENE_FINALISTS, effort.finalists) + bool(effort.gradients)
         predictions = 3 * stripe_predictions(effort.stripes)  # constant stripes, and two searches in the scene
-        predictions += len(pool) + scaled(POOL_SEMIFINALISTS, effort.finalists**2)
+        predictions += len(pool) + scale_by_effort(POOL_SEMIFINALISTS, effort.finalists**2)
         if whole:  # many perturbations are eliminated early, so count only half of the predictions
             predictions += len(pool) * len(self.fold.tested) // 2
         smaller = len(EPSILONS) - 1
-        predictions += scaled(1, effort.finalists) * len(pool)
-        predictions += smaller * scaled(2 * SMALLER_SEMIFINALISTS, effort.finalists**2)
+        predictions += scale_by_effort(1, effort.finalists) * len(pool)
+        predictions += smaller * scale_by_effort(2 * SMALLER_SEMIFINALISTS, effort.finalists**2)
         measured += 2 * smaller
-        second_stage = Work(stripe_predictions(effort.stripes))
+        second_stage = PassCost(stripe_predictions(effort.stripes))
         if effort.gradients:
-            second_stage = Work(*gradient_passes(effort.gradients))
-        return Work(
+            second_stage = PassCost(*gradient_passes(effort.gradients))
+        return PassCost(
             predictions + second_stage.predictions + 2 * JUDGED + measured * len(self.fold.tested),
             second_stage.gradients,
         )
 
-    def _raced(self) -> list[Entry]:
+    def _raced(self) -> list[PoolEntry]:
         """Return the tested perturbations that may influence later screenings: all but those of the added attacks."""
         return [entry for entry in self.errors if entry not in self._further and entry not in self._in_scene]
 
-    def _winner(self, entries: Collection[Entry]) -> Entry:
+    def _winner(self, entries: Collection[PoolEntry]) -> PoolEntry:
         """Return the strongest of those ``entries`` that were tested. Ties favor the one that was tested first."""
         return max((entry for entry in self.errors if entry in entries), key=lambda entry: self.errors[entry].mean)
 
@@ -285,15 +296,15 @@ class Contest:
         """Return a context in which a stochastic network does not consume the random numbers of the other attacks."""
         return forked_random_state(self._network.device, derived_seed(self._run.seed, self.fold.number, name))
 
-    def _found(self, source: str, pattern: list[Wave] | Tensor) -> Entry:
+    def _found(self, source: str, pattern: list[Wave] | Tensor) -> PoolEntry:
         """Create an entry for a perturbation generated in this run, including its complete file header."""
         tensors, header = packed(pattern)
         header |= self._origin
         header |= {"attack": source, "epsilon": EPSILON, "image_size": list(self.image_size), "seed": self._run.seed}
         header[HEADER] = self.fold.attacked_hashes
-        return Entry(f"{self._origin['network']}-{source}", source, tensors, header)
+        return PoolEntry(f"{self._origin['network']}-{source}", source, tensors, header)
 
-    def _untried(self, entries: Sequence[Entry], also_measured: bool = False) -> list[Entry]:
+    def _untried(self, entries: Sequence[PoolEntry], also_measured: bool = False) -> list[PoolEntry]:
         """Return the distinct perturbations that were not optimized on any test pair, and are not yet evaluated."""
         digests = set() if also_measured else {entry.digest for entry in self.errors}
         untried = []
@@ -305,21 +316,21 @@ class Contest:
         return untried
 
     def _strongest(
-        self, name: str, scenes: Scenes, entries: list[Entry], rounds: Sequence[tuple[int, int]]
-    ) -> list[Entry]:
+        self, name: str, context: SearchContext, entries: list[PoolEntry], rounds: Sequence[tuple[int, int]]
+    ) -> list[PoolEntry]:
         """Screen the entries, and return the strongest. Each round is (number of pairs, number of entries kept)."""
 
         def winners() -> list[int]:
-            course = scenes.collages(self._generator(name))
-            race: Race[int] = Race(scenes, course, lambda index: entries[index].tiles(self.image_size))
+            course = context.collages(self._generator(name))
+            screening: Screening[int] = Screening(context, course, lambda index: entries[index].tiles(self.image_size))
             field = list(range(len(entries)))
             for length, count in rounds:
-                field = race.ranked(field, length)[:count]
+                field = screening.ranked(field, length)[:count]
             return field
 
         return [entries[index] for index in self._once(name, winners, entries)]
 
-    def _measure(self, name: str, entries: Sequence[Entry]) -> None:
+    def _measure(self, name: str, entries: Sequence[PoolEntry]) -> None:
         """Evaluate perturbations on the test pairs, and add the results to :attr:`errors`."""
         entries = self._untried(entries)
         if not entries:
@@ -327,7 +338,7 @@ class Contest:
         measure = partial(self._errors_above, entries, [self.counted])
         self._keep(entries, self._once(f"errors under {name}", measure, entries))
 
-    def _measure_stronger(self, name: str, entries: Sequence[Entry]) -> None:
+    def _measure_stronger(self, name: str, entries: Sequence[PoolEntry]) -> None:
         """Store the errors of entries that beat the best result so far, ignoring pool SUPs made for these weights."""
         raced = self._raced()
         of_newcomer = [self.errors[entry] for entry in raced if self.counts_for_newcomer(entry)]
@@ -337,7 +348,9 @@ class Contest:
         measure = partial(self._errors_above, entries, stages, best.mean)
         self._keep(entries, self._once(f"errors under {name}", measure, [*entries, *raced]))
 
-    def _errors_above(self, entries: Sequence[Entry], stages: Sequence[list[int]], limit: float = -1) -> dict[str, Any]:
+    def _errors_above(
+        self, entries: Sequence[PoolEntry], stages: Sequence[list[int]], limit: float = -1
+    ) -> dict[str, Any]:
         """Run :func:`~supcore.benchmark.screening.elimination.errors_above` on the test pairs, keyed by digest."""
         by_digest: dict[str, Any] = {}
         at_once = max(1, MOST_DRAWN_PIXELS // math.prod(self.image_size))
@@ -346,7 +359,7 @@ class Contest:
             by_digest |= errors_above(self._tested, tiles, stages, limit)
         return by_digest
 
-    def _keep(self, entries: Sequence[Entry], by_digest: Mapping[str, Any]) -> None:
+    def _keep(self, entries: Sequence[PoolEntry], by_digest: Mapping[str, Any]) -> None:
         """Store the results of :meth:`_errors_above` in :attr:`errors`."""
         for entry in entries:
             if entry.digest in by_digest:
@@ -365,7 +378,7 @@ class Contest:
         by_source = self._once("errors under controls", partial(self._run.batches.attempt, measure))
         return {source: Errors(**errors) for source, errors in by_source.items()}
 
-    def _once(self, name: str, work: Any, entries: Sequence[Entry] = ()) -> Any:
+    def _once(self, name: str, work: Any, entries: Sequence[PoolEntry] = ()) -> Any:
         """Run ``work`` once per fold and cache its result. A resumed run repeats the work if ``entries`` changed."""
         content = hashlib.sha256(" ".join(entry.digest for entry in entries).encode()).hexdigest()
         return self._run.once(f"{name}, fold {self.fold.number}", work, content)

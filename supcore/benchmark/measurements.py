@@ -5,12 +5,12 @@ from collections.abc import Sequence
 import pandas as pd
 
 from supcore.attack.batches import Batches
-from supcore.attack.search_utils import spread
+from supcore.attack.search_utils import evenly_spaced
 from supcore.benchmark import attacks
 from supcore.benchmark.attacks import EPSILON, TILE
-from supcore.benchmark.pairs import affordable, image_size_of
-from supcore.benchmark.progress import Work
-from supcore.benchmark.run_state import Run
+from supcore.benchmark.pairs import image_size_of, scale_by_image_size
+from supcore.benchmark.progress import PassCost
+from supcore.benchmark.run_state import RunState
 from supcore.data.dataset import StereoPair
 from supcore.evaluation.columns import CLEAN, NOISE
 from supcore.evaluation.conditions import Condition, noise, universal
@@ -39,7 +39,11 @@ def _controls(network: StereoNetwork, pairs: Sequence[StereoPair], seed: int) ->
 
 
 def errors_under_single_attacks(
-    network: StereoNetwork, pairs: Sequence[StereoPair], has_gradient: bool, is_random: bool, run: Run | None = None
+    network: StereoNetwork,
+    pairs: Sequence[StereoPair],
+    has_gradient: bool,
+    is_random: bool,
+    run: RunState | None = None,
 ) -> pd.DataFrame:
     """Compute D1 in percent under the per-image attacks, with one row per pair and one column per attack.
 
@@ -50,14 +54,16 @@ def errors_under_single_attacks(
         is_random: see :func:`~supcore.benchmark.attacks.apgd`.
         run: provides the seed, and caches finished results.
     """
-    conditions = [Condition(STRIPES, perturb=attacks.stripes(network, affordable(attacks.PATTERNS, pairs), run))]
+    conditions = [
+        Condition(STRIPES, perturb=attacks.stripes(network, scale_by_image_size(attacks.PATTERNS, pairs), run))
+    ]
     if has_gradient:
         conditions.append(Condition(APGD, perturb=attacks.apgd(network, is_random, run)))
     return _on_single_pairs(network, pairs, conditions, run)
 
 
 def errors_under_longer_attack(
-    network: StereoNetwork, pairs: Sequence[StereoPair], is_random: bool, run: Run
+    network: StereoNetwork, pairs: Sequence[StereoPair], is_random: bool, run: RunState
 ) -> "pd.Series[float]":
     """Compute D1 under Auto-PGD with more steps, as an additional column for :func:`errors_under_single_attacks`."""
     longer = Condition(APGD, perturb=attacks.apgd(network, is_random, run, is_longer=True))
@@ -65,7 +71,7 @@ def errors_under_longer_attack(
 
 
 def _on_single_pairs(
-    network: StereoNetwork, pairs: Sequence[StereoPair], conditions: Sequence[Condition], run: Run | None
+    network: StereoNetwork, pairs: Sequence[StereoPair], conditions: Sequence[Condition], run: RunState | None
 ) -> pd.DataFrame:
     chosen = [pairs[index] for index in single_pairs(pairs)]
     batches = run.batches if run else Batches()
@@ -76,14 +82,16 @@ def _on_single_pairs(
 
 def single_pairs(pairs: Sequence[StereoPair]) -> list[int]:
     """Return the indices of the few evenly spaced pairs on which per-image attacks are run."""
-    return spread(range(len(pairs)), affordable(SINGLE_PAIRS, pairs))
+    return evenly_spaced(range(len(pairs)), scale_by_image_size(SINGLE_PAIRS, pairs))
 
 
-def _per_image_work(pairs: Sequence[StereoPair], has_gradient: bool, is_random: bool) -> Work:
+def _per_image_work(pairs: Sequence[StereoPair], has_gradient: bool, is_random: bool) -> PassCost:
     """Estimate the numbers of passes that :func:`errors_under_single_attacks` needs."""
     count = len(single_pairs(pairs))
-    apgd = attacks.apgd_work(is_random) if has_gradient else Work()
-    return Work(count * (1 + affordable(attacks.PATTERNS, pairs) + apgd.predictions), count * apgd.gradients)
+    apgd = attacks.apgd_work(is_random) if has_gradient else PassCost()
+    return PassCost(
+        count * (1 + scale_by_image_size(attacks.PATTERNS, pairs) + apgd.predictions), count * apgd.gradients
+    )
 
 
 def reference_for(pairs: Sequence[StereoPair]) -> str:

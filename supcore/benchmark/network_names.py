@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from pathlib import PurePath
 
-from supcore.benchmark.result import Row
+from supcore.benchmark.result import BenchmarkResult
 from supcore.evaluation.display_names import network_label
 from supcore.evaluation.miniatures import stored_miniature
 from supcore.networks._spec.architecture import Architecture
@@ -14,7 +14,7 @@ _NAMES = {"hitnet.onnx": "HITNet", "hitnet_int8.onnx": "HITNet int8", "SemiGloba
 _RETRAINED = ("balanced", "defended", "defended_kitti", "distilled", "zerostereo")
 
 
-def matcher_name(row: Row) -> str:
+def matcher_name(row: BenchmarkResult) -> str:
     """Return a network's display name, followed by its training recipe or the name of custom or retrained weights.
 
     Examples:
@@ -45,7 +45,7 @@ def matcher_name(row: Row) -> str:
     return name
 
 
-def retraining(row: Row) -> str:
+def retraining(row: BenchmarkResult) -> str:
     """Return the name of a row's weights if they were not trained by the network's authors, or an empty string."""
     weights = str(row.get("weights"))
     return weights if weights in _RETRAINED else ""
@@ -56,7 +56,7 @@ def name_of_code(target: str) -> str:
     return Architecture(target).code_name
 
 
-def distinct_name(row: Row, rows: Sequence[Row]) -> str:
+def distinct_name(row: BenchmarkResult, rows: Sequence[BenchmarkResult]) -> str:
     """Return the :func:`matcher_name`, disambiguated if another network in ``rows`` has the same name."""
     name = matcher_name(row)
     namesakes = [other for other in rows if other["target"] != row["target"] and matcher_name(other) == name]
@@ -68,12 +68,12 @@ def distinct_name(row: Row, rows: Sequence[Row]) -> str:
     return str(row["target"])
 
 
-def origin_name(row: Row) -> str:
+def origin_name(row: BenchmarkResult) -> str:
     """Return the :func:`matcher_name` without the user's directory names, for use in files that may be shared."""
     return PurePath(matcher_name(row)).name
 
 
-def split_target(row: Row) -> tuple[str, str]:
+def split_target(row: BenchmarkResult) -> tuple[str, str]:
     """Split a row's ``target`` into the network as specified and the parenthesized suffix that disambiguates it.
 
     Examples:

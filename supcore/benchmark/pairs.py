@@ -7,7 +7,7 @@ from functools import cache
 from tempfile import TemporaryDirectory
 from typing import Any
 
-from supcore.attack.search_utils import spread as spread
+from supcore.attack.search_utils import evenly_spaced as evenly_spaced
 from supcore.data._given_pairs import cropped_pair
 from supcore.data.dataset import StereoDataset, StereoPair, load_pair, pairs_digest
 from supcore.data.manifest import StereoSample
@@ -105,8 +105,8 @@ def divided(pairs: StereoDataset | Sequence[StereoPair], dataset: str = "own pai
         )
     middle = count // 2
     # Select the indices first, so that a large dataset is not read completely.
-    attacked = _part(pairs, spread(range(middle), SPLITS["sups"]))
-    return selected(dataset, attacked, _part(pairs, spread(range(middle, count), SPLITS["test"])))
+    attacked = _part(pairs, evenly_spaced(range(middle), SPLITS["sups"]))
+    return selected(dataset, attacked, _part(pairs, evenly_spaced(range(middle, count), SPLITS["test"])))
 
 
 def selected(
@@ -117,8 +117,8 @@ def selected(
     Pairs of different sizes are cropped at the right and bottom edges to the smallest size.
     """
     parts = [
-        _part(attacked, spread(range(len(attacked)), SPLITS["sups"])),
-        _part(tested, spread(range(len(tested)), SPLITS["test"])),
+        _part(attacked, evenly_spaced(range(len(attacked)), SPLITS["sups"])),
+        _part(tested, evenly_spaced(range(len(tested)), SPLITS["test"])),
     ]
     identity = hashlib.sha256("".join(map(digest_of, parts)).encode()).hexdigest()[:16]
     attacked_pairs, tested_pairs = ([part[index] for index in range(len(part))] for part in parts)
@@ -155,7 +155,7 @@ def image_size_of(pairs: Sequence[StereoPair]) -> tuple[int, int]:
     return height, width
 
 
-def affordable(count: int, pairs: Sequence[StereoPair]) -> int:
+def scale_by_image_size(count: int, pairs: Sequence[StereoPair]) -> int:
     """Scale a number of pairs, patterns or predictions down to a quarter for large images, but to at least one."""
     height, width = image_size_of(pairs)
     if height * width <= LARGE:

@@ -28,7 +28,7 @@ _HORIZONTAL = ((4, 0), (4, 1), (8, 1), (8, 3), (12, 0), (16, 0), (32, 0))
 
 
 @dataclass(frozen=True, eq=False)
-class Entry:
+class PoolEntry:
     """A perturbation in the form in which it is stored in a file.
 
     Attributes:
@@ -54,7 +54,7 @@ class Entry:
         """The perturbation's bound in intensity units, capped at the benchmark's epsilon."""
         return min(float(self.header["epsilon"]), EPSILON)
 
-    def at(self, epsilon: float) -> "Entry":
+    def at(self, epsilon: float) -> "PoolEntry":
         """Return the same pattern scaled to another epsilon. Scaling it back restores the original :attr:`digest`."""
         if epsilon == self.epsilon:
             return self
@@ -64,7 +64,7 @@ class Entry:
         tensors = self.tensors
         if "left" in tensors:
             tensors = {view: tile * (epsilon / self.epsilon) for view, tile in tensors.items()}
-        return Entry(name, self.source, tensors, self.header | {"epsilon": epsilon})
+        return PoolEntry(name, self.source, tensors, self.header | {"epsilon": epsilon})
 
     @property
     def file_name(self) -> str:
@@ -94,7 +94,7 @@ class Entry:
         write_tensors(folder / self.file_name, self.tensors, self.header)
 
 
-def read_entry(path: Path, source: str = POOL) -> Entry:
+def read_entry(path: Path, source: str = POOL) -> PoolEntry:
     """Read a perturbation file as a pool entry.
 
     Raises:
@@ -113,10 +113,10 @@ def read_entry(path: Path, source: str = POOL) -> Entry:
         header = {"epsilon": sup.epsilon, "image_size": list(sup.image_size)}
     if "left" in tensors or header.get("format") != FORMAT:
         tensors = {"left": sup.left, "right": sup.right}
-    return Entry(path.stem, source, tensors, header)
+    return PoolEntry(path.stem, source, tensors, header)
 
 
-def shipped_entries() -> list[Entry]:
+def shipped_entries() -> list[PoolEntry]:
     """Return the pool of perturbations that is bundled with the library."""
     sources = {f"{network}_{size}_norm002": network for network, size in FIXED.items()}
     entries = []
@@ -127,11 +127,11 @@ def shipped_entries() -> list[Entry]:
         pattern = {"period": period, "offset": offset}
         left, right = draw_pattern(pattern, (period, period), EPSILON)
         header = {"epsilon": EPSILON, "image_size": [period, period], "pattern": pattern, HEADER: []}
-        entries.append(Entry(f"horizontal_stripes_{period}_{offset}", POOL, {"left": left, "right": right}, header))
+        entries.append(PoolEntry(f"horizontal_stripes_{period}_{offset}", POOL, {"left": left, "right": right}, header))
     return entries
 
 
-def given_entries(paths: Sequence[str | Path]) -> list[Entry]:
+def given_entries(paths: Sequence[str | Path]) -> list[PoolEntry]:
     """Read the user's perturbations from files, or from all SUP files in folders.
 
     Raises:
@@ -150,6 +150,6 @@ def given_entries(paths: Sequence[str | Path]) -> list[Entry]:
     return entries
 
 
-def names_its_pairs(entry: Entry) -> bool:
+def names_its_pairs(entry: PoolEntry) -> bool:
     """Return whether the header lists the pairs that the perturbation was optimized on. An empty list is sufficient."""
     return isinstance(entry.header.get(HEADER), list)

@@ -14,13 +14,13 @@ from supcore.utils.runtime.progress import Pace
 SECONDS_BETWEEN_LINES = 30
 
 
-class Work(NamedTuple):
+class PassCost(NamedTuple):
     """Numbers of single-pair predictions and gradient passes, or alternatively the seconds that one of each takes."""
 
     predictions: float = 0
     gradients: float = 0
 
-    def seconds(self, of_one: "Work") -> float:
+    def seconds(self, of_one: "PassCost") -> float:
         """Return the duration of this work, given the seconds per prediction and per gradient pass in ``of_one``."""
         return self.predictions * of_one.predictions + self.gradients * of_one.gradients
 
@@ -37,12 +37,12 @@ class Progress:
     """
 
     def __init__(self, log: Callable[[str], object] | None = None, clock: Callable[[], float] = time.monotonic) -> None:
-        self.done = Work()
+        self.done = PassCost()
         self._log = log
         self._clock = clock
         self._bar: Any = None
 
-    def begin(self, total: Work, of_one: Work) -> None:
+    def begin(self, total: PassCost, of_one: PassCost) -> None:
         """Log the expected remaining time, given the ``total`` work and the seconds per pass in ``of_one``."""
         if self._log is None:
             return
@@ -58,7 +58,7 @@ class Progress:
 
     def advance(self, predictions: float = 0, gradients: float = 0, finished: str = "") -> None:
         """Add completed passes. If ``finished`` names an attack that has just finished, log a line immediately."""
-        self.done = Work(self.done.predictions + predictions, self.done.gradients + gradients)
+        self.done = PassCost(self.done.predictions + predictions, self.done.gradients + gradients)
         if self._log is None or self._bar is None:
             return
         if not self._bar.disable:
@@ -91,8 +91,8 @@ def _counting_passes(network: StereoNetwork, progress: Progress) -> Iterator[Non
     def counted(left: Tensor, right: Tensor, **options: Any) -> list[Tensor]:
         maps = estimate(left, right, **options)
         if not network._foreign._is_trial():
-            work = Work(gradients=len(left)) if left.requires_grad else Work(predictions=len(left))
-            progress.advance(*work)
+            cost = PassCost(gradients=len(left)) if left.requires_grad else PassCost(predictions=len(left))
+            progress.advance(*cost)
         return maps
 
     # Patch `estimate`: a forward hook would miss `predict`, and a wrapper module would hide the network's class.

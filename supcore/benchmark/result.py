@@ -48,7 +48,7 @@ class Point(TypedDict, total=False):
 
 
 @with_config(_KEEP_UNKNOWN_KEYS)
-class Row(Point, total=False):
+class BenchmarkResult(Point, total=False):
     """The result of one network on one dataset. Rows from a transfer table or an earlier release lack many entries."""
 
     # The network.

@@ -9,18 +9,18 @@ import torch
 from torch import Tensor
 
 from supcore.attack.batches import Batches
-from supcore.benchmark.progress import Progress, Work
+from supcore.benchmark.progress import PassCost, Progress
 from supcore.errors import SupError
 from supcore.utils.runtime.resume import load_checkpoint, save_checkpoint
 from supcore.utils.runtime.seeding import derived_seed
-from supcore.utils.validation.plausibility import Doubt, noting_doubts, report
+from supcore.utils.validation.plausibility import FailedCheck, noting_doubts, report_failed_checks
 
 logger = logging.getLogger(__name__)
 
 Result = TypeVar("Result")
 
 
-class Run:
+class RunState:
     """The state that all attacks of a benchmark run share.
 
     Args:
@@ -65,7 +65,7 @@ class Run:
         state = load_checkpoint(checkpoint, job)
         if state is not None:
             self._finished = state["finished"]
-            self.progress.done = Work(*state["work"])
+            self.progress.done = PassCost(*state["work"])
 
     def once(self, name: str, attack: Callable[[], Result], content: str = "") -> Result:
         """Run an attack and return its result, or return the cached result if the attack has already finished.
@@ -78,12 +78,17 @@ class Run:
         if name in self._finished and self._finished[name].get("content", "") == content:
             # Restore the random state from after this attack, because a network may use PyTorch's global generator.
             self._set_random_state(self._finished[name]["random state"])
-            report(*map(Doubt, self._finished[name].get("doubts", [])))
+            report_failed_checks(*map(FailedCheck, self._finished[name].get("doubts", [])))
         else:
-            with noting_doubts() as doubts:
+            with noting_doubts() as failed_checks:
                 result = attack()
             state = self._random_state()
-            self._finished[name] = {"result": result, "random state": state, "content": content, "doubts": doubts}
+            self._finished[name] = {
+                "result": result,
+                "random state": state,
+                "content": content,
+                "doubts": failed_checks,
+            }
             self._save()
             self.progress.advance(finished=name)
         return cast(Result, self._finished[name]["result"])

@@ -27,11 +27,11 @@ from supcore.benchmark.measurements import (
 )
 from supcore.benchmark.network_names import origin_name, retraining
 from supcore.benchmark.open_data import IDENTITY as OPEN_DATA
-from supcore.benchmark.pairs import BenchmarkPairs, affordable, digest_of, divided, street_scenes
+from supcore.benchmark.pairs import BenchmarkPairs, digest_of, divided, scale_by_image_size, street_scenes
 from supcore.benchmark.pool import given_entries
-from supcore.benchmark.progress import Progress, Work, _counting_passes
-from supcore.benchmark.result import Row
-from supcore.benchmark.run_state import Run
+from supcore.benchmark.progress import PassCost, Progress, _counting_passes
+from supcore.benchmark.result import BenchmarkResult
+from supcore.benchmark.run_state import RunState
 from supcore.benchmark.universal import UniversalAttacks
 from supcore.benchmark.version import PROTOCOLS
 from supcore.benchmark.version import VERSION as VERSION
@@ -47,17 +47,17 @@ from supcore.networks import StereoNetwork
 from supcore.networks._spec.architecture import Architecture
 from supcore.networks._spec.bare_modules import check_network
 from supcore.networks._spec.metadata import WeightsOrigin, origin_of
-from supcore.networks.base import precision_of, stated
-from supcore.utils._numbers import plain
+from supcore.networks.base import declared_attribute, precision_of
+from supcore.utils._numbers import to_builtin
 from supcore.utils._process.default_device import cpu_as_default
 from supcore.utils.runtime.device import forked_random_state, seed_everything
 from supcore.utils.runtime.resume import OWN_CODE_KEY, network_identity
 from supcore.utils.runtime.stage_versions import versions_of
-from supcore.utils.validation.plausibility import Doubt, noting_doubts, report
+from supcore.utils.validation.plausibility import FailedCheck, noting_doubts, report_failed_checks
 
 CHECKED_PAIRS = 4
 
-Verdict = Row
+Verdict = BenchmarkResult
 
 
 @cpu_as_default()
@@ -137,16 +137,16 @@ def benchmark(
         - ``checks``: the values that the warnings are based on, see :func:`supcore.benchmark.checks.warnings_of`.
     """
     check_network(network)
-    seed, protocol, effort = plain((seed, protocol, effort))
+    seed, protocol, effort = to_builtin((seed, protocol, effort))
     _check_settings(protocol, effort, pool)
     given = given_entries(pool)
     chosen = _chosen_pairs(pairs, read)
     choose_range(network, chosen.tested)
     identity = network_identity(network)
-    verdict = _description(network, identity, name, weights)
-    verdict |= {"dataset": chosen.dataset, "reference": reference_for(chosen.tested), "epsilon": epsilon_text(EPSILON)}
+    result = _description(network, identity, name, weights)
+    result |= {"dataset": chosen.dataset, "reference": reference_for(chosen.tested), "epsilon": epsilon_text(EPSILON)}
 
-    with frozen(network), forked_random_state(network.device), noting_doubts() as doubts:
+    with frozen(network), forked_random_state(network.device), noting_doubts() as failed_checks:
         network._foreign.was_repeated = True  # skip the repeatability test, which the checks below include
         check_range(network, chosen.tested)
         judge_matcher(network, chosen.tested)
@@ -157,7 +157,7 @@ def benchmark(
         is_random = numbers["change_again"] > checks.MOST_CHANGE_AGAIN
 
         # Set up the protocol's attacks, and resume from the checkpoint if there is one.
-        run = Run(seed, Progress(log))
+        run = RunState(seed, Progress(log))
         run.batches = batches
         # Reseed only now, so that the preceding checks do not depend on the user's seed.
         if seed != 0:
@@ -166,7 +166,7 @@ def benchmark(
         if protocol == 2:
             attacks = Version2(network, chosen, has_gradient, run)
         else:
-            origin = {"network": origin_name(verdict), "weights_hash": verdict["weights_hash"]}
+            origin = {"network": origin_name(result), "weights_hash": result["weights_hash"]}
             attacks = UniversalAttacks(network, chosen, has_gradient, run, effort, given, origin)
         if checkpoint is not None:
             job = _job(network, identity, chosen, seed, protocol) | attacks.job()
@@ -179,30 +179,30 @@ def benchmark(
         with _counting_passes(network, run.progress):
             run.progress.begin(attacks.work(is_random), seconds)
             progress("universal attacks")
-            verdict |= attacks.universal(numbers)
+            result |= attacks.universal(numbers)
             progress("per-image attacks")
             by_pair = _per_image(network, chosen, numbers, is_random, run, may_go_on=protocol != 2)
-            verdict["per_image"] = float(by_pair.mean())
-            verdict |= attacks.beside_per_image(dict(zip(by_pair.index, by_pair, strict=True)))
+            result["per_image"] = float(by_pair.mean())
+            result |= attacks.beside_per_image(dict(zip(by_pair.index, by_pair, strict=True)))
         if isinstance(attacks, UniversalAttacks) and chosen.identity == OPEN_DATA:
             progress("whole scenes")
-            verdict |= whole_scene_errors(network, chosen, attacks._winners(), log)
+            result |= whole_scene_errors(network, chosen, attacks._winners(), log)
 
     if proofs is not None:
         attacks.save_proofs(Path(proofs))
-    verdict["warnings"] = attacks.warnings(numbers)
+    result["warnings"] = attacks.warnings(numbers)
     cost = cost_of_guess(network, chosen.tested)
     if cost:
-        verdict["warnings"].append(f"guessed range: {cost}.")
-    if doubts:
-        verdict["doubts"] = doubts
-    verdict["tested_by"] = "SUPs made on it and on other networks, stripes, and Auto-PGD"
+        result["warnings"].append(f"guessed range: {cost}.")
+    if failed_checks:
+        result["doubts"] = failed_checks
+    result["tested_by"] = "SUPs made on it and on other networks, stripes, and Auto-PGD"
     if network.target_only:
-        verdict["tested_by"] = "SUPs made on other networks and stripes alone, because it has no gradients"
-    verdict["checks"] = numbers
-    verdict["conditions"] = {"benchmark": PROTOCOLS[protocol], "pairs": chosen.identity}
-    verdict["seed"] = seed
-    return verdict
+        result["tested_by"] = "SUPs made on other networks and stripes alone, because it has no gradients"
+    result["checks"] = numbers
+    result["conditions"] = {"benchmark": PROTOCOLS[protocol], "pairs": chosen.identity}
+    result["seed"] = seed
+    return result
 
 
 def _chosen_pairs(pairs: Any, read: Callable[[Any], Sequence[Any]] | None) -> BenchmarkPairs:
@@ -236,7 +236,7 @@ def _check_settings(protocol: int, effort: float, pool: Sequence[str | Path]) ->
 def _description(network: StereoNetwork, identity: dict[str, Any], name: str, weights: str | None) -> Verdict:
     """Return the result entries that describe the network. ``identity`` is the output of ``network_identity``."""
     options = identity["options"] if isinstance(identity["options"], dict) else {}
-    description: Row = {
+    description: BenchmarkResult = {
         "target": name or network.architecture or type(network).__name__,
         "weights": weights,
         "weights_hash": weights_hash(network),
@@ -264,14 +264,19 @@ def weights_hash(network: StereoNetwork) -> str:
 
 
 def _per_image(
-    network: StereoNetwork, pairs: BenchmarkPairs, numbers: dict[str, float], is_random: bool, run: Run, may_go_on: bool
+    network: StereoNetwork,
+    pairs: BenchmarkPairs,
+    numbers: dict[str, float],
+    is_random: bool,
+    run: RunState,
+    may_go_on: bool,
 ) -> "pd.Series[float]":
     """Return each pair's D1 in percent under the stronger per-image attack, and add check values to ``numbers``."""
     has_gradient = numbers.get("largest_gradient", 0.0) > 0
     try:
         errors = errors_under_single_attacks(network, pairs.tested, has_gradient, is_random, run)
     except NotFiniteError as error:
-        report(Doubt(f"Auto-PGD is left out, because {error}"))
+        report_failed_checks(FailedCheck(f"Auto-PGD is left out, because {error}"))
         errors = errors_under_single_attacks(network, pairs.tested, False, is_random, run)
     if APGD in errors:
         numbers["lead_of_gradients"] = float(errors[APGD].mean() - errors[STRIPES].mean())
@@ -299,20 +304,20 @@ def _job(
     }
 
 
-def _check(network: StereoNetwork, pairs: BenchmarkPairs) -> tuple[dict[str, float], Work, Batches]:
+def _check(network: StereoNetwork, pairs: BenchmarkPairs) -> tuple[dict[str, float], PassCost, Batches]:
     """Run the checks that need no attack, and return their values for :func:`supcore.benchmark.checks.warnings_of`.
 
     Also return the seconds per prediction and per gradient pass for one pair, excluding the slower first passes, and
     the batch size. The batch size is chosen here because the network must not process any pair before the first check.
     """
-    left, right = stack_pairs(pairs.tested[: affordable(CHECKED_PAIRS, pairs.tested)]).views(network.device)
+    left, right = stack_pairs(pairs.tested[: scale_by_image_size(CHECKED_PAIRS, pairs.tested)]).views(network.device)
     numbers = {"change_again": checks.change_again(network, left, right)}
     batches = Batches.suiting(network, pairs.tested)
     begin = time.perf_counter()
     numbers["change_by_a_view"] = checks.change_by_a_view(network, left, right)
     of_prediction = (time.perf_counter() - begin) / (3 * len(left))  # the check predicts every pair three times
     if network.target_only:
-        return numbers, Work(of_prediction), batches
+        return numbers, PassCost(of_prediction), batches
 
     gradients = checks.gradient(network, left, right)
     numbers["largest_gradient"] = float(gradients.abs().max())
@@ -323,6 +328,6 @@ def _check(network: StereoNetwork, pairs: BenchmarkPairs) -> tuple[dict[str, flo
     if gradients.any():
         numbers["saturation"] = checks._saturation(network, left, right, gradients)
     # At reduced precision, the finite-difference steps would be lost to rounding.
-    if gradients.any() and network.precision == "float32" and not stated(network, "is_quantized"):
+    if gradients.any() and network.precision == "float32" and not declared_attribute(network, "is_quantized"):
         numbers["evenness"] = batches.attempt(partial(checks.evenness, network, left, right, gradients))
-    return numbers, Work(of_prediction, of_gradient), batches
+    return numbers, PassCost(of_prediction, of_gradient), batches

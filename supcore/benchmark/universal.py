@@ -6,26 +6,26 @@ from pathlib import Path
 from statistics import fmean
 from typing import Any
 
-from supcore.attack.search_utils import compare_with_search, spread
+from supcore.attack.search_utils import compare_with_search, evenly_spaced
 from supcore.attack.sup.seen_pairs import tuning_hashes
 from supcore.benchmark.aggregation import OWN, constant_error, outcome, transferred_errors, winners, winners_by_epsilon
 from supcore.benchmark.checks import following, warnings_of
-from supcore.benchmark.fold_attacks import Contest, Effort, takes_whole_pool
+from supcore.benchmark.fold_attacks import Effort, FoldAttacks, takes_whole_pool
 from supcore.benchmark.folds import folds_of
 from supcore.benchmark.measurements import _per_image_work
 from supcore.benchmark.pairs import BenchmarkPairs
-from supcore.benchmark.pool import Entry, names_its_pairs, shipped_entries
-from supcore.benchmark.progress import Work
-from supcore.benchmark.result import Row
-from supcore.benchmark.run_state import Run
+from supcore.benchmark.pool import PoolEntry, names_its_pairs, shipped_entries
+from supcore.benchmark.progress import PassCost
+from supcore.benchmark.result import BenchmarkResult
+from supcore.benchmark.run_state import RunState
 from supcore.networks import StereoNetwork
-from supcore.utils.validation.plausibility import Doubt, report
+from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 MOVED_PAIRS = 6  # the number of pairs for the check that shifts the right view
 
 
 class UniversalAttacks:
-    """Runs the universal attacks, with one :class:`~supcore.benchmark.fold_attacks.Contest` for each fold.
+    """Runs the universal attacks, with one :class:`~supcore.benchmark.fold_attacks.FoldAttacks` for each fold.
 
     Args:
         network: the network, in evaluation mode.
@@ -34,7 +34,7 @@ class UniversalAttacks:
         run: provides the seed, and caches finished results.
         effort: the user's factor for the attack budget.
         given: the user's perturbations for the pool.
-        origin: see :class:`~supcore.benchmark.fold_attacks.Contest`.
+        origin: see :class:`~supcore.benchmark.fold_attacks.FoldAttacks`.
     """
 
     def __init__(
@@ -42,9 +42,9 @@ class UniversalAttacks:
         network: StereoNetwork,
         pairs: BenchmarkPairs,
         has_gradient: bool,
-        run: Run,
+        run: RunState,
         effort: float,
-        given: Sequence[Entry],
+        given: Sequence[PoolEntry],
         origin: Mapping[str, str],
     ) -> None:
         self._network = network
@@ -58,31 +58,33 @@ class UniversalAttacks:
         self._shipped = shipped_entries()
         self._folds = folds_of(pairs)
         effort_of_fold = Effort.of(effort, self._folds, has_gradient)
-        self._contests = [Contest(network, fold, effort_of_fold, run, origin) for fold in self._folds]
+        self._contests = [FoldAttacks(network, fold, effort_of_fold, run, origin) for fold in self._folds]
         for entry in given:
             if all(entry.count_seen(fold.tested_hashes) for fold in self._folds):
-                report(Doubt(f"{entry.name} in the pool: ignored, because it was optimized on test pairs"))
+                report_failed_checks(
+                    FailedCheck(f"{entry.name} in the pool: ignored, because it was optimized on test pairs")
+                )
 
     def job(self) -> dict[str, Any]:
         """Return the settings that the results depend on, in addition to the network, the pairs and the seed."""
         return {"effort": self._effort, "folds": list(map(list, self._indices_of_folds))}
 
-    def work(self, is_random: bool) -> Work:
+    def work(self, is_random: bool) -> PassCost:
         """Estimate the numbers of passes that all attacks need, including the per-image attacks."""
-        parts = [contest.work(self._shipped, self._given, self._whole_pool) for contest in self._contests]
+        parts = [fold_attacks.work(self._shipped, self._given, self._whole_pool) for fold_attacks in self._contests]
         parts.append(_per_image_work(self._tested, self._has_gradient, is_random))
-        parts.append(Work(predictions=2 * min(MOVED_PAIRS, len(self._tested))))
-        return Work(sum(part.predictions for part in parts), sum(part.gradients for part in parts))
+        parts.append(PassCost(predictions=2 * min(MOVED_PAIRS, len(self._tested))))
+        return PassCost(sum(part.predictions for part in parts), sum(part.gradients for part in parts))
 
-    def universal(self, numbers: dict[str, float]) -> Row:
+    def universal(self, numbers: dict[str, float]) -> BenchmarkResult:
         """Run the attacks and return their result entries. The values for the warnings are added to ``numbers``."""
         network = self._network
-        for contest in self._contests:
-            contest.attack()
-        for contest in self._contests:
-            contest.try_pool(self._shipped, self._given, self._whole_pool)
-        for contest in self._contests:
-            contest.try_smaller_epsilons(self._shipped)
+        for fold_attacks in self._contests:
+            fold_attacks.attack()
+        for fold_attacks in self._contests:
+            fold_attacks.try_pool(self._shipped, self._given, self._whole_pool)
+        for fold_attacks in self._contests:
+            fold_attacks.try_smaller_epsilons(self._shipped)
 
         row = outcome(self._contests, made_on=network.architecture)
         row["constant"] = constant_error(self._tested)
@@ -90,19 +92,19 @@ class UniversalAttacks:
         row["pool"] = "measured" if self._whole_pool else "raced"
         if not self._has_gradient and not network.target_only:
             row["white_box"] = row["clean"] or 0.0  # with a zero gradient, the SUP would stay zero
-        for contest, entry in winners(self._contests).items():
-            sup = entry.sup(contest.image_size).to(network.device)
-            compare_with_search(network, *sup(*contest.fold.tested[0].views(network.device)))
+        for fold_attacks, entry in winners(self._contests).items():
+            sup = entry.sup(fold_attacks.image_size).to(network.device)
+            compare_with_search(network, *sup(*fold_attacks.fold.tested[0].views(network.device)))
         for entry in self._proofs():
             if not names_its_pairs(entry):
-                report(
-                    Doubt(
+                report_failed_checks(
+                    FailedCheck(
                         f"{entry.name} in the pool: included, but its file does not record whether it was "
                         "optimized on test pairs"
                     )
                 )
 
-        moved = [self._tested[index] for index in spread(range(len(self._tested)), MOVED_PAIRS)]
+        moved = [self._tested[index] for index in evenly_spaced(range(len(self._tested)), MOVED_PAIRS)]
         numbers |= self._batches.attempt(partial(following, network, moved))
         tuned_on = set(tuning_hashes(network))
         numbers["tuned_pairs"] = sum(len(tuned_on.intersection(fold.tested_hashes)) for fold in self._folds)
@@ -113,7 +115,7 @@ class UniversalAttacks:
             numbers["black_box"] = max(numbers["transferred"], row["waves"] or 0.0)
         return row
 
-    def beside_per_image(self, by_pair: Mapping[int, float]) -> Row:
+    def beside_per_image(self, by_pair: Mapping[int, float]) -> BenchmarkResult:
         """Return the result entries that compare the per-image attacks with the strongest universal perturbation.
 
         Args:
@@ -121,8 +123,8 @@ class UniversalAttacks:
         """
         universal = {}
         indices_of_folds = self._indices_of_folds or [range(len(self._tested))]
-        for (contest, entry), indices in zip(winners(self._contests).items(), indices_of_folds, strict=True):
-            for index, error in zip(contest.counted, contest.errors[entry].d1, strict=True):
+        for (fold_attacks, entry), indices in zip(winners(self._contests).items(), indices_of_folds, strict=True):
+            for index, error in zip(fold_attacks.counted, fold_attacks.errors[entry].d1, strict=True):
                 universal[indices[index]] = error
         # A per-image attacker can also use the universal perturbation, so take the larger error for each pair.
         strongest = [max(error, by_pair.get(index, 0.0)) for index, error in universal.items()]
@@ -139,13 +141,13 @@ class UniversalAttacks:
         for entry in {*self._proofs(), *best_found.values()}:
             entry.save(folder)
 
-    def _winners(self) -> list[Entry]:
+    def _winners(self) -> list[PoolEntry]:
         """Return the strongest perturbation of each fold."""
         return list(winners(self._contests).values())
 
-    def _proofs(self) -> list[Entry]:
+    def _proofs(self) -> list[PoolEntry]:
         """Return the strongest perturbation of each fold at each epsilon."""
-        entries: list[Entry] = []
+        entries: list[PoolEntry] = []
         for chosen in reversed(winners_by_epsilon(self._contests).values()):
             entries += chosen.values()
         return entries

@@ -25,7 +25,7 @@ from supcore.cli.common.options import (
     several_networks_options,
     unfinished_work,
 )
-from supcore.cli.common.streams import counted, log_line, say_written
+from supcore.cli.common.streams import log_line, pluralize, say_written
 from supcore.compat.attacks import continued_options, rule_of_alpha_option
 
 if TYPE_CHECKING:  # these modules import PyTorch, which would slow down --help
@@ -252,9 +252,11 @@ def is_given(name: str) -> bool:
 
 def has_sizes_of_its_own(model: "StereoNetwork") -> bool:
     """Return whether a network requires a fixed image size or sides such as 8n + 1, which rule out whole tiles."""
-    from supcore.networks.base import stated
+    from supcore.networks.base import declared_attribute
 
-    return stated(model, "fixed_image_size") is not None or stated(model, "padding_remainder") != 0
+    return (
+        declared_attribute(model, "fixed_image_size") is not None or declared_attribute(model, "padding_remainder") != 0
+    )
 
 
 def networks_header(attacked: Sequence[tuple[str, str | None]], models: Sequence["StereoNetwork"]) -> dict[str, Any]:
@@ -285,13 +287,13 @@ def attack_by_gradients(
     header: dict[str, Any],
 ) -> None:
     """Optimize the SUP with gradients, and save it to ``output``."""
-    from supcore.attack.search_utils import spread
+    from supcore.attack.search_utils import evenly_spaced
     from supcore.attack.sup.optimization import choice_note, optimize_sup
     from supcore.data.dataset import StereoDataset
     from supcore.utils.runtime.progress import StepProgress
 
     height, width = sup.image_size
-    log_line(f"{counted(len(pairs), 'pair')} of {height}x{width}")
+    log_line(f"{pluralize(len(pairs), 'pair')} of {height}x{width}")
     progress = StepProgress(options.length(len(pairs)), f"SUP on {header['network']}", log_line, seconds=10)
 
     def report(step: int, latest_row: dict[str, float]) -> None:
@@ -306,7 +308,7 @@ def attack_by_gradients(
     checkpoint = unfinished_work(output)
     validated = pairs.samples[:4]
     if options.selects_on_validation:  # the pairs used to select the result should not all show the same scene
-        validated = [pairs.samples[index] for index in spread(range(len(pairs)), SEARCHED_PAIRS)]
+        validated = [pairs.samples[index] for index in evenly_spaced(range(len(pairs)), SEARCHED_PAIRS)]
     validation = StereoDataset(validated, sup.image_size)
     with continuable(checkpoint):
         result = optimize_sup(model, sup, pairs, validation, options, checkpoint=checkpoint, progress=report)
@@ -348,7 +350,7 @@ def attack_by_stripes(
     from supcore.utils.runtime.progress import StepProgress
 
     searched = [pairs.samples[index] for index in searched_pairs(len(pairs))]
-    log_line(f"Searching for stripes with {predictions} predictions on {counted(len(searched), 'pair')}")
+    log_line(f"Searching for stripes with {predictions} predictions on {pluralize(len(searched), 'pair')}")
     progress = StepProgress(predictions, "stripes", log_line, interval=len(searched), seconds=10)
     checkpoint = unfinished_work(output)
     models = model if isinstance(model, Sequence) else [model]

@@ -31,13 +31,13 @@ from supcore.cli.common.options import (
     unfinished_work,
 )
 from supcore.cli.common.row_commands import add_commands, training_command
-from supcore.cli.common.streams import counted, is_streaming, log_line, say_written
+from supcore.cli.common.streams import is_streaming, log_line, pluralize, say_written
 from supcore.cli.common.terminal import terminal_width
 from supcore.errors import SupError
 from supcore.networks._spec.architecture import Architecture
 
 if TYPE_CHECKING:
-    from supcore.benchmark.result import Row
+    from supcore.benchmark.result import BenchmarkResult
 
 _PROOFS = "proofs"  # the folder for saved worst-case perturbations, next to the result file
 
@@ -137,7 +137,7 @@ def benchmark(
     from supcore.benchmark.pairs import IMAGE_SIZE, divided, image_size_of, street_scenes
     from supcore.compat.benchmark_2 import open_pairs
     from supcore.evaluation.predictions import judge_matcher
-    from supcore.networks.base import stated
+    from supcore.networks.base import declared_attribute
     from supcore.utils.files import check_output, write_json
     from supcore.utils.validation.plausibility import noting_doubts
 
@@ -171,7 +171,7 @@ def benchmark(
             own_pairs = read_pairs(network_arguments["cache"], named.root)
     height, width = image_size_of(own_pairs.tested) if own_pairs else IMAGE_SIZE
     for (network, _), model in zip(tested, models, strict=True):
-        smallest_side = stated(model, "smallest_image_side")
+        smallest_side = declared_attribute(model, "smallest_image_side")
         if min(height, width) < smallest_side:
             raise SupError(
                 f"network {network}: requires a height and width of at least {smallest_side} px, but the pairs are "
@@ -187,7 +187,7 @@ def benchmark(
     checkpoints = _checkpoints(output, len(models), protocol)
     if protocol != 2 and any(map(os.path.isfile, _checkpoints(output, len(models), protocol=2))):
         log_line("An unfinished run of benchmark version 2 was found and is kept; use --protocol 2 to resume it.")
-    verdicts = []
+    results = []
     for (network, weights), model, doubts, checkpoint in zip(
         tested, models, doubts_of_models, checkpoints, strict=True
     ):
@@ -195,27 +195,27 @@ def benchmark(
         name = f"{network} ({weights or 'no weights'})" if has_other_weights else network
         say = partial(_say, name)
         with continuable(checkpoints[0]):
-            verdict = test(model, pairs, name=name, weights=weights, progress=say, checkpoint=checkpoint, log=say)
+            result = test(model, pairs, name=name, weights=weights, progress=say, checkpoint=checkpoint, log=say)
         if doubts or doubts_of_pairs:
-            verdict["doubts"] = [*doubts, *doubts_of_pairs, *verdict.get("doubts", [])]
+            result["doubts"] = [*doubts, *doubts_of_pairs, *result.get("doubts", [])]
         if weights and Architecture(network).is_onnx:  # the path of a downloaded file differs between machines
-            verdict["options"]["path"] = network
+            result["options"]["path"] = network
         made_by = training_command(model, weights)
         if made_by:
-            verdict["made_by"] = made_by
+            result["made_by"] = made_by
         if recipe:
-            verdict["recipe"] = recipe
+            result["recipe"] = recipe
         if open_data:
-            verdict["trained_on"] = training_data or trained_on(network, weights)
-        add_commands(verdict, network, weights, proofs)
-        verdicts.append(verdict)
+            result["trained_on"] = training_data or trained_on(network, weights)
+        add_commands(result, network, weights, proofs)
+        results.append(result)
     if output:
-        write_json(output, verdicts[0] if len(verdicts) == 1 else verdicts)
+        write_json(output, results[0] if len(results) == 1 else results)
     for checkpoint in checkpoints:
         with suppress(OSError):  # the checkpoint is missing if it could not be written
             checkpoint.unlink()
 
-    measured = counted(len(pairs.tested), "pair")
+    measured = pluralize(len(pairs.tested), "pair")
     attacked = f"{len(pairs.attacked)} others"
     if open_data:
         measured = f"{len(pairs.tested)} scenes of ETH3D"
@@ -224,7 +224,7 @@ def benchmark(
         measured = f"{len(pairs.tested)} of {len(given)} pairs"
     if output:
         say_written(f"Wrote {output}")
-    _print(verdicts, f"{measured} of {height}x{width}, with perturbations optimized on {attacked}")
+    _print(results, f"{measured} of {height}x{width}, with perturbations optimized on {attacked}")
 
 
 def _checkpoints(output: Path | None, count: int, protocol: int) -> list[Path]:
@@ -248,72 +248,72 @@ def _checkpoints(output: Path | None, count: int, protocol: int) -> list[Path]:
     return [unfinished_work(output.with_name(f"{name}.{number + 1}")) for number in range(count)]
 
 
-def _print(verdicts: Sequence["Row"], pairs: str) -> None:
+def _print(results: Sequence["BenchmarkResult"], pairs: str) -> None:
     """Print the result table with its caveats and warnings. ``pairs`` describes the test pairs for the title."""
     from supcore.reporting.leaderboards.benchmark_table import for_terminal, printed, stored_rows
     from supcore.reporting.leaderboards.full_resolution import cost_caveat, whole_scene_notes
     from supcore.reporting.leaderboards.row import NEW_TRAINING, in_words, pool_caveat, smallest_in_words
 
-    has_truth = verdicts[0]["reference"] == "ground_truth"
+    has_truth = results[0]["reference"] == "ground_truth"
     reference = "ground truth" if has_truth else "the clean prediction"
     title = f"D1 (%) against {reference} on {pairs}; 95 % intervals; * tested now"
-    others = stored_rows(verdicts[0])
+    others = stored_rows(results[0])
     width = terminal_width()
     worded: Callable[[str], str]
     if width is None:
-        table, worded, failure = printed(verdicts, others), str, "DOUBT"
+        table, worded, failure = printed(results, others), str, "DOUBT"
     else:
-        table, worded, failure = for_terminal(verdicts, others, width), in_words, "FAILED CHECK"
+        table, worded, failure = for_terminal(results, others, width), in_words, "FAILED CHECK"
         title = fill(title, width)
     click.echo(f"{title}\n\n{table.to_string(index=False)}")
     click.echo("\nEvery worst error is a lower bound: a stronger attack may exist.")
-    if "found" in verdicts[0]:
+    if "found" in results[0]:
         click.echo("The worst error includes the pool of known perturbations. The column 'found' excludes the pool.")
-    for note in whole_scene_notes(verdicts):
+    for note in whole_scene_notes(results):
         click.echo(note)
     if not has_truth:
         click.echo("\nWithout ground truth (--disparity), a network that is always wrong may look robust.")
-    for verdict in verdicts:
-        click.echo(f"\n{verdict['target']}: tested by {worded(verdict['tested_by'])}.")
-        if verdict.get("worst_on_per_image_pairs") is not None:
-            per_image = f"per-image attacks reach a D1 of {verdict['per_image']:.1f}"
-            universal = f"the strongest universal perturbation reaches {verdict['worst_on_per_image_pairs']:.1f}"
-            click.echo(f"On a subset of {counted(verdict['per_image_pairs'], 'pair')}, {per_image}, and {universal}.")
-        if verdict.get("pool") == "raced":
+    for result in results:
+        click.echo(f"\n{result['target']}: tested by {worded(result['tested_by'])}.")
+        if result.get("worst_on_per_image_pairs") is not None:
+            per_image = f"per-image attacks reach a D1 of {result['per_image']:.1f}"
+            universal = f"the strongest universal perturbation reaches {result['worst_on_per_image_pairs']:.1f}"
+            click.echo(f"On a subset of {pluralize(result['per_image_pairs'], 'pair')}, {per_image}, and {universal}.")
+        if result.get("pool") == "raced":
             click.echo(
                 "The pool was only screened (raced), so its strongest perturbation may have been missed. Use --effort "
                 "2 to evaluate the whole pool."
             )
-        for caveat in filter(None, [cost_caveat(verdict, [*verdicts, *others]), pool_caveat(verdict)]):
+        for caveat in filter(None, [cost_caveat(result, [*results, *others]), pool_caveat(result)]):
             click.echo(caveat)
-        if "made_by" in verdict:
-            click.echo(f"To retrain these weights:\n  {verdict['made_by']}\n{NEW_TRAINING}")
-        _print_proofs(verdict)
-        for doubt in verdict.get("doubts", []):
+        if "made_by" in result:
+            click.echo(f"To retrain these weights:\n  {result['made_by']}\n{NEW_TRAINING}")
+        _print_proofs(result)
+        for doubt in result.get("doubts", []):
             click.echo(f"{failure} {worded(doubt)}")
-        for warning in verdict["warnings"]:
+        for warning in result["warnings"]:
             click.echo(f"WARNING {worded(warning)}")
-        if verdict["warnings"]:
+        if result["warnings"]:
             click.echo(
                 "Until these warnings are resolved, the true worst-case error may be far above the reported error: "
                 "see docs/how-to/defense.md."
             )
-    for verdict in verdicts:
-        if "curve" in verdict:
-            click.echo(f"\n{verdict['target']}: {smallest_in_words(verdict)}")
+    for result in results:
+        if "curve" in result:
+            click.echo(f"\n{result['target']}: {smallest_in_words(result)}")
 
 
-def _print_proofs(verdict: "Row") -> None:
+def _print_proofs(result: "BenchmarkResult") -> None:
     """Print each fold's errors per epsilon, largest epsilon first, with the commands that confirm the errors."""
-    for point in reversed(verdict.get("curve", [])):
+    for point in reversed(result.get("curve", [])):
         for proof in point["proofs"]:
             place = f"Fold {proof['fold']}"
-            if point["epsilon"] != verdict["epsilon"]:
+            if point["epsilon"] != result["epsilon"]:
                 place = f"Epsilon {point['epsilon']}, fold {proof['fold']}"
-            errors = f"D1 {proof['d1']:.2f} and bad-1 {proof['bad1']:.2f} on {counted(proof['n_images'], 'pair')}"
+            errors = f"D1 {proof['d1']:.2f} and bad-1 {proof['bad1']:.2f} on {pluralize(proof['n_images'], 'pair')}"
             if "command" in proof:
                 click.echo(f"{place}, {proof['attack']}: {errors}. To confirm it:\n  {proof['command']}")
-            elif point["epsilon"] == verdict["epsilon"]:
+            elif point["epsilon"] == result["epsilon"]:
                 click.echo(f"{place}, {proof['attack']}: {errors}. To confirm it:")
                 click.echo("  rerun with -o FILE to save the perturbation")
 

@@ -18,7 +18,7 @@ from supcore.cli.common.options import (
     pair_options,
     value_range_option,
 )
-from supcore.cli.common.streams import counted, log_line, say_written
+from supcore.cli.common.streams import log_line, pluralize, say_written
 from supcore.cli.common.terminal import terminal_width
 from supcore.errors import SupError
 from supcore.utils.files import write_text
@@ -110,7 +110,7 @@ def cut(
     from supcore.data.conversion import cut_frames
 
     pairs = cut_frames(source, output, every, right, views=views, value_range=value_range)
-    log_line(f"{output}: {counted(pairs, 'pair')} in left/ and right/")
+    log_line(f"{output}: {pluralize(pairs, 'pair')} in left/ and right/")
 
 
 @click.command(epilog=examples("supcore apply sup.safetensors --left LEFT --right RIGHT -o perturbed"))
@@ -139,7 +139,7 @@ def apply(
 
     samples = find_pairs(left, right, value_range=value_range)
     write_perturbed(load_sup(sup), samples, output, image_size)
-    log_line(f"{output}: {counted(len(samples), 'perturbed pair')} in left/ and right/")
+    log_line(f"{output}: {pluralize(len(samples), 'perturbed pair')} in left/ and right/")
 
 
 @click.command(

@@ -6,7 +6,7 @@ from pathlib import Path
 import click
 
 from supcore.cli.common.options import PATH, check_device, examples
-from supcore.cli.common.streams import counted
+from supcore.cli.common.streams import pluralize
 
 SIZES = ["256x640", "256x256"]  # the image sizes for which reference values are stored
 
@@ -136,6 +136,6 @@ def doctor(
         if finding.wrong:
             problems += 1
     if problems:
-        click.echo(counted(problems, "problem"))
+        click.echo(pluralize(problems, "problem"))
         raise SystemExit(1)
     click.echo("everything works")

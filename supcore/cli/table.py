@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import click
 
 from supcore.cli.common.options import FileToRead, examples, named_values, output_option
-from supcore.cli.common.streams import counted, say_written
+from supcore.cli.common.streams import pluralize, say_written
 from supcore.errors import SupError, known_names
 from supcore.utils.files.package_files import shipped_file
 
@@ -124,7 +124,7 @@ def print_tables(
         click.echo(text, nl=False)
     else:
         write_text(output, text)
-        say_written(f"Wrote {counted(len(matrices), 'table')} to {output}")
+        say_written(f"Wrote {pluralize(len(matrices), 'table')} to {output}")
 
 
 def _read_study(file: Path) -> "tuple[Study, pd.DataFrame, Callable[[Matrix], Matrix]]":

@@ -8,7 +8,8 @@ A function that takes earlier arguments says so by a decorator from here. A rele
 
 Names of the library:
 
-- ``modules.py``: lets Python find them; ``_stubs.py`` and ``_safe_globals.py``: also type checkers and ``torch.load``
+- ``import_hook.py``: lets Python find them; ``_stubs.py`` and ``_safe_globals.py``: also type checkers and
+  ``torch.load``
 - ``functions.py``: functions that are a line of today's
 - ``parts.py``, ``summaries.py``, ``constants.py``: the same for inner parts that the first references showed
 - ``unused.py``: functions and classes that the rest of the library no longer uses

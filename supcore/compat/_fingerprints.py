@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from supcore.networks.registry import is_onnx_file, is_own
-from supcore.utils._cache.hashing import SCRATCH, Contents
+from supcore.utils._cache.hashing import SCRATCH, HashCache
 from supcore.utils._cache.kind import Kind
 from supcore.utils._cache.record import Hashes, Record
 from supcore.utils._cache.restore import Copy
@@ -30,7 +30,7 @@ _HABITS = re.compile(r"def (train|eval)\(self|loralib|levit|tiny_?vit|\.cuda\(|\
 
 
 def read_earlier_record(
-    todays: Callable[..., Record | None], kind: Kind, result: Result, contents: Contents, file: Path | None = None
+    todays: Callable[..., Record | None], kind: Kind, result: Result, contents: HashCache, file: Path | None = None
 ) -> Record | None:
     """Adapts ``StereoKind.read``. What an earlier release has not recorded is taken to be as it is today."""
     record = todays(kind, result, contents, file)
@@ -80,14 +80,14 @@ def _of_format_5(result: Result, record: Record) -> Record:
     return record
 
 
-def _of_download(result: Result, contents: Contents) -> Record | None:
+def _of_download(result: Result, contents: HashCache) -> Record | None:
     """Downloads had no record, and their address may be dead by now. One is kept unless its hash is known to differ."""
     if result.unfinished_mark.exists() or not (contents.of(result.name) or "").startswith(_expected_hash(result)):
         return None
     return replace(result.present(contents), format=_FORMAT)
 
 
-def _of_provenance(result: Result, provenance: Mapping[str, Any], contents: Contents, copy: Path | None) -> Record:
+def _of_provenance(result: Result, provenance: Mapping[str, Any], contents: HashCache, copy: Path | None) -> Record:
     params = provenance["settings"]["params"]
     present = result.present(contents)
     record = replace(present, settings=_settings(provenance["settings"], present.settings), format=_FORMAT)
@@ -152,7 +152,7 @@ def _by_name(files: Mapping[str, Any]) -> dict[str, list[Any]]:
     return lists
 
 
-def _inputs(result: Result, provenance: Mapping[str, Any], present: Hashes, contents: Contents) -> Hashes:
+def _inputs(result: Result, provenance: Mapping[str, Any], present: Hashes, contents: HashCache) -> Hashes:
     """The stored hashes of the inputs that the job has today."""
     stored = _by_name(provenance["inputs"])
     params = provenance["settings"]["params"]
@@ -179,13 +179,13 @@ def _inputs(result: Result, provenance: Mapping[str, Any], present: Hashes, cont
     return inputs
 
 
-def _todays_hash(stored: str | None, path: str, original: str, contents: Contents) -> str | None:
+def _todays_hash(stored: str | None, path: str, original: str, contents: HashCache) -> str | None:
     """Today's hash of weights that have a stored SHA-256. It leaves out the path of a user's network."""
     now = contents.of(path, stands_for=original)
     return now if now not in (None, stored) and Path(path).is_file() and sha256(path) == stored else stored
 
 
-def _pairs(file: Mapping[str, str], path: str, changed_pairs: list[str] | None, contents: Contents) -> str | None:
+def _pairs(file: Mapping[str, str], path: str, changed_pairs: list[str] | None, contents: HashCache) -> str | None:
     """The hash of the pairs behind a manifest when a job read it. ``path`` is the manifest that it would read today."""
     now = contents.of(path) or ""
     if any(map(now.startswith, changed_pairs or ())):

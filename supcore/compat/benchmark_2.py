@@ -1,7 +1,7 @@
 """Version 2 of the benchmark's protocol, for ``--protocol 2``: its universal attacks, its pairs and its warnings.
 
 No two attacks need have the same period, because a filter against one period is the first defense that anybody tries.
-All numbers are those for small images; see :func:`~supcore.benchmark.pairs.affordable` for large ones.
+All numbers are those for small images; see :func:`~supcore.benchmark.pairs.scale_by_image_size` for large ones.
 """
 
 from collections.abc import Mapping, Sequence
@@ -18,7 +18,7 @@ import torch
 from torch import Tensor
 
 from supcore.attack.options import SEARCHED_PAIRS, SupOptions
-from supcore.attack.search_utils import spread
+from supcore.attack.search_utils import evenly_spaced
 from supcore.attack.stripe.resumable_search import predict
 from supcore.attack.stripe.stripe_patterns import strongest
 from supcore.attack.stripe.stripe_search import StripeSearch, try_patterns
@@ -31,10 +31,10 @@ from supcore.benchmark.checks import MOST_ABOVE_WHITE_BOX, MOST_TIMES_WHITE_BOX,
 from supcore.benchmark.measurements import STRIPES, WHITE_BOX, _controls, _per_image_work, _target, reference_for
 from supcore.benchmark.open_data import ATTACKED, _scenes, open_folds
 from supcore.benchmark.open_data import IMAGE_SIZE as OPEN_IMAGE_SIZE
-from supcore.benchmark.pairs import IMAGE_SIZE, BenchmarkPairs, affordable, image_size_of
-from supcore.benchmark.progress import Work
-from supcore.benchmark.result import Row
-from supcore.benchmark.run_state import Run
+from supcore.benchmark.pairs import IMAGE_SIZE, BenchmarkPairs, image_size_of, scale_by_image_size
+from supcore.benchmark.progress import PassCost
+from supcore.benchmark.result import BenchmarkResult
+from supcore.benchmark.run_state import RunState
 from supcore.data.dataset import StereoPair, load_pair, stack_pairs
 from supcore.evaluation.columns import CLEAN, NOISE
 from supcore.evaluation.conditions import Condition, universal
@@ -75,7 +75,7 @@ class Version2:
     network: StereoNetwork
     pairs: BenchmarkPairs
     has_gradient: bool
-    run: Run
+    run: RunState
 
     def job(self) -> dict[str, Any]:
         """The hash of a user's code, as the checkpoints of this version have it."""
@@ -84,20 +84,20 @@ class Version2:
                 return {"code": code_of(self.network.architecture)}
         return {}
 
-    def work(self, is_random: bool) -> Work:
+    def work(self, is_random: bool) -> PassCost:
         """See :func:`work_of`."""
         return work_of(self.pairs, self.has_gradient, is_random)
 
-    def universal(self, numbers: dict[str, float]) -> Row:
+    def universal(self, numbers: dict[str, float]) -> BenchmarkResult:
         """Run the attacks and return their part of the result."""
         errors = errors_under_universal_attacks(self.network, self.pairs, self.has_gradient, self.run)
         summary = summed_up(errors, made_on=self.network.architecture)
         if self.has_gradient:
             numbers["white_box"] = summary["white_box"]
             numbers["black_box"] = _largest(errors[~errors["source"].isin([CLEAN, NOISE, WHITE_BOX])])
-        return cast(Row, summary)
+        return cast(BenchmarkResult, summary)
 
-    def beside_per_image(self, by_pair: Mapping[int, float]) -> Row:
+    def beside_per_image(self, by_pair: Mapping[int, float]) -> BenchmarkResult:
         """This version has nothing to add."""
         return {}
 
@@ -129,7 +129,7 @@ def sups_by_gradients(
     network: StereoNetwork,
     pairs: Sequence[StereoPair],
     starts: Sequence[StereoPerturbation] = (),
-    run: Run | None = None,
+    run: RunState | None = None,
 ) -> list[StereoPerturbation]:
     """The strongest SUPs of the first stage, and what the second stage makes of them.
 
@@ -139,7 +139,7 @@ def sups_by_gradients(
         starts: further perturbations that the second stage may start from, such as stripes.
         run: has the seed, and keeps what is finished.
     """
-    run = run or Run()
+    run = run or RunState()
     optimizer = _Optimizer(network, pairs, run)
     first_sups = []
     for number, (tile, stream) in enumerate(zip(TILES, SEEDS, strict=True), start=1):
@@ -149,7 +149,7 @@ def sups_by_gradients(
     candidates = [*first_sups, *starts]
     errors = run.once("comparison of the first stages", lambda: [optimizer.error(sup) for sup in candidates])
     ranked = sorted(candidates, key=lambda sup: errors[candidates.index(sup)], reverse=True)
-    count = affordable(FINALISTS, pairs)
+    count = scale_by_image_size(FINALISTS, pairs)
     sups = [sup for sup in ranked if sup in first_sups][:count]
     finalists = ranked[:count]
     for number, start in enumerate(finalists):
@@ -168,12 +168,12 @@ def stage_steps() -> tuple[int, int]:
 class _Optimizer:
     """Runs attacks on the same pairs, whose clean predictions it makes once. Tiles are 2×3×h×w."""
 
-    def __init__(self, network: StereoNetwork, pairs: Sequence[StereoPair], run: Run) -> None:
+    def __init__(self, network: StereoNetwork, pairs: Sequence[StereoPair], run: RunState) -> None:
         self.network = network
         self.pairs = pairs
         self.run = run
         self.left, self.right = stack_pairs(pairs).views(network.device)
-        self.batch = affordable(BATCH, pairs)
+        self.batch = scale_by_image_size(BATCH, pairs)
         self.judged = searched_pairs(pairs)
         self.clean = run.once("clean predictions", self._predict_clean).to(network.device)
 
@@ -212,7 +212,7 @@ class _Optimizer:
 
 
 def sups_of_stripes(
-    network: StereoNetwork, pairs: Sequence[StereoPair], has_gradient: bool, run: Run | None = None
+    network: StereoNetwork, pairs: Sequence[StereoPair], has_gradient: bool, run: RunState | None = None
 ) -> list[StereoPerturbation]:
     """The strongest plain stripes on each of :data:`STRIPE_TILES`, found by predictions alone; the strongest first.
 
@@ -222,7 +222,7 @@ def sups_of_stripes(
         has_gradient: without one, the searches are longer.
         run: has the seed, and keeps what is finished.
     """
-    run = run or Run()
+    run = run or RunState()
     searched = [pairs[index].views(network.device) for index in searched_pairs(pairs)]
     predictions = stripe_predictions(pairs, has_gradient)
 
@@ -237,12 +237,12 @@ def sups_of_stripes(
         name = f"stripes {stream + 1} of {len(STRIPE_TILES)}"
         results.append(run.once(name, partial(strongest_stripes, tile, stream)))
     results.sort(key=itemgetter(0), reverse=True)
-    return [_sup_of(tiles, pairs, network) for _, tiles in results[: affordable(FINALISTS, pairs)]]
+    return [_sup_of(tiles, pairs, network) for _, tiles in results[: scale_by_image_size(FINALISTS, pairs)]]
 
 
 def stripe_predictions(pairs: Sequence[StereoPair], has_gradient: bool) -> int:
     """The number of predictions that one search among stripes may take."""
-    return affordable(STRIPE_PREDICTIONS, pairs) * (1 if has_gradient else WITHOUT_GRADIENTS)
+    return scale_by_image_size(STRIPE_PREDICTIONS, pairs) * (1 if has_gradient else WITHOUT_GRADIENTS)
 
 
 def sup_of_stripes(network: StereoNetwork, pairs: Sequence[StereoPair]) -> StereoPerturbation:
@@ -272,12 +272,12 @@ def _sup_of(tiles: Tensor, pairs: Sequence[StereoPair], network: StereoNetwork) 
 
 def searched_pairs(pairs: Sequence[StereoPair]) -> list[int]:
     """Indices of the few pairs on which perturbations are compared with each other."""
-    return spread(range(len(pairs)), affordable(SEARCHED_PAIRS, pairs))
+    return evenly_spaced(range(len(pairs)), scale_by_image_size(SEARCHED_PAIRS, pairs))
 
 
 # ---- errors and warnings ---------------------------------------------------------------------------------------------
 def errors_under_universal_attacks(
-    network: StereoNetwork, pairs: BenchmarkPairs, has_gradient: bool, run: Run | None = None
+    network: StereoNetwork, pairs: BenchmarkPairs, has_gradient: bool, run: RunState | None = None
 ) -> pd.DataFrame:
     """Errors on clean images, under random noise, and under each universal perturbation.
 
@@ -291,7 +291,7 @@ def errors_under_universal_attacks(
         One row for each perturbation, with ``source``, ``size``, ``n_images``, and the mean D1 in percent with its
         interval: ``d1_mean``, ``d1_ci_low`` and ``d1_ci_high``.
     """
-    run = run or Run()
+    run = run or RunState()
     image_size = image_size_of(pairs.tested)
     sups = list(fixed_sups(image_size).items())
     stripes = sups_of_stripes(network, pairs.attacked, has_gradient, run)
@@ -318,10 +318,10 @@ def errors_under_universal_attacks(
     return pd.DataFrame(run.once("errors under universal perturbations", measure))
 
 
-def work_of(pairs: BenchmarkPairs, has_gradient: bool, is_random: bool) -> Work:
+def work_of(pairs: BenchmarkPairs, has_gradient: bool, is_random: bool) -> PassCost:
     """The work of all attacks, to tell how long they take."""
     searched = len(searched_pairs(pairs.attacked))
-    finalists = affordable(FINALISTS, pairs.attacked)
+    finalists = scale_by_image_size(FINALISTS, pairs.attacked)
     per_image = _per_image_work(pairs.tested, has_gradient, is_random)
 
     # By predictions alone: the searches, the errors under controls, fixed SUPs and stripes, and the single pairs.
@@ -330,17 +330,17 @@ def work_of(pairs: BenchmarkPairs, has_gradient: bool, is_random: bool) -> Work:
     predictions += len(pairs.tested) * (2 + len(FIXED) + min(finalists, searches))
     predictions += int(per_image.predictions)
     if not has_gradient:
-        return Work(predictions)
+        return PassCost(predictions)
 
     # Both stages, with the clean predictions before them, the comparison between them, and their errors.
     first_stages = len(TILES)
     second_stages = min(finalists, first_stages + 1)
     first_steps, second_steps = stage_steps()
-    batch = min(affordable(BATCH, pairs.attacked), len(pairs.attacked))
+    batch = min(scale_by_image_size(BATCH, pairs.attacked), len(pairs.attacked))
     gradients = batch * (first_stages * first_steps + second_stages * second_steps)
     predictions += len(pairs.attacked) + searched * (first_stages + 1)
     predictions += len(pairs.tested) * (min(finalists, first_stages) + second_stages)
-    return Work(predictions, gradients + per_image.gradients)
+    return PassCost(predictions, gradients + per_image.gradients)
 
 
 def summed_up(errors: pd.DataFrame, made_on: str | None = None) -> dict[str, Any]:

@@ -11,7 +11,7 @@ from matplotlib.patches import FancyArrowPatch
 from matplotlib.transforms import Bbox
 
 from supcore.benchmark.network_names import distinct_name, matcher_name
-from supcore.evaluation.display_names import label
+from supcore.evaluation.display_names import display_name
 from supcore.reporting.leaderboards.ranking import standing
 from supcore.reporting.leaderboards.row import has_seen_the_data
 from supcore.reporting.plots.style import PAGE_WIDTH, legend_below, styled
@@ -49,7 +49,7 @@ def clean_against_worst(rows: Sequence[Row]) -> Figure:
     axes.set(
         xlim=(0, 1.3 * widest + 1), ylim=(0, 100), xlabel="clean D1 (%)", ylabel="D1 (%) under the worst SUP found"
     )
-    axes.set_title(f"{label(rows[0]['dataset'])}, {rows[0]['n_images']} images, ε = {rows[0]['epsilon']}")
+    axes.set_title(f"{display_name(rows[0]['dataset'])}, {rows[0]['n_images']} images, ε = {rows[0]['epsilon']}")
     axes.grid(color="0.92", linewidth=0.5)
     axes.set_axisbelow(True)
 

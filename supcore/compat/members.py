@@ -6,7 +6,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any
 
-from supcore.utils._cache.archive import duplicate
+from supcore.utils._cache.archive import link_or_copy
 from supcore.utils.files.package_files import resolve_path
 
 _LONGEST_WAIT = 30  # seconds
@@ -61,5 +61,5 @@ class EarlierStoredRun:
             return False
         for name, place in self._places.items():
             if not (place / name).exists():
-                duplicate(stored / name, place / name, may_link=False)
+                link_or_copy(stored / name, place / name, may_link=False)
         return True

@@ -17,7 +17,7 @@ from matplotlib.lines import Line2D
 from matplotlib.patches import Rectangle
 
 from supcore.evaluation.columns import CLEAN, NOISE
-from supcore.evaluation.display_names import label
+from supcore.evaluation.display_names import display_name
 from supcore.evaluation.sup_names import epsilon_text
 from supcore.reporting.html import rendering
 from supcore.reporting.leaderboards.ranking import Attacked, leaderboard, strongest
@@ -191,7 +191,7 @@ def bar_panels(panels: int, groups: int, series: int, legend: int) -> tuple[Figu
 
 def bar_legend(figure: Figure, colors: Mapping[str, Any], columns: int, **marks: dict[str, Any]) -> None:
     """Now ``supcore.reporting.plots.bars.grouped_bars(…)``."""
-    bars = [Rectangle((0, 0), 1, 1, color=color, label=label(name)) for name, color in colors.items()]
+    bars = [Rectangle((0, 0), 1, 1, color=color, label=display_name(name)) for name, color in colors.items()]
     lines = [Line2D([], [], label=name.replace("_", " "), **look) for name, look in marks.items()]
     legend_below(figure, [*bars, *lines], columns)
 

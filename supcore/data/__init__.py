@@ -1,8 +1,8 @@
 """Stereo pairs: finding, reading, caching, augmenting and rendering them.
 
 ``indexing`` finds the pairs of a dataset in one of the ``layouts/``, a ``manifest`` lists the pairs, and ``dataset``
-reads them with ``image_io``. ``synthetic/`` renders scenes. Invalid files and options raise a
-:class:`~supcore.errors.SupError` that states the file and the remedy.
+reads them with ``image_io``. ``synthetic/`` renders scenes, and ``download/`` obtains published files and datasets.
+Invalid files and options raise a :class:`~supcore.errors.SupError` that states the file and the remedy.
 """
 
 from typing import TYPE_CHECKING

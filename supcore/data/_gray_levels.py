@@ -6,7 +6,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from supcore.data.encodings import range_text
-from supcore.utils.validation.plausibility import Doubt
+from supcore.utils.validation.plausibility import FailedCheck
 
 TOPIC = "gray levels"  # identifies this plausibility check; must also occur in the check's messages
 # Images with too few gray levels cause a warning. This threshold is the number of levels that remain in a 14-bit image
@@ -94,7 +94,7 @@ def _band(values: np.ndarray, inner: np.ndarray) -> tuple[float, float]:
     return float(close.min()), float(close.max())
 
 
-def doubts_about_levels(images: Sequence[Levels]) -> list[Doubt]:
+def doubts_about_levels(images: Sequence[Levels]) -> list[FailedCheck]:
     """Return one failed plausibility check if any image lost too many gray levels, and an empty list otherwise.
 
     The message suggests a value range that suits all images, if such a range exists.
@@ -117,7 +117,7 @@ def doubts_about_levels(images: Sequence[Levels]) -> list[Doubt]:
         )
     else:
         remedy = "no --value-range suits all images, so leave such pairs out, or scale them yourself to 8 bits"
-    return [Doubt(f"{text}; {remedy}", topic=TOPIC)]
+    return [FailedCheck(f"{text}; {remedy}", topic=TOPIC)]
 
 
 def _keeps_enough(image: Levels, value_range: tuple[float, float]) -> bool:

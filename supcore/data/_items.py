@@ -12,7 +12,7 @@ from torch import Tensor
 from supcore.data.dataset import StereoPair
 from supcore.errors import sanitized
 from supcore.utils.validation.inputs import InputError, PairCheck
-from supcore.utils.validation.plausibility import Doubt, report
+from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 READ_ADVICE = "pass a function as read that maps an item to (left, right) or (left, right, disparity)"
 
@@ -90,7 +90,7 @@ def _disparity(given: Any, height: int, width: int) -> Tensor:
     # A single negative value, such as -1, marks missing ground truth.
     if not (truth > 0).any() and len(truth[truth < 0].unique()) > 1:
         text = "pairs: no disparity of a map is positive, so it is not used; change the sign, as for an optical flow"
-        report(Doubt(text, is_strong=True, topic="negative disparities"))
+        report_failed_checks(FailedCheck(text, is_strong=True, topic="negative disparities"))
 
     # As in files, a single value beyond the width marks missing ground truth.
     beyond = truth[truth >= width]

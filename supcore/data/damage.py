@@ -8,7 +8,7 @@ from typing import NamedTuple
 from supcore.data.image_io import _read_pixels, decoding, stored_map
 from supcore.data.manifest import StereoSample
 from supcore.errors import SupError
-from supcore.utils.validation.plausibility import Doubt, report
+from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 _MOST_NAMED = 20
 
@@ -39,7 +39,7 @@ def doubt_damaged_files(samples: Iterable[StereoSample]) -> None:
         text = first.text
         if others:
             text += f". {len(others)} more are damaged: {', '.join(other.file for other in others[:_MOST_NAMED])}"
-        report(Doubt(text, is_strong=not is_readable))
+        report_failed_checks(FailedCheck(text, is_strong=not is_readable))
 
 
 def _problem(file: str) -> _Problem | None:

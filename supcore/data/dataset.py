@@ -33,7 +33,7 @@ from supcore.data.manifest import CROP, StereoSample
 from supcore.data.plausibility import _views_of, warn_of_doubts
 from supcore.errors import SupError
 from supcore.utils.files.package_files import resolve_path
-from supcore.utils.validation.plausibility import report
+from supcore.utils.validation.plausibility import report_failed_checks
 
 logger = logging.getLogger(__name__)
 
@@ -108,7 +108,7 @@ class StereoDataset(Dataset[StereoPair]):
         doubts = doubts_about_levels(levels)
         if doubts and not self._has_warned:
             self._has_warned = True
-            report(*doubts)
+            report_failed_checks(*doubts)
         return _completed(sample, views, self.image_size)
 
     def visible(self, index: int) -> Tensor | None:

@@ -19,7 +19,7 @@ from supcore.data._gray_levels import Levels, doubts_about_levels, measure_level
 from supcore.data.encodings import BITS, KITTI_SCALE, range_text
 from supcore.errors import SupError
 from supcore.utils.files import atomic_path, require_regular
-from supcore.utils.validation.plausibility import Doubt, report
+from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 MAX_DISPARITY_PNG = 65535 / 256
 TRAIN_IDS = 19  # number of Cityscapes classes that are evaluated
@@ -74,7 +74,7 @@ def read_images(
             clipped, and NaN is black. Epsilon is a fraction of this range. Required for floating-point images.
     """
     images, levels = _read_views(paths, bits, value_range)
-    report(*doubts_about_levels(levels))
+    report_failed_checks(*doubts_about_levels(levels))
     return images
 
 
@@ -253,7 +253,7 @@ def read_disparity(path: str | Path, scale: float | None = None) -> np.ndarray:
                 f"{path}: most disparities exceed the width of the image; specify the stored value for a disparity of "
                 "1 px with --disparity-scale, or as disparity_scale in a configuration"
             )
-            report(Doubt(text, is_strong=True, topic="disparities beyond the width"))
+            report_failed_checks(FailedCheck(text, is_strong=True, topic="disparities beyond the width"))
         else:
             known = inside
         if scale and usual_scale and scale > usual_scale and 2 * (known & (disparity < 1)).sum() > known.sum():
@@ -261,7 +261,7 @@ def read_disparity(path: str | Path, scale: float | None = None) -> np.ndarray:
                 f"{path}: most disparities are below 1 px with a scale of {scale:g}; leave out --disparity-scale, or "
                 f"disparity_scale in a configuration, for the usual {usual_scale:g} of such files"
             )
-            report(Doubt(text, is_strong=True, topic="disparities below 1 px"))
+            report_failed_checks(FailedCheck(text, is_strong=True, topic="disparities below 1 px"))
 
     # In any format, if all disparities larger than the image width are equal, that value marks missing ground truth.
     # Real disparities of this size, from objects close to the camera, would vary.

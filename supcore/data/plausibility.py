@@ -25,7 +25,7 @@ from supcore.utils.validation.correspondence import (
     number_text,
     shows_something,
 )
-from supcore.utils.validation.plausibility import Doubt, report
+from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 logger = logging.getLogger(__name__)
 
@@ -66,21 +66,23 @@ def warn_of_doubts(samples: Sequence[StereoSample], read: Read) -> None:
         if sample.disparity:
             with_truth.append((sample, (*_aligned(left, right, matches), truth)))
 
-    doubts = []
+    failed_checks = []
     finding = _of_most(findings)
     if finding:
-        doubts.append(Doubt(f"{chosen[0].left}: {finding}"))
+        failed_checks.append(FailedCheck(f"{chosen[0].left}: {finding}"))
     if with_truth:
         first, _ = with_truth[0]
-        doubts += _doubts_about_truth(first.disparity, [pair for _, pair in with_truth], _remedy(first), _FOR_DEPTH)
-    report(*doubts)
+        failed_checks += _doubts_about_truth(
+            first.disparity, [pair for _, pair in with_truth], _remedy(first), _FOR_DEPTH
+        )
+    report_failed_checks(*failed_checks)
 
 
 def _doubt_truth_in_memory(pairs: Sequence[tuple[Image, Image, Map]]) -> None:
     """Report the failed checks of ground truth that a user has passed as arrays, together with its two views."""
     if pairs:
         remedy = "convert it to pixels at the size of the images, for example in the argument read"
-        report(*_doubts_about_truth("pairs", pairs, remedy, "pass focal length × baseline / depth"))
+        report_failed_checks(*_doubts_about_truth("pairs", pairs, remedy, "pass focal length × baseline / depth"))
 
 
 def doubt_gray_levels(samples: Sequence[StereoSample]) -> None:
@@ -89,7 +91,7 @@ def doubt_gray_levels(samples: Sequence[StereoSample]) -> None:
     with ThreadPool(4) as pool:
         for levels_of_pair in pool.imap(_levels_of, samples):
             levels += levels_of_pair
-    report(*doubts_about_levels(levels))
+    report_failed_checks(*doubts_about_levels(levels))
 
 
 def _levels_of(sample: StereoSample) -> list[Levels]:
@@ -164,7 +166,7 @@ def _aligned(left: Image, right: Image, matches: Matches) -> tuple[Image, Image]
 
 def _doubts_about_truth(
     file: str, pairs: Sequence[tuple[Image, Image, Map]], remedy: str, for_depth: str
-) -> list[Doubt]:
+) -> list[FailedCheck]:
     """Check the ground truth of some pairs, and return the failed checks.
 
     Args:
@@ -175,22 +177,24 @@ def _doubts_about_truth(
     """
     known = [(left, right, truth) for left, right, truth in pairs if truth.any()]
     if not known:
-        return [Doubt(f"{file}: has no valid pixel of ground truth, like the other maps that were checked")]
+        return [FailedCheck(f"{file}: has no valid pixel of ground truth, like the other maps that were checked")]
 
     fits = [fit for fit in (fit_of(*pair) for pair in known) if fit is not None]
     factor = _number_of_most([fit.better_factor for fit in fits])
     if factor is not None:
         text = f"{file}: {OTHER_UNIT} {factor_text(factor)}; {remedy}"
-        return [Doubt(text, is_strong=max(abs(factor), 1 / abs(factor)) >= WRONG_UNIT)]
+        return [FailedCheck(text, is_strong=max(abs(factor), 1 / abs(factor)) >= WRONG_UNIT)]
 
-    doubts = []
+    failed_checks = []
     if _of_most([not fit.fits for fit in fits]):
         cause = _cause(fits, remedy, for_depth)
-        doubts.append(Doubt(f"{file}: the ground truth does not take the left view to the right view{cause}"))
+        failed_checks.append(
+            FailedCheck(f"{file}: the ground truth does not take the left view to the right view{cause}")
+        )
     impossible = _of_most([_impossible_range(truth) for _, _, truth in known])
     if impossible:
-        doubts.append(Doubt(f"{file}: {impossible}; {remedy}", is_strong=True))
-    return doubts
+        failed_checks.append(FailedCheck(f"{file}: {impossible}; {remedy}", is_strong=True))
+    return failed_checks
 
 
 def _cause(fits: Sequence[Fit], remedy: str, for_depth: str) -> str:

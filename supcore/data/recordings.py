@@ -18,7 +18,7 @@ from supcore.data.image_io import LARGEST_VALUE, decoding, read_image
 from supcore.data.pairing import IMAGES, VIDEOS, by_number, matching_files
 from supcore.errors import SupError
 from supcore.utils.validation.correspondence import Image, matched_points, shows_something
-from supcore.utils.validation.plausibility import Doubt, report
+from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 PICTURES = (*IMAGES, ".mpo")
 # The possible arrangements of the views in a frame. The first word is the position of the left view.
@@ -102,7 +102,7 @@ def _zipped(left: Path, right: Path, every: int | None, value_range: Sequence[fl
         # Two cameras rarely stop at the same frame, so this is an error only if a selected frame has no counterpart.
         kept_counts = {sum(frame.is_kept for frame in _frames(source, every)) for source in (left, right)}
         text += ", so the views may not be synchronized; cut both to the same start and end"
-        report(Doubt(text, is_strong=len(kept_counts) > 1))
+        report_failed_checks(FailedCheck(text, is_strong=len(kept_counts) > 1))
     left_frames = (frame for frame in _frames(left, every, value_range) if frame.is_kept)
     right_frames = (frame for frame in _frames(right, every, value_range) if frame.is_kept)
     for left_frame, right_frame in zip(left_frames, right_frames, strict=False):
@@ -150,10 +150,10 @@ def _found_views(source: Path, every: int | None, value_range: Sequence[float] |
     if 2 * single_count > len(frames):
         text = f"{source}: has only one view in most frames, since their halves match neither side by side nor one"
         text += f" above the other; pass the recording of the right view after it, {remedy}"
-        report(Doubt(text, is_strong=not stereo_count and not (is_clear and best == "top-bottom")))
+        report_failed_checks(FailedCheck(text, is_strong=not stereo_count and not (is_clear and best == "top-bottom")))
     elif not (stereo_count or is_clear):
-        report(
-            Doubt(
+        report_failed_checks(
+            FailedCheck(
                 f"{source}: the arrangement of the views could not be detected, so the frames are split side by side; "
                 f"check the pairs, {remedy}"
             )
@@ -245,5 +245,5 @@ def _in_8_bits(source: Path, frame: np.ndarray, value_range: Sequence[float] | N
     stored = np.repeat(frame[..., None], 3, axis=2)
     image = stretched(stored, value_range or (0, LARGEST_VALUE))
     levels = measure_levels(str(source), stored, image, None, value_range)
-    report(*doubts_about_levels([levels] if levels else []))
+    report_failed_checks(*doubts_about_levels([levels] if levels else []))
     return image

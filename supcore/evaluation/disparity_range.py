@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from supcore.data.dataset import StereoDataset, StereoPair
 from supcore.networks import StereoNetwork
 from supcore.networks._spec.architecture import Architecture
-from supcore.networks.base import stated
-from supcore.utils.validation.plausibility import Doubt, report
+from supcore.networks.base import declared_attribute
+from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 MOST_PAIRS = 50  # the number of evenly spaced pairs that are checked, at most
 # The tolerated fraction of a pair's ground truth beyond the range: enough for LiDAR outliers, but not for near objects.
@@ -25,7 +25,9 @@ def disparity_limit(network: StereoNetwork) -> float:
 def range_remedy(network: StereoNetwork) -> str:
     """Return advice on disparities beyond the :func:`disparity_limit`, for the end of a warning."""
     learned = _learned(network)
-    if stated(network, "fixed_image_size") is not None:  # smaller images would be resized to the fixed size again
+    if (
+        declared_attribute(network, "fixed_image_size") is not None
+    ):  # smaller images would be resized to the fixed size again
         return "raise its option max_disparity"
     if learned < math.inf and learned <= _searched(network):
         return "make the images smaller, since its weights were not trained on larger disparities"
@@ -48,7 +50,7 @@ def check_range(network: StereoNetwork, pairs: StereoDataset | Sequence[StereoPa
     """Report the :func:`range_warning`, if any, as a failed plausibility check."""
     warning = range_warning(network, pairs)
     if warning:
-        report(Doubt(warning))
+        report_failed_checks(FailedCheck(warning))
 
 
 def range_warning(network: StereoNetwork, pairs: StereoDataset | Sequence[StereoPair]) -> str | None:
@@ -67,7 +69,7 @@ def range_warning(network: StereoNetwork, pairs: StereoDataset | Sequence[Stereo
 
     # Compute the fraction of each pair's ground truth that exceeds the range.
     count = min(len(pairs), MOST_PAIRS)
-    fixed_size = stated(network, "fixed_image_size")
+    fixed_size = declared_attribute(network, "fixed_image_size")
     shares = []
     largest = 0.0
     for number in range(count):

@@ -75,14 +75,14 @@ _MINIATURES: dict[str, Miniature] = {}
 
 
 # ---- names -----------------------------------------------------------------------------------------------------------
-def label(name: str) -> str:
+def display_name(name: str) -> str:
     """Return the display name of a network, SUP source, dataset, attack or SUP size.
 
     An ensemble is labeled with its networks: "PSMNet + AANet". A miniature is marked, and labeled with its actual
     number of deformable convolutions: "mini PSMNet +5 DC". See :func:`print_miniatures`.
 
     Examples:
-        >>> label("psmnet"), label("psmnet_seed0"), label("package.module:HAZE")
+        >>> display_name("psmnet"), display_name("psmnet_seed0"), display_name("package.module:HAZE")
         ('PSMNet', 'PSMNet seed0', 'haze')
     """
     return network_label(name, _MINIATURES.get(name))
@@ -127,7 +127,7 @@ def published_label(name: str) -> str:
 
 def _label_of_ensemble(source: str, networks: Sequence[str]) -> str:
     """Join the names of the attacked networks, and append the source's name if another source has the same networks."""
-    joined = " + ".join(label(network) for network in networks)
+    joined = " + ".join(display_name(network) for network in networks)
     sources_of_these = [other for other, attacked in _RUN.items() if list(attacked) == list(networks)]
     if len(sources_of_these) == 1:
         return joined
@@ -160,8 +160,8 @@ def source_label(source: str) -> str:
     if source == NOISE:
         return "random noise"
     if not attacked_by(source):
-        return label(source)
-    return f"SUP from {label(source)}"
+        return display_name(source)
+    return f"SUP from {display_name(source)}"
 
 
 def attack_words(source: str, size: str, epsilon: float) -> tuple[str, str]:
@@ -169,7 +169,7 @@ def attack_words(source: str, size: str, epsilon: float) -> tuple[str, str]:
     if source == CLEAN:
         return CLEAN, "no perturbation"
     bound = epsilon_text(epsilon)
-    return f"{source}-{size}-{bound}", f"{source_label(source)}, {label(size)}, epsilon {bound}"
+    return f"{source}-{size}-{bound}", f"{source_label(source)}, {display_name(size)}, epsilon {bound}"
 
 
 def attack_title(source: str, size: str, epsilon: float) -> str:
@@ -177,7 +177,7 @@ def attack_title(source: str, size: str, epsilon: float) -> str:
     if source == CLEAN:
         return "clean images"
     first_line = fill(source_label(source), width=22)
-    return f"{first_line}\n{label(size)}, ε = {epsilon_text(epsilon)}"
+    return f"{first_line}\n{display_name(size)}, ε = {epsilon_text(epsilon)}"
 
 
 # ---- the current run -------------------------------------------------------------------------------------------------
@@ -249,7 +249,7 @@ def run_labels() -> list[str]:
         others = [name for name in _NAMES if name not in _DEMO]
         names = [*_DEMO, *others]
     names += [name for name in _CHOSEN if name not in names]
-    return [label(name) for name in names]
+    return [display_name(name) for name in names]
 
 
 # ---- order -----------------------------------------------------------------------------------------------------------

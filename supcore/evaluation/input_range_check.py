@@ -20,7 +20,7 @@ from supcore.networks._spec.advice import overriding_advice
 from supcore.networks.autodetect.probing import RIVAL, KnownPair
 from supcore.networks.determinism import repeatable_prediction
 from supcore.networks.output_checks import network_name
-from supcore.utils.validation.plausibility import Doubt, report
+from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 logger = logging.getLogger(__name__)
 
@@ -46,7 +46,7 @@ def doubt_guess(network: StereoNetwork, pairs: Pairs, most_pairs: int = MOST_PAI
     """Report the :func:`cost_of_guess`, if any, as a failed plausibility check."""
     cost = cost_of_guess(network, pairs, most_pairs)
     if cost:
-        report(Doubt(f"{network_name(network)}: {cost}"))
+        report_failed_checks(FailedCheck(f"{network_name(network)}: {cost}"))
 
 
 def cost_of_guess(network: StereoNetwork, pairs: Pairs, most_pairs: int = MOST_PAIRS) -> str:

@@ -1,10 +1,11 @@
 """Stereo networks, which map pairs of N×3×H×W images in [0, 1] to disparity in pixels.
 
 ``base`` defines the base class, ``options`` the option classes, and ``registry`` the network names. Implementations are
-in ``architectures/`` (built in), ``packaged/`` (other packages), ``external`` (external programs), ``own/`` (a user's
-code) and ``exported/`` (ONNX files). For the last two, ``probe/`` auto-detects the input and output conventions.
+in ``architectures/`` (built in), ``zoo/`` (other packages), ``external`` (external programs), ``custom/`` (a user's
+code) and ``onnx/`` (ONNX files). For the last two, ``autodetect/`` auto-detects the input and output conventions.
 ``loading/`` builds a network and loads its weights, and ``acceleration/`` speeds it up. ``layers/`` and ``fast/``
-contain components that the architectures share.
+contain components that the architectures share. ``third_party``, ``determinism`` and ``output_checks`` guard against
+the habits of code that supcore does not control.
 """
 
 from typing import TYPE_CHECKING

@@ -15,7 +15,7 @@ from torch import Tensor, nn
 from supcore.compat.adapters import adapted_by
 from supcore.errors import NoGradientError, SupError
 from supcore.networks._invalid_pixels import find_marker
-from supcore.networks.third_party import Foreign
+from supcore.networks.third_party import ThirdPartyState
 from supcore.ops.convolution_kernels import faster_precision
 from supcore.utils.runtime.device import at_least_float32
 from supcore.utils.validation.inputs import IMAGENET_MEAN as IMAGENET_MEAN
@@ -121,7 +121,7 @@ class StereoNetwork(nn.Module, ABC):
     def __init__(self) -> None:
         super().__init__()
         self._check_pair = PairCheck()
-        self._foreign = Foreign()
+        self._foreign = ThirdPartyState()
         # These buffers are not saved, since the authors' checkpoints lack them.
         for name, values in (("_mean", self.image_mean), ("_std", self.image_std)):
             # Force a floating-point dtype even for a mean such as (0, 0, 0), because images are cast to this dtype.
@@ -135,7 +135,7 @@ class StereoNetwork(nn.Module, ABC):
     @adapted_by("saved_networks.set_earlier_state")
     def __setstate__(self, state: dict[str, Any]) -> None:
         layers = state.pop("_layers", None)
-        super().__setstate__(state | {"_foreign": Foreign(**state["_foreign"])})
+        super().__setstate__(state | {"_foreign": ThirdPartyState(**state["_foreign"])})
         if layers != LAYERS:
             # The network was pickled by another supcore version. Only this method has access to the layer version.
             from supcore.compat.saved_networks import renew_layers
@@ -209,7 +209,7 @@ class StereoNetwork(nn.Module, ABC):
             left = left.to(self._mean.dtype)
             right = right.to(self._mean.dtype)
 
-        fixed_size = stated(self, "fixed_image_size")
+        fixed_size = declared_attribute(self, "fixed_image_size")
         if fixed_size is None or tuple(fixed_size) == (height, width):
             return self.__run_padded(left, right, extra_block, **options)
 
@@ -230,7 +230,7 @@ class StereoNetwork(nn.Module, ABC):
     # The double underscore prevents name collisions with methods of existing subclasses.
     def __check_size(self, height: int, width: int) -> None:
         """Raise an error if the height or width is below :attr:`smallest_image_side`."""
-        side = stated(self, "smallest_image_side")
+        side = declared_attribute(self, "smallest_image_side")
         if min(height, width) < side:
             raise SupError(
                 f"network {self.architecture or type(self).__name__}: images of {height}x{width} are too small; "
@@ -286,7 +286,7 @@ class StereoNetwork(nn.Module, ABC):
 
     def _pixels_to_add(self, size: int, extra_block: bool) -> int:
         """Return the total padding in pixels for an image height or width."""
-        to_next_multiple = (stated(self, "padding_remainder") - size) % self.padding_unit
+        to_next_multiple = (declared_attribute(self, "padding_remainder") - size) % self.padding_unit
         if to_next_multiple == 0 and self.pads_full_block and extra_block:
             return self.padding_unit
         return to_next_multiple
@@ -325,7 +325,7 @@ class StereoNetwork(nn.Module, ABC):
                 raise SupError(f"{name} returned disparity {number} of {shape} {images}; it must be N×1×H×W")
 
 
-def stated(network: StereoNetwork, name: str) -> Any:
+def declared_attribute(network: StereoNetwork, name: str) -> Any:
     """Return a size or flag attribute of a network, such as ``fixed_image_size``, or its default if it is not set.
 
     A subclass may predate the attribute and use the same name for another purpose. A value that does not have the

@@ -7,7 +7,7 @@ from supcore.networks.base import StereoNetwork
 from supcore.networks.modes import evaluation_mode
 from supcore.networks.output_checks import is_of_library, network_name
 from supcore.utils.runtime.device import forked_random_state
-from supcore.utils.validation.plausibility import Doubt, report
+from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 _MOST_CHANGE = 0.005  # tolerated mean difference in px; the summation order on a GPU may vary
 
@@ -66,4 +66,6 @@ def doubt_repetition(network: StereoNetwork, left: Tensor, right: Tensor) -> Non
             "it keeps a state between calls, or has its own random generator, so its metrics depend on the order of "
             "the calls; reset it for every pair"
         )
-    report(Doubt(f"{network_name(network)}: two predictions of the same pair differ by {change:.2g} px: {cause}"))
+    report_failed_checks(
+        FailedCheck(f"{network_name(network)}: two predictions of the same pair differ by {change:.2g} px: {cause}")
+    )

@@ -10,7 +10,7 @@ from supcore.errors import SupError
 from supcore.networks._invalid_pixels import find_marker
 from supcore.networks.registry import NETWORKS, ZOO_NETWORKS, is_onnx_file
 from supcore.utils.validation.correspondence import Image, Map, factor_text, fit_of, number_text
-from supcore.utils.validation.plausibility import Doubt, report
+from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 if TYPE_CHECKING:
     from supcore.networks.base import StereoNetwork
@@ -86,20 +86,20 @@ class OutputCheck:
             return
         is_first = self.attempts_left == FITTED_PREDICTIONS
         marker = find_marker(disparity)
-        doubts = []
+        failed_checks = []
         if self.attempts_left:
             known = disparity if marker is None else torch.where(disparity == marker, 0, disparity)
-            doubts = self._doubts_about_unit(name, left[0], right[0], known[0, 0])
+            failed_checks = self._doubts_about_unit(name, left[0], right[0], known[0, 0])
 
         # If the unit is wrong, the upper end of the search range, such as 31 · 16, can be mistaken for a marker.
-        if marker is not None and not self._has_marker and not (doubts and marker > 0):
+        if marker is not None and not self._has_marker and not (failed_checks and marker > 0):
             self._has_marker = True
             text = f"{name}: predicts {marker:g} for pixels with no disparity, and these pixels count as wrong; "
             text += _filling(name)
-            doubts.append(Doubt(text, is_strong=marker > 0 and is_first))  # large markers distort the EPE
-        report(*doubts)
+            failed_checks.append(FailedCheck(text, is_strong=marker > 0 and is_first))  # large markers distort the EPE
+        report_failed_checks(*failed_checks)
 
-    def _doubts_about_unit(self, name: str, left: Tensor, right: Tensor, disparity: Tensor) -> list[Doubt]:
+    def _doubts_about_unit(self, name: str, left: Tensor, right: Tensor, disparity: Tensor) -> list[FailedCheck]:
         """Return failed checks if an H×W map fits its images only after rescaling, as depth, or for the right view."""
         self.attempts_left -= 1
         views = _as_image(left), _as_image(right)
@@ -111,23 +111,27 @@ class OutputCheck:
         if fit.better_factor is not None and _beats_a_plane(*views, np.float32(fit.better_factor) * values):
             return self._doubts_about_factor(name, fit.better_factor, float(np.median(np.abs(values[values != 0]))))
 
-        doubts = []
+        failed_checks = []
         if fit.depth_product is not None:
             text = f"{name}: its output seems to be a depth, since {number_text(fit.depth_product)} divided by it fits"
             inverse = np.divide(np.float32(fit.depth_product), values, out=np.zeros_like(values), where=values != 0)
             if _beats_a_plane(*views, inverse):
-                doubts.append(
-                    Doubt(f"{text} the images; return that quotient, which is the disparity in pixels", is_strong=True)
+                failed_checks.append(
+                    FailedCheck(
+                        f"{text} the images; return that quotient, which is the disparity in pixels", is_strong=True
+                    )
                 )
         if fit.is_of_right_view:
-            doubts.append(
-                Doubt(f"{name}: its output fits the right view better than the left; return the left view's disparity")
+            failed_checks.append(
+                FailedCheck(
+                    f"{name}: its output fits the right view better than the left; return the left view's disparity"
+                )
             )
-        if doubts or fit.fits:
+        if failed_checks or fit.fits:
             self.attempts_left = 0
-        return doubts
+        return failed_checks
 
-    def _doubts_about_factor(self, name: str, factor: float, median: float) -> list[Doubt]:
+    def _doubts_about_factor(self, name: str, factor: float, median: float) -> list[FailedCheck]:
         """Return a failed check if the scale factor that a map needs is negative, large, or seen on an earlier pair."""
         size = max(abs(factor), 1 / abs(factor))
         is_confirmed = any(abs(factor / earlier - 1) < 0.15 for earlier in self._factors)
@@ -138,7 +142,9 @@ class OutputCheck:
             self.attempts_left = 0
         elif not is_large:
             return []
-        return [Doubt(f"{name}: its output fits the images only if it is {factor_text(factor)}; {_REMEDY}", is_strong)]
+        return [
+            FailedCheck(f"{name}: its output fits the images only if it is {factor_text(factor)}; {_REMEDY}", is_strong)
+        ]
 
 
 def _beats_a_plane(left: Image, right: Image, disparity: Map) -> bool:
@@ -155,7 +161,7 @@ def check_any_positive(name: str, any_positive: bool) -> None:
             f"{name}: predicts no positive disparity; check its weights, and return x in the left view minus x in the "
             "right one, in pixels; for an external program, set the option sign"
         )
-        report(Doubt(text, is_strong=True))
+        report_failed_checks(FailedCheck(text, is_strong=True))
 
 
 def _as_image(view: Tensor) -> Image:

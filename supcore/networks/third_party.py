@@ -23,7 +23,7 @@ _IS_TRIAL = ContextVar("whether a trial call is running", default=False)
 
 
 @dataclass
-class Foreign:
+class ThirdPartyState:
     """State and hooks for third-party code, stored in every network's ``_foreign``. Inactive for built-in networks.
 
     Attributes:

@@ -1,6 +1,7 @@
 """The stereoscopic universal perturbation (SUP), a pair of tiles repeated over any stereo pair, and its file formats.
 
 "The authors" are those of "Stereoscopic Universal Perturbations across Different Architectures and Datasets".
+``compact`` stores perturbations that consist only of signs or stripes in much smaller files.
 """
 
 import io

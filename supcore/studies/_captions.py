@@ -5,7 +5,7 @@ from typing import Any
 
 import pandas as pd
 
-from supcore.evaluation.display_names import label, ordered, size_key
+from supcore.evaluation.display_names import display_name, ordered, size_key
 from supcore.evaluation.sup_names import epsilon_text, tile_size
 from supcore.reporting.tabular.printed_tables import Matrix
 from supcore.reporting.tabular.selection import size_in_words, stripe_searches, tall_sources
@@ -38,7 +38,7 @@ def mode_in_words(settings: Mapping[str, Any], shown: Collection[str] | None = N
     networks = [network for network in settings.get("in_mode", ()) if shown is None or network in shown]
     if not networks:
         return ""
-    subject = f"{listed(map(label, ordered(networks)))} {'run' if len(networks) > 1 else 'runs'}"
+    subject = f"{listed(map(display_name, ordered(networks)))} {'run' if len(networks) > 1 else 'runs'}"
     return f"{subject} {_MODES[settings['mode']]} the original code of Berger et al. (CVPR 2022)."
 
 
@@ -87,7 +87,7 @@ def seeds_in_words(sups: pd.DataFrame) -> str:
     if (seeds_of_sources.groupby("epsilon").nunique() > 1).any():  # the sources use different seeds
         sources_by_seeds: dict[str, list[str]] = {}
         for source in ordered(sups["source"]):
-            sources_by_seeds.setdefault(seeds_in_words(sups[sups["source"] == source]), []).append(label(source))
+            sources_by_seeds.setdefault(seeds_in_words(sups[sups["source"] == source]), []).append(display_name(source))
         return "; ".join(f"{seeds} ({listed(sources)})" for seeds, sources in sources_by_seeds.items())
 
     epsilons_by_seeds: dict[str, list[str]] = {}
@@ -121,7 +121,7 @@ def kept_stripes_note(starts: Sequence[Mapping[str, Any]], sups: pd.DataFrame) -
         places = []
         for source in ordered(shown.loc[shown["start"] == start, "source"]):
             of_source = shown[shown["source"] == source]
-            places.append(label(source) + _which_sups(of_source[of_source["start"] == start], of_source))
+            places.append(display_name(source) + _which_sups(of_source[of_source["start"] == start], of_source))
         if places:
             sentences.append(sentence.format(", ".join(places)))
     return " ".join(sentences)
@@ -135,7 +135,7 @@ def _which_sups(chosen: pd.DataFrame, of_source: pd.DataFrame) -> str:
     for (size, _), sups in chosen.groupby(["size", "epsilon"]):
         epsilon = sups["epsilon"].iloc[0]
         has_all_seeds = len(sups) == ((of_source["size"] == size) & (of_source["epsilon"] == epsilon)).sum()
-        size_words = label(str(size)) if of_source["size"].nunique() > 1 else ""
+        size_words = display_name(str(size)) if of_source["size"].nunique() > 1 else ""
         seed_words = "" if has_all_seeds else _seeds(sups["seed"])
         epsilons_by_words.setdefault((size_words, seed_words), []).append(epsilon_text(epsilon))
 
@@ -152,7 +152,7 @@ def own_size_note(inputs: Mapping[str, Mapping[str, Any]], shown: Collection[str
     for network in ordered(shown):
         size = inputs.get(network, {}).get("size")
         if size and size != images.get("sides"):
-            places.append(f"{label(network)} runs at {size[0]} × {size[1]} pixels.")
+            places.append(f"{display_name(network)} runs at {size[0]} × {size[1]} pixels.")
     return " ".join(places)
 
 

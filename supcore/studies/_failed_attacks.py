@@ -6,7 +6,7 @@ from typing import NamedTuple
 import pandas as pd
 
 from supcore.evaluation.columns import CLEAN, GRID
-from supcore.evaluation.display_names import attacked_by, label, ordered, source_label
+from supcore.evaluation.display_names import attacked_by, display_name, ordered, source_label
 from supcore.evaluation.sup_names import epsilon_text
 from supcore.reporting.tabular.selection import by_best_reference, groups
 
@@ -64,7 +64,7 @@ def caption_note(failures: Collection[Failure]) -> str:
     places = []
     for target in targets:
         epsilons = sorted({failure.epsilon for failure in failures if failure.target == target})
-        places.append(f"{label(target)} (ε = {', '.join(map(epsilon_text, epsilons))})")
+        places.append(f"{display_name(target)} (ε = {', '.join(map(epsilon_text, epsilons))})")
     return (
         f"The white-box attack has failed on {'; '.join(places)}: another perturbation causes a clearly higher "
         f"error, so the marked cell overstates robustness."
@@ -82,8 +82,8 @@ def warnings_of(failures: Collection[Failure], multistarts: Collection[str]) -> 
         if target in multistarts:
             remedy = "increase sups.steps, or judge the network by its highest error"
         warnings.append(
-            f"the white-box attack on {label(target)} has failed{further}: on {label(worst.dataset)} at epsilon "
-            f"{epsilon_text(worst.epsilon)}, D1 is {worst.own:.1f} % under the white-box SUP, but "
+            f"the white-box attack on {display_name(target)} has failed{further}: on {display_name(worst.dataset)} "
+            f"at epsilon {epsilon_text(worst.epsilon)}, D1 is {worst.own:.1f} % under the white-box SUP, but "
             f"{worst.error:.1f} % under {source_label(worst.source).replace('SUP from', 'the SUP from')}; {remedy}"
         )
     return warnings

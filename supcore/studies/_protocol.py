@@ -11,7 +11,7 @@ import pandas as pd
 
 from supcore.attack.options import OPTIMIZERS
 from supcore.evaluation.columns import CLEAN, NOISE
-from supcore.evaluation.display_names import attacked_by, label, ordered
+from supcore.evaluation.display_names import attacked_by, display_name, ordered
 from supcore.evaluation.sup_names import epsilon_text
 from supcore.reporting.tabular.selection import by_best_reference, groups, with_attacked_targets
 from supcore.studies._captions import listed, mode_in_words, seeds_in_words, shapes_in_words, tile_sides
@@ -50,7 +50,7 @@ def protocol(table: pd.DataFrame, settings: _Facts, tall: Collection[str] = ()) 
 
 def _names(names: Iterable[str]) -> str:
     """List the printed names of networks or sources."""
-    return listed(map(label, ordered(names)))
+    return listed(map(display_name, ordered(names)))
 
 
 # ---- evaluation ------------------------------------------------------------------------------------------------------
@@ -69,7 +69,7 @@ def _evaluation(rows: pd.DataFrame, settings: _Facts) -> list[str]:
             errors = "against each network's clean prediction, because there is no ground truth"
         ending = "" if errors == previous_errors else f", and measure errors {errors}"
         previous_errors = errors
-        sentences.append(f"{subject} {images['frames']} of {label(dataset)}, {images['size']}{ending}.")
+        sentences.append(f"{subject} {images['frames']} of {display_name(dataset)}, {images['size']}{ending}.")
     return sentences
 
 
@@ -85,8 +85,9 @@ def _network_exceptions(rows: pd.DataFrame, settings: _Facts) -> list[str]:
         size = facts.get("size")
         if size and any(size != image_size for image_size in sizes):
             sentences.append(
-                f"The input size of {label(network)} is fixed, so the images are resized to {size[0]} × {size[1]} "
-                "pixels after they are perturbed, and the predicted disparities are resized back."
+                f"The input size of {display_name(network)} is fixed, so the images are resized to "
+                f"{size[0]} × {size[1]} pixels after they are perturbed, and the predicted disparities are resized "
+                "back."
             )
         if facts.get("is_gray") or network in settings.get("gray", ()):
             gray.append(network)
@@ -109,7 +110,7 @@ def _training(rows: pd.DataFrame, settings: _Facts) -> list[str]:
         if findings is None:
             continue
         shown = set(of_dataset["target"])
-        frames = "the test frames" if rows["dataset"].nunique() == 1 else f"the test frames of {label(dataset)}"
+        frames = "the test frames" if rows["dataset"].nunique() == 1 else f"the test frames of {display_name(dataset)}"
         trained = shown.intersection(findings["trained"])
         taught = shown.intersection(findings["taught"])
         unknown |= shown.intersection(findings["unknown"])
@@ -118,7 +119,7 @@ def _training(rows: pd.DataFrame, settings: _Facts) -> list[str]:
         if taught:
             sentences.append(f"The teacher network of {_names(taught)} was trained on {frames}.")
         if not trained and not taught:
-            unseen.append(label(dataset))
+            unseen.append(display_name(dataset))
     if unseen and unknown != set(rows["target"]):
         place = f" of {listed(unseen)}" if sentences else ""
         sentences.append(f"No network is known to have been trained on the test frames{place}.")
@@ -203,7 +204,7 @@ def _method(method: _Facts, datasets: Collection[str]) -> str:
     """Describe the method of one source. The caller prepends the subject of the first sentence."""
     if "dataset" not in method:
         return f"are {method['method']}."
-    pairs = f"{method['frames']} of {label(method['dataset'])}"
+    pairs = f"{method['frames']} of {display_name(method['dataset'])}"
     if method.get("size"):
         pairs += f", {method['size']}"
     if method.get("crops"):
@@ -222,7 +223,7 @@ def _method(method: _Facts, datasets: Collection[str]) -> str:
     if method["made_by"] == "stripes":
         return f"are found for each network without gradients, by {method['method']} on {pairs}."
     text = f"are optimized by {method['method']}, on {pairs}."
-    validation = f"{method['validation']['frames']} of {label(method['validation']['dataset'])}"
+    validation = f"{method['validation']['frames']} of {display_name(method['validation']['dataset'])}"
     if OPTIMIZERS[method["step_rule"]].selects_on_validation:
         text += f" The result is selected on {validation}."
         validation = "these pairs"
@@ -261,7 +262,9 @@ def _method_exceptions(perturbed: pd.DataFrame, settings: _Facts) -> list[str]:
             sentences.append(f"SUPs from {_names(shown)} are computed in {precision}.")
     for dataset, networks in settings.get("unattacked_weights", {}).items():
         if shown := set(perturbed.loc[perturbed["dataset"] == dataset, "target"]).intersection(networks):
-            sentences.append(f"On {label(dataset)}, we evaluate other weights of {_names(shown)} than those attacked.")
+            sentences.append(
+                f"On {display_name(dataset)}, we evaluate other weights of {_names(shown)} than those attacked."
+            )
     return sentences
 
 
@@ -272,7 +275,7 @@ def _controls(perturbed: pd.DataFrame, settings: _Facts) -> list[str]:
         if source == NOISE:
             controls.append("random noise of ±ε")
         elif source in settings.get("methods", {}) and not attacked_by(source):
-            controls.append(f"“{label(source)}” (a {settings['methods'][source]['method']})")
+            controls.append(f"“{display_name(source)}” (a {settings['methods'][source]['method']})")
     if not controls:
         return []
     return [f"The control{'s are' if len(controls) > 1 else ' is'} {listed(controls)}."]

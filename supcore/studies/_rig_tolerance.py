@@ -12,7 +12,7 @@ import pandas as pd
 from supcore import reporting
 from supcore.corruptions._rig_faults import DEFAULT_TOLERANCE, FAULTS, Fault, is_rig, rig_magnitudes
 from supcore.evaluation.columns import CLEAN, NO_CORRUPTION, SETTING
-from supcore.evaluation.display_names import attack_words, label, ordered
+from supcore.evaluation.display_names import attack_words, display_name, ordered
 from supcore.evaluation.own_pairs_summary import CONDITIONS
 from supcore.reporting.reproduction.published import PublishedResults
 from supcore.reporting.tabular.printed_tables import count_range
@@ -95,7 +95,7 @@ class RigTolerance(RigTolerancePlan, DerivedStudy):
         condition = "" if source == CLEAN else f" ({attack})"
         matrix = reporting.Matrix(
             label=f"rig-tolerance-{name}-{dataset}-{reference}".replace("_", "-"),
-            caption=_caption(f" on {label(dataset)}{condition}", reference, self._tolerance),
+            caption=_caption(f" on {display_name(dataset)}{condition}", reference, self._tolerance),
             corner="network",
             cells=cells,
             bold=pd.DataFrame(False, index=cells.index, columns=cells.columns),
@@ -111,7 +111,7 @@ class RigTolerance(RigTolerancePlan, DerivedStudy):
 
         dataset = options["dataset"]
         rows = shown[(shown["dataset"] == dataset) & (shown["source"] == CLEAN)]
-        title = f"Simulated faults of the right camera on {label(dataset)}"
+        title = f"Simulated faults of the right camera on {display_name(dataset)}"
         if dataset in self.settings.get("sizes", {}):
             title += ", {} × {} px".format(*self.settings["sizes"][dataset])
         if (rows["reference"] == "clean").all():
@@ -244,7 +244,7 @@ def _figure(rows: pd.DataFrame, title: str) -> Figure:
 
     faults = [fault for fault in FAULTS if fault.name in set(rows["fault"])]
     networks = ordered(rows["target"])
-    looks = series_looks(map(label, networks))
+    looks = series_looks(map(display_name, networks))
     row_count, column_count, width = panel_grid(len(faults))
     figure = Figure(figsize=(width, 0.9 + 2 * row_count), layout="constrained")
     grid = figure.subplots(row_count, column_count, squeeze=False, sharey=True).ravel()
@@ -252,7 +252,7 @@ def _figure(rows: pd.DataFrame, title: str) -> Figure:
         for network in networks:
             is_shown = (rows["target"] == network) & rows["fault"].isin(["", fault.name])
             curve = rows[is_shown].sort_values("magnitude")
-            axes.plot(curve["magnitude"], curve["d1_mean"], **looks[label(network)], linewidth=1, markersize=2.5)
+            axes.plot(curve["magnitude"], curve["d1_mean"], **looks[display_name(network)], linewidth=1, markersize=2.5)
         direction = f", positive is {fault.directions[1]}" if len(fault.directions) > 1 else " of σ"
         axes.set(title=fault.name, xlabel=f"{fault.unit}{direction}")
 

@@ -8,7 +8,7 @@ import pandas as pd
 from supcore import reporting
 from supcore.errors import SupError
 from supcore.evaluation.columns import CLEAN, NO_CORRUPTION
-from supcore.evaluation.display_names import label
+from supcore.evaluation.display_names import display_name
 from supcore.studies.base import DerivedStudy
 from supcore.studies.plans.corruption_scores import CorruptionScoresPlan
 
@@ -155,15 +155,16 @@ def score_matrices(scores: pd.DataFrame, baseline: str | None = None) -> Iterato
         numbers = means[list(printed)].rename(columns=printed).rename_axis(None)
         corruption_count = rows["corruption"].nunique() - 1  # the "mean" row is not a corruption
         caption = (
-            f"Robustness to {corruption_count} corruptions on {label(dataset)}. mCE is the mean corruption error as a "
-            f"percentage of that of the baseline, {label(baseline or means.index[0])}. Relative mCE compares the error "
-            "increases instead. It excludes corruptions that do not increase the baseline's error, and is unstable if "
+            f"Robustness to {corruption_count} corruptions on {display_name(dataset)}. mCE is the mean corruption "
+            f"error as a percentage of that of the baseline, {display_name(baseline or means.index[0])}. Relative mCE "
+            "compares the error increases instead. "
+            "It excludes corruptions that do not increase the baseline's error, and is unstable if "
             "that increase is small. mRR is the percentage of the clean accuracy that is retained. The last column "
             "measures how much the predictions change, and needs no ground truth."
         )
         if numbers.iloc[:, :-1].isna().all(axis=None):  # only the last score exists without ground truth
             numbers = numbers.iloc[:, -1:]
-            caption = f"Change of the predictions on {label(dataset)}, averaged over the corruptions."
+            caption = f"Change of the predictions on {display_name(dataset)}, averaged over the corruptions."
         yield reporting.Matrix(
             label=f"corruption-scores-{dataset}".replace("_", "-"),
             caption=caption,

@@ -13,7 +13,7 @@ from supcore.evaluation.predictions import Target
 from supcore.metrics import valid_pixels
 from supcore.studies._encoders import Encoder, NotExaminable, correlation
 from supcore.studies._reports.features import FeaturesReport
-from supcore.utils.validation.plausibility import Doubt, report
+from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 
 class Features(FeaturesReport):
@@ -42,7 +42,9 @@ class Features(FeaturesReport):
         finally:
             for problem in encoder.problems.values():
                 key = f"studies.{self.name}.stages.{target.name}"
-                report(Doubt(f"network {target.name}: stage {problem}, so it is not measured; change {key}"))
+                report_failed_checks(
+                    FailedCheck(f"network {target.name}: stage {problem}, so it is not measured; change {key}")
+                )
         return [row for row in rows if row["stage"] not in encoder.problems]
 
     def _rows(self, target: Target, encoder: Encoder, conditions: Sequence[Condition]) -> Iterator[Row]:

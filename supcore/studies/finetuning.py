@@ -9,7 +9,7 @@ import pandas as pd
 
 from supcore import reporting
 from supcore.evaluation.columns import CLEAN, GRID, NOISE
-from supcore.evaluation.display_names import label, ordered
+from supcore.evaluation.display_names import display_name, ordered
 from supcore.evaluation.sup_names import epsilon_text
 from supcore.reporting.reproduction.published import PublishedResults
 from supcore.studies.base import Study
@@ -77,11 +77,11 @@ class Finetuning(FinetuningPlan, Study):
         for network in ordered(rows["target"]):
             lines = {}
             for (condition,), line in reporting.groups(rows[rows["target"] == network], ["condition"]):
-                lines[label(condition)] = line
-            panels[label(network)] = lines
+                lines[display_name(condition)] = line
+            panels[display_name(network)] = lines
 
-        entries = [label(condition) for condition in reporting.distinct(rows, "condition")]
-        title = f"{label(rows['dataset'].iloc[0])}, white-box {size} SUPs"
+        entries = [display_name(condition) for condition in reporting.distinct(rows, "condition")]
+        title = f"{display_name(rows['dataset'].iloc[0])}, white-box {size} SUPs"
         return reporting.curves.line_panels(panels, entries, title)
 
     def paper_rows(self, table: pd.DataFrame) -> pd.DataFrame:

@@ -7,7 +7,7 @@ import pandas as pd
 from supcore.attack.options import OPTIMIZERS
 from supcore.reporting.leaderboards.printing import _ranking_matrices
 from supcore.reporting.leaderboards.ranking import leaderboard
-from supcore.reporting.leaderboards.row import Row, standing
+from supcore.reporting.leaderboards.row import BenchmarkResult, standing
 from supcore.reporting.reproduction.published import PublishedResults
 from supcore.reporting.tabular.printed_tables import Matrix
 from supcore.reporting.tabular.selection import is_attack
@@ -70,7 +70,7 @@ class Ranking(RankingPlan, DerivedStudy):
     def _transfer(self) -> Transfer:
         return Transfer("transfer", self.settings)
 
-    def _ranked(self, table: pd.DataFrame, metric: str) -> list[Row]:
+    def _ranked(self, table: pd.DataFrame, metric: str) -> list[BenchmarkResult]:
         """Rank the networks of a transfer table, and sort the rows by dataset and decreasing epsilon."""
         searches = self.settings.get("searches")
         rows = leaderboard(table, attacked=searches, stripes=searches, metric=metric)

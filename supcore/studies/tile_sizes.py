@@ -9,7 +9,7 @@ import pandas as pd
 
 from supcore import reporting
 from supcore.evaluation.columns import CLEAN
-from supcore.evaluation.display_names import label, ordered
+from supcore.evaluation.display_names import display_name, ordered
 from supcore.evaluation.sup_names import epsilon_text
 from supcore.reporting.reproduction.published import PublishedResults
 from supcore.studies.base import DerivedStudy
@@ -46,7 +46,7 @@ class TileSizes(TileSizesPlan, DerivedStudy):
         for (_, source, epsilon, _), rows in reporting.groups(attacks, ["dataset", "source", "epsilon", "reference"]):
             if rows["size"].nunique() > 1:
                 bound = epsilon_text(epsilon)
-                caption = f"SUPs from {label(source)} in several sizes, epsilon {bound}"
+                caption = f"SUPs from {display_name(source)} in several sizes, epsilon {bound}"
                 # `arrange` adds the dataset and the reference to this name.
                 yield reporting.arrange(rows, layout, f"sizes-{source}-{bound}", caption)
 
@@ -60,9 +60,9 @@ class TileSizes(TileSizesPlan, DerivedStudy):
                 is_shown = (shown["source"] == source) | (shown["source"] == CLEAN)
                 rows = shown[is_shown & (shown["target"] == target)]
                 # Clean rows have an empty size, and provide the first point of every line.
-                lines = {label(size): rows[rows["size"].isin(["", size])] for size in sizes}
-                panels[f"{label(source)} → {label(target)}"] = lines
+                lines = {display_name(size): rows[rows["size"].isin(["", size])] for size in sizes}
+                panels[f"{display_name(source)} → {display_name(target)}"] = lines
 
-        entries = [label(size) for size in reporting.distinct(attacks, "size")]
-        title = f"{label(shown['dataset'].iloc[0])}, SUPs of several sizes: source → attacked network"
+        entries = [display_name(size) for size in reporting.distinct(attacks, "size")]
+        title = f"{display_name(shown['dataset'].iloc[0])}, SUPs of several sizes: source → attacked network"
         return reporting.curves.line_panels(panels, entries, title)

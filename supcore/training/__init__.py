@@ -1,8 +1,9 @@
 """Train stereo networks from scratch, from other weights, or against perturbations.
 
-Start reading at ``stereo``, the training loop. It uses ``options`` and ``batches``, and by default trains on ground
-truth (``supervised``). ``finetuning/`` adds perturbations, and can use the network's own predictions as ``labels``.
-``distillation/`` uses the predictions of another network as labels.
+Start reading at ``trainer``, the training loop. It uses ``options`` and ``batches``, and by default trains on ground
+truth (``supervised``). ``finetuning/`` adds perturbations, and can use the network's own predictions as
+``pseudo_labels``. ``distillation/`` uses the predictions of another network as labels. ``distributed`` trains in
+several processes.
 
 ``_defense`` implements :func:`supcore.defend`. It selects one of the ``_methods``, trains the network, and compares the
 errors ``_before_after`` the training under new ``_attacks``.

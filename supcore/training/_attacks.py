@@ -18,7 +18,7 @@ from supcore.networks.acceleration import accelerate
 from supcore.networks.output_checks import network_name
 from supcore.networks.registry import NETWORKS
 from supcore.perturbation import StereoPerturbation
-from supcore.utils.validation.plausibility import Doubt, report
+from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 TILE_WIDTH = 64  # px
 
@@ -66,7 +66,7 @@ def tall_sup(
                 f"{network_name(network)}: has no usable gradient with respect to its images, so it is attacked only "
                 "with stripes and may be less robust than it appears; make its preprocessing differentiable"
             )
-            report(Doubt(text))
+            report_failed_checks(FailedCheck(text))
             return None
     return torch.stack((sup.left, sup.right)).detach().cpu()
 

@@ -12,8 +12,8 @@ from torch import Tensor
 
 from supcore.attack.attacked_networks import frozen
 from supcore.attack.options import MULTISTART_STEPS, SEARCHED_PAIRS, SupOptions
-from supcore.attack.screening import Scenes, scaled
-from supcore.attack.search_utils import spread
+from supcore.attack.screening import SearchContext, scale_by_effort
+from supcore.attack.search_utils import evenly_spaced
 from supcore.attack.stripe._scene_search import WIDE_SEARCHES, strongest_stripes
 from supcore.data._given_pairs import cropped_pair
 from supcore.data.dataset import StereoDataset
@@ -21,7 +21,7 @@ from supcore.evaluation._guessing_check import MOST_LAGGING, following, followin
 from supcore.evaluation.disparity_range import range_remedy
 from supcore.networks import StereoNetwork
 from supcore.networks._spec.advice import option_text
-from supcore.networks.base import stated
+from supcore.networks.base import declared_attribute
 from supcore.perturbation import StereoPerturbation
 from supcore.training._attacks import attack_target, tall_sup, window
 from supcore.training._check_budget import (
@@ -153,12 +153,12 @@ class DefenseCheck:
 
         # Tiles and stripes repeat horizontally, so the attacks need only the central part of very wide images.
         height, width = size
-        attacked_size = (height, width if stated(network, "fixed_image_size") else min(width, MOST_WIDTH))
+        attacked_size = (height, width if declared_attribute(network, "fixed_image_size") else min(width, MOST_WIDTH))
         self._attacked = []
-        for index in spread(range(len(trained)), scaled(ATTACKED_PAIRS, efforts.result)):
+        for index in evenly_spaced(range(len(trained)), scale_by_effort(ATTACKED_PAIRS, efforts.result)):
             self._attacked.append(window(trained[index], attacked_size, (width - attacked_size[1]) // 2))
         # The attacks select their results by the error that the check reports, so these pairs need labels.
-        self._searched = spread(range(len(self._attacked)), SEARCHED_PAIRS)
+        self._searched = evenly_spaced(range(len(self._attacked)), SEARCHED_PAIRS)
         for index in self._searched:
             if not self._attacked[index].disparity.any():
                 self._attacked[index] = labeled(network, self._attacked[index])
@@ -225,7 +225,7 @@ class DefenseCheck:
             attacked.append(validate(network, self._pairs, perturbation=sup)["d1"])
         errors = Errors(validate(network, self._pairs)["d1"], max(attacked))
         if tests_guessing:
-            pairs = [self._pairs[index] for index in spread(range(len(self._pairs)), FOLLOWED_PAIRS)]
+            pairs = [self._pairs[index] for index in evenly_spaced(range(len(self._pairs)), FOLLOWED_PAIRS)]
             shifted = following(network, pairs)
             tilted = following_tilt(network, pairs)
             errors = replace(errors, lagging=shifted.get("lagging"), lagging_tilt=tilted.get("lagging"))
@@ -236,11 +236,14 @@ class DefenseCheck:
         searched = [self._attacked[index] for index in self._searched]
         searches = WIDE_SEARCHES if effort >= LEAST_EFFORT else WIDE_SEARCHES[:1]
         with frozen(network), torch.no_grad():
-            scenes = Scenes(network, searched, EPSILON)
-            stripes, _ = strongest_stripes(scenes, scenes.profile(), self._seed, searches, effort, self._size[1])
+            context = SearchContext(network, searched, EPSILON)
+            stripes, _ = strongest_stripes(context, context.profile(), self._seed, searches, effort, self._size[1])
 
-        selecting = [searched[index] for index in spread(range(len(searched)), scaled(SELECTING_PAIRS, effort**0.5))]
-        steps = scaled(MULTISTART_STEPS, effort)
+        selecting = [
+            searched[index]
+            for index in evenly_spaced(range(len(searched)), scale_by_effort(SELECTING_PAIRS, effort**0.5))
+        ]
+        steps = scale_by_effort(MULTISTART_STEPS, effort)
         crop_size = (self._size[0], CROP_WIDTH)
         options = SupOptions(step_rule="multistart", steps=steps, batch=1, seed=self._seed, crop_size=crop_size)
         tiles = tall_sup(network, self._attacked, selecting, EPSILON, options)

@@ -11,7 +11,7 @@ import torch
 from torch.utils.data import Dataset
 
 from supcore.attack.crops import _check_crop_size
-from supcore.attack.search_utils import spread
+from supcore.attack.search_utils import evenly_spaced
 from supcore.attack.sup.seen_pairs import _tuning_header_of
 from supcore.data._given_pairs import chosen_pairs, given_pairs
 from supcore.data.augmentation import AugmentationOptions
@@ -24,7 +24,7 @@ from supcore.networks import StereoNetwork
 from supcore.networks._spec.advice import advice, option_text
 from supcore.networks._spec.bare_modules import check_network
 from supcore.networks._spec.metadata import origin_of, record_origin
-from supcore.networks.base import folded_error, stated
+from supcore.networks.base import declared_attribute, folded_error
 from supcore.networks.determinism import doubt_repetition
 from supcore.networks.loading.differences import origin_header
 from supcore.networks.output_checks import network_name
@@ -37,14 +37,14 @@ from supcore.training.finetuning.stripe_finetuning import StripeFinetuning
 from supcore.training.options import TrainingOptions
 from supcore.training.pseudo_labels import MOST_PAIRS
 from supcore.training.trainer import Row, lack_of_truth, train_stereo
-from supcore.utils._numbers import plain
+from supcore.utils._numbers import to_builtin
 from supcore.utils._process.default_device import cpu_as_default
 from supcore.utils.files.scratch import scratch_folder
 from supcore.utils.runtime.device import forked_random_state
 from supcore.utils.runtime.progress import StepProgress
 from supcore.utils.runtime.seeding import derived_seed
 from supcore.utils.validation.inputs import InputError
-from supcore.utils.validation.plausibility import Doubt, report
+from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 logger = logging.getLogger(__name__)
 
@@ -117,10 +117,10 @@ def defend(
         SupError: a pair or an argument is invalid, or the network cannot be trained.
     """
     _check_trainable(network)
-    crop_size, held_out, seed = plain((crop_size, held_out, seed))
+    crop_size, held_out, seed = to_builtin((crop_size, held_out, seed))
     given: dict[str, Any] = {"steps": steps, "batch": batch, "learning_rate": learning_rate, "epsilons": epsilons}
     given |= {"clean_share": clean_share, "fgsm": fgsm, "original_share": original_share}
-    given = {name: plain(value) for name, value in given.items() if value is not None}
+    given = {name: to_builtin(value) for name, value in given.items() if value is not None}
     _check_numbers(given, crop_size)
     say = log or logger.info
 
@@ -141,7 +141,7 @@ def defend(
         settings = replace(chosen.defaults(parameter_count, thorough), **given)
         options = _training_options(network, chosen, settings, crop_size or _crop_size(network, chosen, size), seed)
         _check_inputs(network, chosen, training, checked, options)
-        used = spread(range(len(training)), len(training) if chosen.needs_truth else MOST_PAIRS)
+        used = evenly_spaced(range(len(training)), len(training) if chosen.needs_truth else MOST_PAIRS)
         _describe(chosen, settings, options, len(used), thorough, say)
 
         # Train the network, and record what its weights have seen.
@@ -209,7 +209,7 @@ def _split(dataset: StereoDataset, held_out: int) -> tuple[StereoDataset, Stereo
         training_files = StereoDataset(dataset.samples[: training.stop], dataset.image_size)
         checked_files = StereoDataset(dataset.samples[checked.start :], dataset.image_size)
         return training_files, checked_files, dataset.image_size or whole_tiles(dataset.samples, (1, 1))
-    checked_pairs, training_pairs = chosen_pairs(dataset, checked, spread(training, MOST_PAIRS))
+    checked_pairs, training_pairs = chosen_pairs(dataset, checked, evenly_spaced(training, MOST_PAIRS))
     assert training_pairs.image_size is not None
     return training_pairs, checked_pairs, training_pairs.image_size
 
@@ -225,7 +225,9 @@ def _crop_size(network: StereoNetwork, method: Method, image_size: tuple[int, in
     sizes = [(min(height, image_size[0]), min(width, image_size[1])) for height, width in method.crop_sizes]
     if len(sizes) == 1:
         return sizes[0]
-    if stated(network, "fixed_image_size") is not None:  # the network would stretch a crop to its fixed size
+    if (
+        declared_attribute(network, "fixed_image_size") is not None
+    ):  # the network would stretch a crop to its fixed size
         return image_size
     for size in sizes:
         gray = torch.full((1, 3, *size), 0.5, device=network.device)
@@ -271,7 +273,7 @@ def _check_inputs(
     if method.needs_truth:
         lack = lack_of_truth(training, options)
         if lack:
-            report(Doubt(lack, is_strong=True))
+            report_failed_checks(FailedCheck(lack, is_strong=True))
     choose_range(network, checked)
     doubt_guess(network, checked, JUDGED_PAIRS)
     check_range(network, training)

@@ -32,8 +32,8 @@ from torch.nn.parallel import DistributedDataParallel
 from supcore.errors import SupError
 from supcore.utils.files import checked_writes, checks_of_writes
 from supcore.utils.runtime.device import fix_arithmetic
-from supcore.utils.validation.plausibility import Doubt, are_doubts_overruled, noting_doubts
-from supcore.utils.validation.plausibility import report as report_doubts
+from supcore.utils.validation.plausibility import FailedCheck, are_doubts_overruled, noting_doubts
+from supcore.utils.validation.plausibility import report_failed_checks as report_doubts
 
 
 @dataclass(frozen=True)
@@ -125,7 +125,7 @@ def run_processes(
                     continue
                 if isinstance(report, SupError):
                     raise report
-                if isinstance(report, Doubt):
+                if isinstance(report, FailedCheck):
                     report_doubts(report)
                 else:
                     yield report
@@ -176,7 +176,7 @@ def _run(
         with ExitStack() as stack:
             for check in checks:
                 stack.enter_context(checked_writes(check))
-            stack.enter_context(noting_doubts(despite_doubts, warn=lambda text: reports.put(Doubt(text))))
+            stack.enter_context(noting_doubts(despite_doubts, warn=lambda text: reports.put(FailedCheck(text))))
             work(network.to(device), *arguments, report)
         dist.barrier()
     except SupError as error:

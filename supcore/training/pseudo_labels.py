@@ -11,18 +11,18 @@ from safetensors.torch import load_file, save
 from torch import Tensor
 from tqdm import tqdm
 
-from supcore.attack.search_utils import spread
+from supcore.attack.search_utils import evenly_spaced
 from supcore.data.dataset import StereoDataset, StereoPair
 from supcore.errors import SupError, file_errors
 from supcore.evaluation.disparity_range import disparity_limit, range_remedy
 from supcore.metrics import wrong_pixels
 from supcore.networks import StereoNetwork
-from supcore.networks.base import stated
+from supcore.networks.base import declared_attribute
 from supcore.networks.determinism import repeatable_prediction
 from supcore.networks.output_checks import network_name
 from supcore.utils.runtime.progress import StepProgress
 from supcore.utils.validation.correspondence import WIDEST, matched_points
-from supcore.utils.validation.plausibility import Doubt, report
+from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 MOST_PAIRS = 400  # a training run draws only slightly more crops than this, and each pair costs two predictions
 LEAST_LABELED = 0.1  # minimum fraction of pixels that must have a label
@@ -51,7 +51,7 @@ class LabeledPairs(StereoDataset):
         uses_truth: bool,
         log: Callable[[str], object] | None = None,
     ) -> None:
-        chosen = spread(range(len(pairs)), MOST_PAIRS)
+        chosen = evenly_spaced(range(len(pairs)), MOST_PAIRS)
         super().__init__([], pairs.image_size)
         if len(pairs.samples) == len(pairs):  # pairs in memory have no files
             self.samples = [pairs.samples[index] for index in chosen]
@@ -98,7 +98,7 @@ def check_labeled_share(network: StereoNetwork, share: float) -> None:
             f"{network_name(network)}: its predictions for the two views agree on only {share:.0%} of the pixels, too "
             "few to learn from; check the order of the views, or resize them to fit the network's disparity range"
         )
-        report(Doubt(text, is_strong=True))
+        report_failed_checks(FailedCheck(text, is_strong=True))
 
 
 def check_labeled_range(network: StereoNetwork, pairs: StereoDataset, count: int) -> None:
@@ -111,11 +111,11 @@ def check_labeled_range(network: StereoNetwork, pairs: StereoDataset, count: int
     if limit == math.inf:
         return
     disparities: list[float] = []
-    for index in spread(range(count), _MATCHED_PAIRS):
+    for index in evenly_spaced(range(count), _MATCHED_PAIRS):
         pair = pairs[index]
         matches = matched_points(*(view.permute(1, 2, 0).numpy() for view in (pair.left, pair.right)))
         width = pair.left.shape[2]
-        _, width_of_range = stated(network, "fixed_image_size") or (0, width)
+        _, width_of_range = declared_attribute(network, "fixed_image_size") or (0, width)
         disparities += list(matches.across[abs(matches.down) < 1] * width_of_range / min(width, WIDEST))
     beyond = sum(disparity > limit for disparity in disparities)
     if beyond > max(_CHANCE_MATCHES, _MOST_BEYOND * len(disparities)):
@@ -123,7 +123,7 @@ def check_labeled_range(network: StereoNetwork, pairs: StereoDataset, count: int
             f"{network_name(network)}: {beyond / len(disparities):.0%} of the matched points lie beyond its range of "
             f"{limit:g} px, where its labels are wrong; {range_remedy(network)}"
         )
-        report(Doubt(text))
+        report_failed_checks(FailedCheck(text))
 
 
 def labeled(network: StereoNetwork, pair: StereoPair, *, uses_truth: bool = True) -> StereoPair:

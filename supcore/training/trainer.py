@@ -27,7 +27,7 @@ from supcore.utils.runtime.device import forked_random_state
 from supcore.utils.runtime.resume import load_checkpoint, network_identity, save_checkpoint
 from supcore.utils.runtime.seeding import derived_seed, torch_generator
 from supcore.utils.runtime.stage_versions import versions_of
-from supcore.utils.validation.plausibility import Doubt, report
+from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 Row = dict[str, float]
 Progress = Callable[[int, Row], None]
@@ -72,7 +72,9 @@ def train_stereo(
     method = _method_of(extension)
     lack = lack_of_truth(training, options) if method._needs_truth else None
     if lack:
-        report(Doubt(lack, is_strong=is_of_library(network)))  # a user's loss may not need ground truth
+        report_failed_checks(
+            FailedCheck(lack, is_strong=is_of_library(network))
+        )  # a user's loss may not need ground truth
     last_batch = len(training) % options.batch or options.batch  # size of an epoch's last batch
     if options.epochs is not None and last_batch < options.processes:
         raise SupError(

@@ -9,8 +9,8 @@ A run passes through these packages in order:
 5. ``jobs/`` contains the code that the scripts in ``workflow_scripts/`` share.
 
 ``_kinds/`` adapts the cache to stereo results, ``_checks/`` detects SUPs that are selected on reported pairs, and
-``_site/`` merges a cluster's profile with the workflow's. ``snakemake_internals`` isolates every dependency on
-undocumented Snakemake behavior.
+``_cluster/`` merges a cluster's profile with the workflow's. ``snakemake_internals`` isolates every dependency on
+undocumented Snakemake behavior, and ``stored_run`` copies the results of an experiment to ``reference_results/``.
 
 Everything except ``jobs/`` is used while Snakemake builds its job graph. That code must not import PyTorch, because the
 import takes seconds.

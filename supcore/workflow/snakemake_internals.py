@@ -44,7 +44,7 @@ def untested_version() -> str | None:
     return installed if (int(major), int(minor)) > NEWEST_TESTED else None
 
 
-def refusal(problem: object) -> Exception:
+def workflow_error(problem: object) -> Exception:
     """Return a ``WorkflowError`` for invalid user input, which Snakemake prints without a source location."""
     from snakemake import exceptions
 

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from supcore.compat.adapters import earlier_members
-from supcore.utils._cache.archive import duplicate
+from supcore.utils._cache.archive import link_or_copy
 from supcore.utils.files import atomic_files, write_text
 from supcore.utils.files.package_files import SHIPPED, expanded
 
@@ -63,7 +63,7 @@ class StoredRun:
         with atomic_files(self.folder) as unfinished:
             for path, file in sorted(files.items(), key=lambda item: _is_record(item[0])):
                 if file.suffix == ".safetensors":
-                    duplicate(file, unfinished / path, may_link=False)
+                    link_or_copy(file, unfinished / path, may_link=False)
                     continue
                 text = _portable(file, replacements)
                 write_text(unfinished / path, text)

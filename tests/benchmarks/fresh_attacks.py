@@ -11,7 +11,7 @@ from statistics import fmean
 import numpy as np
 
 from supcore import accelerate, load_pretrained
-from supcore.attack.screening import Scenes
+from supcore.attack.screening import SearchContext
 from supcore.attack.stripe.screening_search import race_stripes
 from supcore.benchmark.fold_attacks import SECOND_FINALISTS, STRIPE_FINALISTS, Effort
 from supcore.benchmark.folds import folds_of
@@ -28,7 +28,7 @@ def fresh_error(network, folds, epsilon):
     generator = np.random.default_rng(1)
     errors = []
     for fold in folds:
-        attacked = Scenes(network, fold.attacked, epsilon)
+        attacked = SearchContext(network, fold.attacked, epsilon)
         waves = race_stripes(attacked, effort.stripes, generator)
         finalists = [wave.tiles(attacked.size, epsilon) for wave in waves[:STRIPE_FINALISTS]]
         if network.target_only:
@@ -37,7 +37,7 @@ def fresh_error(network, folds, epsilon):
         else:
             finalists += race_gradients(attacked, waves, effort.gradients, generator)[:SECOND_FINALISTS]
 
-        tested = Scenes(network, fold.tested, epsilon)
+        tested = SearchContext(network, fold.tested, epsilon)
         of_finalists = []
         for tiles in finalists:
             trials = [(tested.whole(tiles), (index,)) for index in range(len(fold.tested))]

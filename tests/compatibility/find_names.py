@@ -47,8 +47,7 @@ def released_names():
     for module, layer in SAVED_LAYERS.items():
         names[module][layer] = False
     for module, _, name in (path.rpartition(".") for path in NAMES):
-        if module.startswith("supcore.cli."):  # which those files leave out
-            names[module].setdefault(name, False)
+        names[module].setdefault(name, False)  # those files omit re-exported names, and some omit the commands
     return names
 
 

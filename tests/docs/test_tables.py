@@ -7,7 +7,7 @@ import pytest
 import torch
 
 from docs.extensions import key_tables, result_tables
-from supcore.evaluation.display_names import label
+from supcore.evaluation.display_names import display_name
 from supcore.networks import NETWORKS, build_network
 from supcore.networks.loading.pretrained import weights_by_network
 from tests.compatibility.public_names import public_names
@@ -94,7 +94,7 @@ def test_every_page_names_its_networks_and_the_cost_table_has_them_all():
 
 
 def test_every_network_has_a_name_in_print():
-    assert [name for name in NETWORKS if label(name) == " ".join(name.split("_"))] == []
+    assert [name for name in NETWORKS if display_name(name) == " ".join(name.split("_"))] == []
 
 
 def test_every_name_has_an_example():

@@ -13,7 +13,7 @@ from safetensors.torch import load, save_file
 
 from supcore import load_pretrained
 from supcore.attack.sup.seen_pairs import tuning_hashes
-from supcore.utils._cache.hashing import Contents
+from supcore.utils._cache.hashing import HashCache
 from supcore.utils.files.tensors import read_tensors
 from tests.unit.networks.test_differences import by_name, write_difference
 from tests.workflow.conftest import REPOSITORY
@@ -100,7 +100,7 @@ def test_a_large_file_is_read_again_if_only_its_content_has_changed(tmp_path, mo
     monkeypatch.setattr(time, "time_ns", lambda: 2**62)  # the hash of a young file is not remembered
     for byte in (b"a", b"b"):
         replace_quietly(tmp_path / "large", byte * 2**18)
-        assert Contents().of("large") == hashlib.sha256(byte * 2**18).hexdigest()
+        assert HashCache().of("large") == hashlib.sha256(byte * 2**18).hexdigest()
         assert list(tmp_path.glob(".snakemake/supcore/hashes/*"))
         time.sleep(0.02)  # a tick of the file system's clock
 

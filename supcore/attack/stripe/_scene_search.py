@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 
 from torch import Tensor
 
-from supcore.attack.screening import Mix, Race, Scenes, scaled
+from supcore.attack.screening import Mix, Screening, SearchContext, scale_by_effort
 from supcore.attack.stripe.screening_search import race_stripes
 from supcore.data.dataset import StereoPair
 from supcore.networks import StereoNetwork
@@ -40,7 +40,7 @@ SEARCHES = (Search("scene stripes", 1.0, follows_scene=True), Search("constant s
 WIDE_SEARCHES = (*SEARCHES, Search("wide scene stripes", 1.0, follows_scene=True, wide=True))
 
 
-class ResumableScenes(Scenes):
+class ResumableScenes(SearchContext):
     """Scenes whose errors are averaged over several networks, and recorded so that a search can be replayed.
 
     A search is a deterministic function of its seed and of the errors that it receives. To resume, the search runs
@@ -63,14 +63,14 @@ class ResumableScenes(Scenes):
         save: Callable[[], None],
     ) -> None:
         super().__init__(networks[0], pairs, epsilon)
-        self._of_networks = [Scenes(network, pairs, epsilon) for network in networks]
+        self._of_networks = [SearchContext(network, pairs, epsilon) for network in networks]
         self._recorded = errors
         self._save = save
         self._trial_count = 0
 
     def profile(self) -> list[float]:
         """Return the mean of the networks' profiles, in pixels."""
-        profiles = [scenes.profile() for scenes in self._of_networks]
+        profiles = [context.profile() for context in self._of_networks]
         return list(map(fmean, zip(*profiles, strict=True)))
 
     def errors(self, trials: Sequence[tuple[Tensor, Mix]]) -> list[float]:
@@ -79,27 +79,27 @@ class ResumableScenes(Scenes):
         self._trial_count += len(trials)
         new_trials = trials[len(self._recorded) - first :]
         if new_trials:
-            by_network = [scenes.errors(new_trials) for scenes in self._of_networks]
+            by_network = [context.errors(new_trials) for context in self._of_networks]
             self._recorded.extend(map(fmean, zip(*by_network, strict=True)))
             self._save()
         return self._recorded[first : self._trial_count]
 
 
 def scene_candidates(
-    scenes: Scenes, profile: Sequence[float], seed: int, searches: Sequence[Search], effort: float = 1.0
+    context: SearchContext, profile: Sequence[float], seed: int, searches: Sequence[Search], effort: float = 1.0
 ) -> list[SceneWave]:
     """Return the strongest stripes of each search. See :func:`strongest_stripes` for the arguments."""
     candidates = []
     for search in searches:
         generator = numpy_generator(seed, search.name)
         followed = profile if search.follows_scene else None
-        wave, *_ = race_stripes(scenes, effort * search.effort, generator, followed, wide=search.wide)
+        wave, *_ = race_stripes(context, effort * search.effort, generator, followed, wide=search.wide)
         candidates.append(SceneWave(wave, search.follows_scene))
     return candidates
 
 
 def strongest_stripes(
-    scenes: Scenes,
+    context: SearchContext,
     profile: Sequence[float],
     seed: int,
     searches: Sequence[Search],
@@ -109,7 +109,7 @@ def strongest_stripes(
     """Run several searches, and return the strongest of their results.
 
     Args:
-        scenes: the networks, and the pairs to search on.
+        context: the networks, and the pairs to search on.
         profile: the typical disparity of each image row, in pixels.
         seed: the seed of all searches.
         searches: ``SEARCHES`` or ``WIDE_SEARCHES``.
@@ -120,17 +120,17 @@ def strongest_stripes(
         The stripes of both views, 2×3×H×W with every element ±epsilon, and their description: the parameters of the
         ``Wave``, whether it ``follows_scene``, and its ``search_error`` in percent on all pairs.
     """
-    size = (scenes.size[0], width or scenes.size[1])
+    size = (context.size[0], width or context.size[1])
 
     def draw(stripes: SceneWave) -> Tensor:
-        return stripes.wave.tiles(size, scenes.epsilon, profile if stripes.follows_scene else None)
+        return stripes.wave.tiles(size, context.epsilon, profile if stripes.follows_scene else None)
 
     # Compare the results on whole pairs, because the seams of composite pairs may favor one kind of stripes.
-    whole_pairs = [(index,) for index in range(len(scenes.pairs))]
-    compared = scaled(len(whole_pairs), min(1.0, effort))
-    race: Race[SceneWave] = Race(scenes, whole_pairs, draw)
-    strongest, *_ = race.ranked(scene_candidates(scenes, profile, seed, searches, effort), compared)
+    whole_pairs = [(index,) for index in range(len(context.pairs))]
+    compared = scale_by_effort(len(whole_pairs), min(1.0, effort))
+    screening: Screening[SceneWave] = Screening(context, whole_pairs, draw)
+    strongest, *_ = screening.ranked(scene_candidates(context, profile, seed, searches, effort), compared)
     description: dict[str, Any] = strongest.wave._asdict()
     description["follows_scene"] = strongest.follows_scene
-    description["search_error"] = race.error(strongest, compared)
+    description["search_error"] = screening.error(strongest, compared)
     return draw(strongest), description

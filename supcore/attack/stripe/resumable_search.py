@@ -13,7 +13,7 @@ from torch import Tensor
 from supcore.attack.attacked_networks import frozen
 from supcore.attack.crops import RandomCrops, usable_crop_size
 from supcore.attack.options import SEARCHED_PAIRS, Goal
-from supcore.attack.search_utils import seeded_prediction, spread
+from supcore.attack.search_utils import evenly_spaced, seeded_prediction
 from supcore.attack.stripe._scene_search import SEARCHES, WIDE_SEARCHES, ResumableScenes, strongest_stripes
 from supcore.attack.stripe.plain_stripes import draw_pattern, strongest_pattern
 from supcore.attack.stripe.stripe_patterns import Attempt, strongest
@@ -298,7 +298,7 @@ def searched_pairs(count: int) -> list[int]:
         >>> searched_pairs(40), searched_pairs(2)
         ([0, 5, 10, 15, 20, 25, 30, 35], [0, 1])
     """
-    return spread(range(count), SEARCHED_PAIRS)
+    return evenly_spaced(range(count), SEARCHED_PAIRS)
 
 
 def _values(attempt: Attempt) -> dict[str, Any]:

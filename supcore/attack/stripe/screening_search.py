@@ -7,7 +7,7 @@ from functools import partial
 import numpy as np
 from scipy.stats import qmc
 
-from supcore.attack.screening import Race, Scenes, scaled
+from supcore.attack.screening import Screening, SearchContext, scale_by_effort
 from supcore.perturbation.compact import COLORS, Wave
 
 _Range = tuple[float, float]
@@ -31,7 +31,7 @@ STRIDE = 64  # px, a multiple of common network strides; stripes with this perio
 
 
 def race_stripes(
-    scenes: Scenes,
+    scenes: SearchContext,
     effort: float,
     generator: np.random.Generator,
     profile: Sequence[float] | None = None,
@@ -44,39 +44,39 @@ def race_stripes(
         scenes: the network, and the pairs to search on.
         effort: scales the number of predictions, see :func:`stripe_predictions`.
         generator: the random number generator for the stripes and for composing training pairs.
-        profile: the typical disparity of each image row in pixels, see :meth:`Scenes.profile`. If it is given, the
-            stripes follow the scene: the ``shift`` of each returned wave is an offset from this profile, and the wave
-            must be drawn with the same profile. By default, the stripes have a constant disparity.
+        profile: the typical disparity of each image row in pixels, see :meth:`SearchContext.profile`. If it is given,
+            the stripes follow the scene: the ``shift`` of each returned wave is an offset from this profile, and the
+            wave must be drawn with the same profile. By default, the stripes have a constant disparity.
         wide: with a ``profile``, start from broad stripes with large offsets, instead of from narrow stripes that match
             slightly in front of the scene.
     """
     draw = partial(Wave.tiles, size=scenes.size, epsilon=scenes.epsilon, profile=profile)
-    race: Race[Wave] = Race(scenes, scenes.collages(generator), draw)
+    screening: Screening[Wave] = Screening(scenes, scenes.collages(generator), draw)
     root = math.sqrt(effort)
 
     # Screen gray stripes across the parameter ranges, then try the best patterns in the other colors.
-    starts = _starts(scaled(STARTS, effort), *_start_ranges(profile is not None, wide), generator)
-    field = race.ranked(starts, 1)[: scaled(10, effort)]
+    starts = _starts(scale_by_effort(STARTS, effort), *_start_ranges(profile is not None, wide), generator)
+    field = screening.ranked(starts, 1)[: scale_by_effort(10, effort)]
     colored = []
-    for wave in race.ranked(field, 2)[: scaled(1, effort)]:
+    for wave in screening.ranked(field, 2)[: scale_by_effort(1, effort)]:
         colored += [wave._replace(color=color) for color in range(1, len(COLORS))]
-    field = race.ranked([*field, *race.ranked(colored, 1)[: scaled(1, root)]], 2)
+    field = screening.ranked([*field, *screening.ranked(colored, 1)[: scale_by_effort(1, root)]], 2)
 
     # Mutate the best patterns by shrinking amounts. They remain candidates, so a round cannot lose the best pattern.
     for count, reach in zip(LEADERS, REACHES, strict=True):
-        leaders = _distinct(field)[: scaled(max(LEADERS), root)]
+        leaders = _distinct(field)[: scale_by_effort(max(LEADERS), root)]
         neighbors = []
-        for leader in leaders[: scaled(count, root)]:
-            neighbors += _neighbors(leader, scaled(NEIGHBORS, root), reach, generator)
-        promising = race.ranked(neighbors, 1)[: scaled(6, effort)]
-        promising = race.ranked(promising, 2)[: scaled(3, root)]
-        field = race.ranked([*leaders, *promising], scaled(4, root))
+        for leader in leaders[: scale_by_effort(count, root)]:
+            neighbors += _neighbors(leader, scale_by_effort(NEIGHBORS, root), reach, generator)
+        promising = screening.ranked(neighbors, 1)[: scale_by_effort(6, effort)]
+        promising = screening.ranked(promising, 2)[: scale_by_effort(3, root)]
+        field = screening.ranked([*leaders, *promising], scale_by_effort(4, root))
     return _distinct(field)
 
 
 def stripe_predictions(effort: float) -> int:
     """Estimate the number of predictions in :func:`race_stripes`: one per candidate, plus 2/3 for re-evaluations."""
-    return scaled(STARTS + sum(LEADERS) * NEIGHBORS, effort * 5 / 3)
+    return scale_by_effort(STARTS + sum(LEADERS) * NEIGHBORS, effort * 5 / 3)
 
 
 def repeating(wave: Wave, width: int) -> Wave:

@@ -10,7 +10,7 @@ from tqdm import tqdm
 
 from supcore.attack.attacked_networks import as_networks
 from supcore.attack.options import Goal, SupOptions, multistart_batches
-from supcore.attack.search_utils import spread
+from supcore.attack.search_utils import evenly_spaced
 from supcore.attack.sup.optimization import optimize_sup
 from supcore.attack.sup.optimization_state import Row
 from supcore.data._given_pairs import Read, chosen_pairs, given_pairs
@@ -18,7 +18,7 @@ from supcore.data.dataset import StereoDataset
 from supcore.networks import StereoNetwork
 from supcore.networks.modes import evaluation_mode
 from supcore.perturbation import StereoPerturbation
-from supcore.utils._numbers import plain
+from supcore.utils._numbers import to_builtin
 from supcore.utils._process.default_device import cpu_as_default
 from supcore.utils.runtime.device import forked_random_state
 from supcore.utils.runtime.seeding import derived_seed, numpy_generator
@@ -95,7 +95,7 @@ def make_sup(
     with forked_random_state(networks[0].device, derived_seed(seed, "make_sup")), evaluation_mode(*networks):
         training, validation = _read_pairs(pairs, read, options)
         assert training.image_size is not None
-        sup = StereoPerturbation(plain(size), training.image_size, epsilon)
+        sup = StereoPerturbation(to_builtin(size), training.image_size, epsilon)
         _optimize(networks, sup, training, validation, options, checkpoint, progress)
     return sup.cpu()
 
@@ -137,7 +137,7 @@ def _split(count: int, most_training_pairs: int, seed: int) -> tuple[list[int], 
     """Choose the indices of the training pairs and of the validation pairs among ``count`` pairs."""
     if count < _FEWEST_TO_HOLD_OUT:
         return list(range(count)), list(range(count))
-    validation = spread(range(count), min(count // 4, _MOST_VALIDATION_PAIRS))
+    validation = evenly_spaced(range(count), min(count // 4, _MOST_VALIDATION_PAIRS))
     shuffled = numpy_generator(seed, "training pairs").permutation(count).tolist()
     training = [index for index in shuffled if index not in validation]
     return training[:most_training_pairs], validation

@@ -15,7 +15,7 @@ import numpy as np
 from torch import nn
 
 from supcore.attack.options import SupOptions
-from supcore.attack.search_utils import spread
+from supcore.attack.search_utils import evenly_spaced
 from supcore.attack.sup._run import ordered_batches
 from supcore.data._given_pairs import original_of
 from supcore.data.dataset import StereoDataset
@@ -88,13 +88,13 @@ def searched_pairs_header(samples: Sequence[StereoSample]) -> dict[str, list[str
 
 def tuning_header(network: nn.Module, samples: Sequence[StereoSample]) -> dict[str, list[str]]:
     """Return a weights file's header entry: hashes of up to 1000 pairs of this fine-tuning run, and of earlier runs."""
-    hashes = [pair_hash(samples[index]) for index in spread(range(len(samples)), MOST)]
+    hashes = [pair_hash(samples[index]) for index in evenly_spaced(range(len(samples)), MOST)]
     return {HEADER: list(dict.fromkeys([*hashes, *tuning_hashes(network)]))}
 
 
 def _tuning_header_of(network: nn.Module, pairs: StereoDataset, indices: Sequence[int]) -> dict[str, list[str]]:
     """Return the :func:`tuning_header` for some pairs of a dataset, which need not have files."""
-    hashes = [_hash_in(pairs, index) for index in spread(indices, MOST)]
+    hashes = [_hash_in(pairs, index) for index in evenly_spaced(indices, MOST)]
     return {HEADER: list(dict.fromkeys([*hashes, *tuning_hashes(network)]))}
 
 

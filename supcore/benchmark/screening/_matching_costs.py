@@ -19,7 +19,7 @@ import torch.nn.functional as F
 from scipy.ndimage import gaussian_filter
 from torch import Tensor
 
-from supcore.attack.screening import Scene, Scenes, scaled
+from supcore.attack.screening import SearchContext, SearchPair, scale_by_effort
 from supcore.metrics import valid_pixels
 from supcore.networks import StereoNetwork
 from supcore.networks._spec.architecture import Architecture
@@ -52,43 +52,43 @@ def has_matching_costs(network: StereoNetwork) -> bool:
     return Architecture.of(network).is_built_in and hasattr(network, "_matched_features")
 
 
-def mislead_costs(scenes: Scenes, factor: float, generator: np.random.Generator) -> list[Tensor]:
+def mislead_costs(context: SearchContext, factor: float, generator: np.random.Generator) -> list[Tensor]:
     """Run both stages, and return the 2×3×h×w tiles of ±epsilon after each. ``factor`` scales the number of steps."""
     stages = (
         Stage(_lead_of_false_match, crop_size=(128, 192), steps=96, first_step=0.8, momentum=0.7),
         Stage(_pixels_too_near, crop_size=(128, 256), steps=64, first_step=0.3, momentum=0.85),
     )
-    aligned = _at_usual_disparity(scenes, generator)
-    tiles = torch.zeros(2, 1, *map(min, TILE, scenes.size))  # the tile values are in units of epsilon
+    aligned = _at_usual_disparity(context, generator)
+    tiles = torch.zeros(2, 1, *map(min, TILE, context.size))  # the tile values are in units of epsilon
     results = []
     for stage in stages:
         velocity = torch.zeros_like(tiles)
         sizes: deque[float] = deque(maxlen=RECENT_STEPS)
-        for length in stage.first_step * np.linspace(1, 0.1, scaled(stage.steps, factor)):
+        for length in stage.first_step * np.linspace(1, 0.1, scale_by_effort(stage.steps, factor)):
             crop = _random_crop(next(aligned), stage.crop_size, generator)
-            gradient = _gradient(stage, scenes, crop, tiles)
+            gradient = _gradient(stage, context, crop, tiles)
             blurred = torch.from_numpy(gaussian_filter(gradient.numpy(), (0, 0, BLUR, BLUR), mode="wrap"))
             # Weight each crop by its gradient norm relative to recent crops, capped at 2 so that no crop dominates.
             sizes.append(float(blurred.norm().nan_to_num(0, 0)))
             weight = min(2.0, sizes[-1] / (fmean(sizes) or 1.0))
             velocity = stage.momentum * velocity + weight * _of_unit_size(blurred)
             tiles = (tiles + length * _of_unit_size(velocity)).clamp(-SLACK, SLACK)
-        results.append(torch.where(tiles > 0, scenes.epsilon, -scenes.epsilon).repeat(1, 3, 1, 1))
+        results.append(torch.where(tiles > 0, context.epsilon, -context.epsilon).repeat(1, 3, 1, 1))
     return results
 
 
-def _at_usual_disparity(scenes: Scenes, generator: np.random.Generator) -> Iterator[Scene]:
+def _at_usual_disparity(context: SearchContext, generator: np.random.Generator) -> Iterator[SearchPair]:
     """Yield the pairs endlessly, with a jittered right view. Outlier scenes are shifted to the median disparity."""
     typical = []
-    for index in range(len(scenes.pairs)):
-        reference = scenes.scene((index,)).reference.cpu()
+    for index in range(len(context.pairs)):
+        reference = context.scene((index,)).reference.cpu()
         typical.append(float(reference[valid_pixels(reference)].median().nan_to_num(0)))
     usual = median(typical)
     for index in cycle(generator.permutation(len(typical)).tolist()):
         move = int(generator.integers(-JITTER, JITTER))
         if typical[index] > OUTLIER * usual:
             move += round(usual - typical[index])
-        yield scenes.scene((index,))._moved(max(move, 1 - int(typical[index])))
+        yield context.scene((index,))._moved(max(move, 1 - int(typical[index])))
 
 
 def _of_unit_size(tiles: Tensor) -> Tensor:
@@ -96,7 +96,7 @@ def _of_unit_size(tiles: Tensor) -> Tensor:
     return (tiles / tiles.square().mean().sqrt()).nan_to_num(0, 0, 0)
 
 
-def _random_crop(scene: Scene, size: tuple[int, int], generator: np.random.Generator) -> Scene:
+def _random_crop(scene: SearchPair, size: tuple[int, int], generator: np.random.Generator) -> SearchPair:
     """Crop a scene randomly, and flip half of the crops vertically as augmentation, because a fold has few scenes."""
     maps = list(scene)
     for axis, side in enumerate(size, start=2):
@@ -107,15 +107,15 @@ def _random_crop(scene: Scene, size: tuple[int, int], generator: np.random.Gener
         maps = [each.narrow(axis, first, length) for each in maps]
     if generator.random() < 0.5:
         maps = [each.flip(2) for each in maps]
-    return Scene(*maps)
+    return SearchPair(*maps)
 
 
-def _gradient(stage: Stage, scenes: Scenes, crop: Scene, tiles: Tensor) -> Tensor:
+def _gradient(stage: Stage, context: SearchContext, crop: SearchPair, tiles: Tensor) -> Tensor:
     """Compute the gradient of a stage's loss with respect to 2×1×h×w tiles in units of epsilon."""
     height, width = crop.left.shape[2:]
-    change = scenes.whole(scenes.epsilon * tiles)[..., :height, :width].requires_grad_()
+    change = context.whole(context.epsilon * tiles)[..., :height, :width].requires_grad_()
     views = clamp_unit(torch.cat((crop.left, crop.right)) + change)
-    (gradient,) = torch.autograd.grad(stage.loss(scenes.network, views, crop.reference), change)
+    (gradient,) = torch.autograd.grad(stage.loss(context.network, views, crop.reference), change)
 
     # Sum the gradient over all repetitions of the tile.
     tile_height, tile_width = tiles.shape[2:]

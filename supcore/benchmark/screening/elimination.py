@@ -6,11 +6,11 @@ from statistics import fmean
 
 from torch import Tensor
 
-from supcore.attack.screening import Scenes
+from supcore.attack.screening import SearchContext
 
 
 def errors_above(
-    scenes: Scenes, tiles: Mapping[str, Tensor], stages: Sequence[Sequence[int]], limit: float = -1
+    scenes: SearchContext, tiles: Mapping[str, Tensor], stages: Sequence[Sequence[int]], limit: float = -1
 ) -> dict[str, dict[str, list[float]]]:
     """Return the errors of all perturbations whose mean D1 exceeds a limit.
 

@@ -9,7 +9,7 @@ import torch
 from torch import Tensor
 
 from supcore.attack.attacked_networks import frozen
-from supcore.attack.screening import MOST_BANDS, Mix, Race, Scenes, scaled
+from supcore.attack.screening import MOST_BANDS, Mix, Screening, SearchContext, scale_by_effort
 from supcore.attack.stripe.screening_search import repeating
 from supcore.attack.sup.optimization import take_step
 from supcore.attack.sup.two_stages import TwoStageAttack, repeated_down, smooth_d1
@@ -39,7 +39,7 @@ SOFTNESS = 4.0  # the width in px of the soft D1 threshold; barely wrong pixels 
 
 
 def race_gradients(
-    scenes: Scenes, stripes: Sequence[Wave], effort: float, generator: np.random.Generator
+    scenes: SearchContext, stripes: Sequence[Wave], effort: float, generator: np.random.Generator
 ) -> list[Tensor]:
     """Optimize SUPs from several initializations, and return their 2×3×H×w tiles of ±epsilon, the strongest first.
 
@@ -51,25 +51,27 @@ def race_gradients(
     """
     root = math.sqrt(effort)
     bands = 1 if effort >= EFFORT_OF_WHOLE_PAIRS else MOST_BANDS
-    race: Race[Tensor] = Race(scenes, scenes.collages(generator, bands), lambda tiles: tiles)
+    screening: Screening[Tensor] = Screening(scenes, scenes.collages(generator, bands), lambda tiles: tiles)
 
     # Optimize each initialization for a few steps.
     field = []
-    for number in range(scaled(STARTS, root)):
+    for number in range(scale_by_effort(STARTS, root)):
         turn, is_from_zero = divmod(number, 2)
         if is_from_zero:
-            start = _from_zero(scenes, SIDES[turn % len(SIDES)], scaled(SPECTRAL_STEPS, root), bands, generator)
+            start = _from_zero(
+                scenes, SIDES[turn % len(SIDES)], scale_by_effort(SPECTRAL_STEPS, root), bands, generator
+            )
         else:
             start = _from_stripes(scenes, stripes[turn % len(stripes)])
-        field.append(_refined(scenes, start, scaled(HEAT_STEPS, root), bands, generator))
+        field.append(_refined(scenes, start, scale_by_effort(HEAT_STEPS, root), bands, generator))
 
     # Continue the strongest candidate, but keep its earlier state too, in case the additional steps weaken it.
-    field = race.ranked(field, scaled(4, root))
-    field.append(_refined(scenes, field[0], scaled(FINAL_STEPS, effort), bands, generator))
-    return race.ranked(field, scaled(4, root))
+    field = screening.ranked(field, scale_by_effort(4, root))
+    field.append(_refined(scenes, field[0], scale_by_effort(FINAL_STEPS, effort), bands, generator))
+    return screening.ranked(field, scale_by_effort(4, root))
 
 
-def further_starts(scenes: Scenes, effort: float, generator: np.random.Generator) -> list[Tensor]:
+def further_starts(scenes: SearchContext, effort: float, generator: np.random.Generator) -> list[Tensor]:
     """Return additional 2×3×h×w tiles of ±epsilon that skip screening, because training pairs cannot rank them.
 
     One SUP is optimized with shifted right views, because the test scenes may be nearer than all training scenes.
@@ -79,8 +81,8 @@ def further_starts(scenes: Scenes, effort: float, generator: np.random.Generator
     bands = 1 if effort >= EFFORT_OF_WHOLE_PAIRS else MOST_BANDS
     moves = generator.permutation(np.linspace(_LARGEST_MOVE, 0, len(scenes.pairs)).round().astype(int))
     nearer = scenes._moved(moves.tolist())
-    start = _from_zero(nearer, SIDES[0], scaled(SPECTRAL_STEPS, root), bands, generator)
-    finalists = [_refined(nearer, start, scaled(HEAT_STEPS, root), bands, generator)]
+    start = _from_zero(nearer, SIDES[0], scale_by_effort(SPECTRAL_STEPS, root), bands, generator)
+    finalists = [_refined(nearer, start, scale_by_effort(HEAT_STEPS, root), bands, generator)]
     if has_matching_costs(scenes.network):
         with frozen(scenes.network):
             finalists += mislead_costs(scenes, root, generator)
@@ -88,7 +90,7 @@ def further_starts(scenes: Scenes, effort: float, generator: np.random.Generator
 
 
 def refine_scene_stripes(
-    scenes: Scenes, wave: Wave, profile: Sequence[float], effort: float, generator: np.random.Generator
+    scenes: SearchContext, wave: Wave, profile: Sequence[float], effort: float, generator: np.random.Generator
 ) -> Tensor:
     """Refine stripes that follow the scene with gradients, and return 2×3×H×w tiles of ±epsilon.
 
@@ -96,15 +98,19 @@ def refine_scene_stripes(
     arguments.
     """
     bands = 1 if effort >= EFFORT_OF_WHOLE_PAIRS else MOST_BANDS
-    return _refined(scenes, _from_stripes(scenes, wave, profile), scaled(FINAL_STEPS, effort), bands, generator)
+    return _refined(
+        scenes, _from_stripes(scenes, wave, profile), scale_by_effort(FINAL_STEPS, effort), bands, generator
+    )
 
 
 def gradient_passes(effort: float) -> tuple[int, int]:
     """Return the maximum predictions and gradient passes of all functions above, except those on matching costs."""
     root = math.sqrt(effort)
-    starts = scaled(STARTS, root)
-    gradients = (starts // 2 + 1) * scaled(SPECTRAL_STEPS, root) + (starts + 1) * scaled(HEAT_STEPS, root)
-    return (starts + 1) * scaled(4, root), gradients + 2 * scaled(FINAL_STEPS, effort)
+    starts = scale_by_effort(STARTS, root)
+    gradients = (starts // 2 + 1) * scale_by_effort(SPECTRAL_STEPS, root) + (starts + 1) * scale_by_effort(
+        HEAT_STEPS, root
+    )
+    return (starts + 1) * scale_by_effort(4, root), gradients + 2 * scale_by_effort(FINAL_STEPS, effort)
 
 
 class _SoftAttack(TwoStageAttack):
@@ -114,41 +120,41 @@ class _SoftAttack(TwoStageAttack):
         return smooth_d1(output.disparity, target, SOFTNESS)
 
 
-def _from_zero(scenes: Scenes, side: int, steps: int, bands: int, generator: np.random.Generator) -> Tensor:
+def _from_zero(context: SearchContext, side: int, steps: int, bands: int, generator: np.random.Generator) -> Tensor:
     """Run ``spectral`` from zero, either on a tall tile or on a square that is then repeated vertically."""
-    height, width = scenes.size
+    height, width = context.size
     if bands == 1 and side <= WIDEST_TALL_START:
-        tall = scenes.sup(torch.zeros(2, 3, height, min(side, width)))
-        return _optimized(UniversalAttack(scenes.network, tall), scenes, steps, bands, generator)
-    sup = scenes.sup(torch.zeros(2, 3, min(side, height), min(side, width)))
-    attack = UniversalAttack(scenes.network, sup, momentum=SPECTRAL_MOMENTUM)
-    return repeated_down(_optimized(attack, scenes, steps, MOST_BANDS, generator), height)
+        tall = context.sup(torch.zeros(2, 3, height, min(side, width)))
+        return _optimized(UniversalAttack(context.network, tall), context, steps, bands, generator)
+    sup = context.sup(torch.zeros(2, 3, min(side, height), min(side, width)))
+    attack = UniversalAttack(context.network, sup, momentum=SPECTRAL_MOMENTUM)
+    return repeated_down(_optimized(attack, context, steps, MOST_BANDS, generator), height)
 
 
-def _from_stripes(scenes: Scenes, wave: Wave, profile: Sequence[float] | None = None) -> Tensor:
+def _from_stripes(context: SearchContext, wave: Wave, profile: Sequence[float] | None = None) -> Tensor:
     """Draw stripes on the narrowest tall tile that fits their period. More repetitions reduce the gradient noise."""
-    height, width = scenes.size
+    height, width = context.size
     fitting = (side for side in WIDTHS if math.isclose(repeating(wave, side).across, wave.across, rel_tol=0.015))
     width = min(width, next(fitting, round(1 / wave.across)))
-    return repeating(wave, width).tiles((height, width), scenes.epsilon, profile)
+    return repeating(wave, width).tiles((height, width), context.epsilon, profile)
 
 
-def _refined(scenes: Scenes, start: Tensor, steps: int, bands: int, generator: np.random.Generator) -> Tensor:
+def _refined(context: SearchContext, start: Tensor, steps: int, bands: int, generator: np.random.Generator) -> Tensor:
     """Refine tall tiles for ``steps`` steps that optimize every row independently."""
-    return _optimized(_SoftAttack(scenes.network, scenes.sup(start), steps), scenes, steps, bands, generator)
+    return _optimized(_SoftAttack(context.network, context.sup(start), steps), context, steps, bands, generator)
 
 
 def _optimized(
-    attack: UniversalAttack, scenes: Scenes, steps: int, bands: int, generator: np.random.Generator
+    attack: UniversalAttack, context: SearchContext, steps: int, bands: int, generator: np.random.Generator
 ) -> Tensor:
     """Run an attack, and round its tiles to ±epsilon. Rounding does not weaken them, and allows one-bit storage."""
     mixes: list[Mix] = []
     while len(mixes) < steps:
-        mixes += scenes.collages(generator, bands)
+        mixes += context.collages(generator, bands)
     seed = int(generator.integers(2**62))
     with suppress(NotFiniteError):  # stop at a NaN loss: it has no gradient, and NaN pixels count as wrong anyway
         for step, mix in enumerate(mixes[:steps], start=1):
-            left, right, reference = scenes.scene(mix)
+            left, right, reference = context.scene(mix)
             take_step(attack, seed, step, left, right, [reference])
     tiles = torch.stack((attack.perturbation.left, attack.perturbation.right))
-    return torch.where(tiles > 0, scenes.epsilon, -scenes.epsilon).cpu()
+    return torch.where(tiles > 0, context.epsilon, -context.epsilon).cpu()

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from supcore.attack.screening import Race, Scenes, scaled
+from supcore.attack.screening import Screening, SearchContext, scale_by_effort
 from supcore.perturbation.compact import Wave, sum_of_waves
 
 # The numbers of candidates at an effort of 1.
@@ -36,7 +36,7 @@ class _Texture(NamedTuple):
 
 
 def race_textures(
-    scenes: Scenes, stripes: Sequence[Wave], effort: float, generator: np.random.Generator
+    scenes: SearchContext, stripes: Sequence[Wave], effort: float, generator: np.random.Generator
 ) -> list[list[Wave]]:
     """Search for the strongest sums of waves, and return the waves of each sum, the best sum first.
 
@@ -47,16 +47,18 @@ def race_textures(
         generator: the random number generator for the waves and for composing training pairs.
     """
     course = scenes.collages(generator)
-    race: Race[_Texture] = Race(scenes, course, lambda each: sum_of_waves(each.waves, scenes.size, scenes.epsilon))
+    screening: Screening[_Texture] = Screening(
+        scenes, course, lambda each: sum_of_waves(each.waves, scenes.size, scenes.epsilon)
+    )
     root = math.sqrt(effort)
 
-    starts = [_around(stripes[number % len(stripes)], generator) for number in range(scaled(STARTS, effort))]
-    field = race.ranked(race.ranked(starts, 1)[: scaled(8, effort)], 3)
+    starts = [_around(stripes[number % len(stripes)], generator) for number in range(scale_by_effort(STARTS, effort))]
+    field = screening.ranked(screening.ranked(starts, 1)[: scale_by_effort(8, effort)], 3)
     for reach in REACHES:
-        leaders = field[: scaled(LEADERS, root)]
-        neighbors = [_changed(leader, reach, generator) for leader in scaled(NEIGHBORS, root) * leaders]
-        promising = race.ranked(neighbors, 1)[: scaled(4, root)]
-        field = race.ranked([*leaders, *promising], scaled(4, root))
+        leaders = field[: scale_by_effort(LEADERS, root)]
+        neighbors = [_changed(leader, reach, generator) for leader in scale_by_effort(NEIGHBORS, root) * leaders]
+        promising = screening.ranked(neighbors, 1)[: scale_by_effort(4, root)]
+        field = screening.ranked([*leaders, *promising], scale_by_effort(4, root))
     return [texture.waves for texture in field]
 
 

@@ -15,12 +15,12 @@ from supcore.networks._spec.metadata import origin_of
 from supcore.utils.files import read_json, sha256
 
 if TYPE_CHECKING:
-    from supcore.benchmark.result import Row
+    from supcore.benchmark.result import BenchmarkResult
 
 COMMAND = "command"  # key of the command line in a weights file's header and in a rule's params
 
 
-def add_commands(row: "Row", network: str, weights: str | None, proofs: Path | None) -> None:
+def add_commands(row: "BenchmarkResult", network: str, weights: str | None, proofs: Path | None) -> None:
     """Add the command lines that rerun and confirm a benchmark result, using the running command's options.
 
     Args:

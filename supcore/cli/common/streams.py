@@ -70,7 +70,7 @@ def log_line(message: str) -> None:
     click.echo(message, err=True)
 
 
-def counted(number: int, noun: str) -> str:
+def pluralize(number: int, noun: str) -> str:
     """Format a count with a singular or plural noun, such as ``1 pair`` or ``4 pairs``."""
     return f"{number} {noun}" if number == 1 else f"{number} {noun}s"
 

@@ -13,7 +13,7 @@ from supcore.networks import save_weights
 from supcore.networks._spec.metadata import origin_of
 from supcore.networks.loading.differences import origin_header
 from supcore.training.finetuning import mixed_weights
-from supcore.utils.validation.plausibility import Doubt, report
+from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 
 def write_mix(finished: str, share: float, output: Path, network_arguments: dict[str, Any]) -> None:
@@ -43,12 +43,14 @@ def write_mix(finished: str, share: float, output: Path, network_arguments: dict
     if any(name not in before or before[name].shape != shape for name, shape in shapes.items()):
         raise SupError(mismatch)
     if recorded.original_hash is None:
-        report(Doubt(f"{finished}: does not record its original weights; check that --weights specifies them"))
+        report_failed_checks(
+            FailedCheck(f"{finished}: does not record its original weights; check that --weights specifies them")
+        )
     elif recorded.original_hash != header["original_hash"]:
-        report(Doubt(mismatch, is_strong=True))
+        report_failed_checks(FailedCheck(mismatch, is_strong=True))
     if recorded.original_share is None:
-        report(
-            Doubt(
+        report_failed_checks(
+            FailedCheck(
                 f"{finished}: does not record its original_share; assuming 0, which is too low if it was trained with "
                 "the stripes method"
             )

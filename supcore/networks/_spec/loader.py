@@ -20,7 +20,7 @@ from supcore.networks._spec.known_files import unpacked_name
 from supcore.networks._spec.metadata import origin_of, record_chosen_options, record_origin, with_arguments
 from supcore.networks._spec.missing_options import has_tensors, lacking_options, warn_of_lacking_options
 from supcore.networks._spec.resolution import SAVED_WITH, NetworkSpec, examined
-from supcore.networks._spec.weights import Source
+from supcore.networks._spec.weights import WeightsKind
 from supcore.networks.base import StereoNetwork
 from supcore.networks.custom.builders import check_conventions
 from supcore.networks.custom.environment import building_device, building_on
@@ -30,7 +30,7 @@ from supcore.networks.loading.differences import add_difference
 from supcore.networks.loading.distilled import obtain_weights
 from supcore.utils.files.tensors import existing
 from supcore.utils.imports import make_own_code_importable
-from supcore.utils.validation.plausibility import report
+from supcore.utils.validation.plausibility import report_failed_checks
 
 logger = logging.getLogger(__name__)
 
@@ -49,25 +49,25 @@ def load(spec: NetworkSpec, device: Device = None, downloads: Path = Path()) -> 
         SupError: the weights cannot be obtained, or do not fit.
     """
     weights = spec.weights
-    if weights.source is Source.HUB and weights.path is None:
+    if weights.source is WeightsKind.HUB and weights.path is None:
         (origin,) = hub_weights(weights.name).origins
         with obtained_file(origin.file, downloads) as path:
             return load(replace(spec, weights=replace(weights, path=path)), device)
-    if weights.source is Source.RELEASE and spec.architecture.is_onnx:
+    if weights.source is WeightsKind.RELEASE and spec.architecture.is_onnx:
         return _load_released_onnx(spec, device, downloads)
 
     if weights.path is not None:
         _check_file(weights.path)
     spec = examined(spec, has_tensors)
-    report(*spec.doubts)
+    report_failed_checks(*spec.doubts)
 
     # Building comes first, so that a wrong option is reported before a download.
-    has_file = weights.source not in (Source.INCLUDED, Source.INITIAL)
+    has_file = weights.source not in (WeightsKind.INCLUDED, WeightsKind.INITIAL)
     network = build(spec, device, awaits_weights=has_file)
     if has_file:
         with _checkpoint(spec, downloads) as path:
             _load_file(network, spec, path)
-    elif weights.source is Source.INCLUDED:
+    elif weights.source is WeightsKind.INCLUDED:
         _check_included(network, spec, device)
     # Skip this message in the workflow, where the configuration key `mode` selects the behavior explicitly.
     if spec.corrections and not spec.is_planned:
@@ -137,15 +137,15 @@ def _load_file(network: StereoNetwork, spec: NetworkSpec, path: Path) -> None:
     if spec.architecture.runs_user_code:
         vars(network)["_taken_from_file"] = sorted(spec.saved.keys() - spec.given.keys())
     _load_as_built(network, path, weights.key, weights.prefix)
-    if weights.source is not Source.RESULT:
+    if weights.source is not WeightsKind.RESULT:
         warn_of_lacking_options(network, path, exempt=spec.architecture)
-    is_release = weights.source is Source.RELEASE
+    is_release = weights.source is WeightsKind.RELEASE
     difference = spec.releases.entry(spec.architecture, weights).difference if is_release else None
     if difference:
         add_difference(network, path, difference.path, difference.sha256, difference.original_share)
 
     # A user-specified input range is not a guess. Conversion jobs keep `open_ranges` so that their output is stable.
-    is_conversion = spec.is_planned and weights.source is not Source.RESULT
+    is_conversion = spec.is_planned and weights.source is not WeightsKind.RESULT
     if "values" in spec.given and not is_conversion:
         record_origin(network, origin_of(network), open_ranges={})
 
@@ -156,7 +156,7 @@ def _load_file(network: StereoNetwork, spec: NetworkSpec, path: Path) -> None:
         check_conventions(network)
     overlooked = overlooked_options(network, spec)
     if overlooked:
-        report(spec.doubt_options(path, SAVED_WITH, overlooked, is_strong=is_conversion))
+        report_failed_checks(spec.doubt_options(path, SAVED_WITH, overlooked, is_strong=is_conversion))
 
 
 def _check_included(network: StereoNetwork, spec: NetworkSpec, device: Device) -> None:

@@ -14,13 +14,13 @@ from supcore.networks._spec.architecture import Architecture
 from supcore.networks._spec.known_files import recognize
 from supcore.networks._spec.metadata import chosen_options, with_arguments
 from supcore.networks._spec.resolution import SAVED_WITH, as_keywords, stated_network
-from supcore.networks._spec.weights import Releases
+from supcore.networks._spec.weights import LazyRegistry
 from supcore.networks.base import StereoNetwork
 from supcore.networks.custom.module_network import ModuleNetwork
 from supcore.networks.loading.distilled import checked_tensors
 from supcore.networks.registry import NETWORKS
 from supcore.utils.files.tensors import is_safetensors
-from supcore.utils.validation.plausibility import Doubt, report
+from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 
 def lacking_options(network: StereoNetwork, needed: Mapping[str, Any], chosen: Collection[str]) -> dict[str, Any]:
@@ -69,7 +69,9 @@ def warn_of_lacking_options(network: nn.Module, path: Path, *, exempt: Architect
             finding, needed = _needed_options(architecture, path)
             lacking = lacking_options(part, needed, chosen_options(part))
             if lacking:
-                report(Doubt(f"{path}: {finding} {as_keywords(lacking)}; pass them when you build the network"))
+                report_failed_checks(
+                    FailedCheck(f"{path}: {finding} {as_keywords(lacking)}; pass them when you build the network")
+                )
             if needed:
                 break
 
@@ -106,9 +108,9 @@ def _needed_options(architecture: Architecture, path: Path) -> tuple[str, Mappin
 
 
 @cache
-def _releases() -> Releases:
+def _releases() -> LazyRegistry:
     """Return the default weights registry, which is read only once."""
-    return Releases()
+    return LazyRegistry()
 
 
 def _as_stored(value: Any) -> Any:

@@ -15,11 +15,11 @@ from supcore.networks._spec.advice import advice
 from supcore.networks._spec.architecture import Architecture
 from supcore.networks._spec.header import read_header
 from supcore.networks._spec.known_files import HasTensors, KnownFile, recognize, recognize_onnx
-from supcore.networks._spec.weights import Releases, Source, Weights, configured_weights
+from supcore.networks._spec.weights import LazyRegistry, Weights, WeightsKind, configured_weights
 from supcore.networks.registry import find_network, make_options, own_options
 from supcore.utils.files.package_files import resolve_path
 from supcore.utils.runtime.provenance import network_options
-from supcore.utils.validation.plausibility import Doubt
+from supcore.utils.validation.plausibility import FailedCheck
 
 Options = Mapping[str, Any]
 
@@ -55,11 +55,11 @@ class NetworkSpec:
     needed: Options = field(default_factory=dict)
     given: Options = field(default_factory=dict)
     precision: Any = None
-    releases: Releases = field(default_factory=Releases)
+    releases: LazyRegistry = field(default_factory=LazyRegistry)
     as_published: bool = False
     is_planned: bool = False
     label: str = ""
-    doubts: tuple[Doubt, ...] = ()
+    doubts: tuple[FailedCheck, ...] = ()
     corrections: str = ""
 
     @property
@@ -67,7 +67,7 @@ class NetworkSpec:
         """The arguments for :func:`~supcore.networks.build_network`. Their precedence is defined only here."""
         return {**self.saved, **self.common, **self.needed, **self.given}
 
-    def doubt_options(self, path: Path, finding: str, options: Options, *, is_strong: bool = False) -> Doubt:
+    def doubt_options(self, path: Path, finding: str, options: Options, *, is_strong: bool = False) -> FailedCheck:
         """Return a warning that a file needs options that the network lacks, in the syntax of the user's interface."""
         texts = {name: json.dumps(value, sort_keys=True) for name, value in options.items()}
         as_yaml = ", ".join(f"{name}: {text}" for name, text in texts.items())
@@ -78,7 +78,7 @@ class NetworkSpec:
             command=f"{as_words}; add --option",
             configuration=configuration,
         )
-        return Doubt(f"{path}: {finding} {configuration if self.is_planned else remedy}", is_strong)
+        return FailedCheck(f"{path}: {finding} {configuration if self.is_planned else remedy}", is_strong)
 
 
 def as_keywords(options: Options) -> str:
@@ -99,7 +99,7 @@ def resolve(architecture: Architecture, weights: Weights, given: Options, **deta
         SupError: the registry does not list the weights.
     """
     spec = NetworkSpec(architecture, weights, given=given, **details)
-    if weights.source is not Source.RELEASE:
+    if weights.source is not WeightsKind.RELEASE:
         return spec
     return _as_release(spec, KnownFile(spec.releases.entry(architecture, weights), is_unpacked=True))
 
@@ -130,7 +130,7 @@ def configured_spec(description: Options, config: Options, network: str, weights
     return planned_spec(
         description,
         configured_weights(config["networks"][network]["weights"][weights]),
-        releases=Releases(config["weights_registry"]),
+        releases=LazyRegistry(config["weights_registry"]),
         as_published=Architecture(description["architecture"]).runs_as_published(config["mode"]),
         label=network,
     )
@@ -147,16 +147,16 @@ def examined(spec: NetworkSpec, has_tensors: HasTensors | None = None) -> Networ
         SupError: the file contains the weights of another network.
     """
     architecture, path = spec.architecture, spec.weights.path
-    if architecture.is_onnx and spec.weights.source in (Source.INCLUDED, Source.INITIAL):
+    if architecture.is_onnx and spec.weights.source in (WeightsKind.INCLUDED, WeightsKind.INITIAL):
         path = resolve_path(Path(architecture.name))
         return _with_known_file(spec, path, recognize_onnx(path, spec.releases.registry))
-    if path is None or spec.weights.source not in (Source.FILE, Source.HUB):
+    if path is None or spec.weights.source not in (WeightsKind.FILE, WeightsKind.HUB):
         return spec
 
     spec, saved = _with_saved_options(spec, path)
     if not architecture.is_built_in or (saved and path.suffix == ".safetensors"):
         return spec
-    by_name = spec.weights.source is Source.FILE
+    by_name = spec.weights.source is WeightsKind.FILE
     known = recognize(path, architecture, spec.releases.registry, by_name=by_name, has_tensors=has_tensors)
     return _with_known_file(spec, path, known)
 
@@ -194,7 +194,7 @@ def _with_saved_options(spec: NetworkSpec, path: Path) -> tuple[NetworkSpec, Opt
         problem = f"{path}: contains weights of {sanitized(name)}, not of {architecture.name}; check the network's name"
         if not spec.is_planned:
             raise SupError(problem)
-        return _with_doubt(spec, Doubt(problem)), {}  # the workflow accepts any weights that fit the network
+        return _with_doubt(spec, FailedCheck(problem)), {}  # the workflow accepts any weights that fit the network
 
     if "factor" in spec.options:  # the stored reference_width is only valid with the stored factor
         saved = {option: value for option, value in saved.items() if option != "reference_width"}
@@ -233,8 +233,8 @@ def _doubting(spec: NetworkSpec, path: Path, finding: str, needed: Options) -> N
     return _with_doubt(spec, spec.doubt_options(path, finding, lacking)) if lacking else spec
 
 
-def _with_doubt(spec: NetworkSpec, doubt: Doubt) -> NetworkSpec:
-    return replace(spec, doubts=(*spec.doubts, doubt))
+def _with_doubt(spec: NetworkSpec, failed_check: FailedCheck) -> NetworkSpec:
+    return replace(spec, doubts=(*spec.doubts, failed_check))
 
 
 def default_options(architecture: Architecture) -> dict[str, Any]:

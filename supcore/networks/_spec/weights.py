@@ -25,7 +25,7 @@ VERIFIED = "verified"
 VERIFICATION = 3
 
 
-class Source(Enum):
+class WeightsKind(Enum):
     """The kinds of weights."""
 
     INCLUDED = auto()  # the network has no parameters, or loads them itself
@@ -48,14 +48,14 @@ class Weights:
         prefix: a prefix to add to the parameter names in the file, see :func:`~supcore.networks.load_weights`.
     """
 
-    source: Source
+    source: WeightsKind
     name: str = ""
     path: Path | None = None
     key: str | None = None
     prefix: str = ""
 
 
-class Releases:
+class LazyRegistry:
     """A weights registry, by default the library's. It is read on first use, since most files do not need it."""
 
     def __init__(self, path: str | Path | None = None) -> None:
@@ -81,14 +81,14 @@ class Releases:
         return self.registry.entry(architecture.name, weights.name)
 
 
-def named_weights(architecture: Architecture, word: str | Path | None, releases: Releases) -> Weights:
+def named_weights(architecture: Architecture, word: str | Path | None, releases: LazyRegistry) -> Weights:
     """Interpret the value of ``--weights``. A file need not exist yet, and nothing is downloaded.
 
     Raises:
         SupError: the value is not valid for this network.
     """
     if word is None:
-        return Weights(Source.INCLUDED)
+        return Weights(WeightsKind.INCLUDED)
     name = str(word)
     if architecture.is_onnx:
         if not releases.names(architecture) or Path(architecture.name).exists():
@@ -98,34 +98,34 @@ def named_weights(architecture: Architecture, word: str | Path | None, releases:
                 configuration="remove the key weights",
             )
             raise SupError(f"{architecture.name}: an ONNX file contains its own weights; {remedy}")
-        return Weights(Source.RELEASE, name)
+        return Weights(WeightsKind.RELEASE, name)
     if name.startswith("hf://"):
-        return Weights(Source.HUB, name)
+        return Weights(WeightsKind.HUB, name)
     if name == DEMO:
-        return Weights(Source.FILE, name, _demo_file(architecture))
+        return Weights(WeightsKind.FILE, name, _demo_file(architecture))
 
     # Names of pretrained weights contain no suffix or folder. They take precedence over a file with the same name.
     path = Path(name)
     if path.suffix or len(path.parts) > 1 or (path.is_file() and name not in releases.names(architecture)):
-        return Weights(Source.FILE, path=path)
+        return Weights(WeightsKind.FILE, path=path)
     if architecture.is_imported and not releases.names(architecture):
         flag = advice(python="", command=" (--weights)", configuration="")
         raise SupError(f"network {architecture.name}: has no weights called {name!r}; give the path of a file{flag}")
-    return Weights(Source.RELEASE, name)
+    return Weights(WeightsKind.RELEASE, name)
 
 
 def configured_weights(entry: Mapping[str, Any]) -> Weights:
     """Interpret a valid entry of ``networks.<name>.weights``."""
     if "bundled" in entry:
         path = resolve_path(Path(entry["bundled"]))
-        return Weights(Source.FILE, path=path, key=entry.get("key"), prefix=entry.get("prefix", ""))
+        return Weights(WeightsKind.FILE, path=path, key=entry.get("key"), prefix=entry.get("prefix", ""))
     if "registry" in entry:
-        return Weights(Source.RELEASE, entry["registry"])
+        return Weights(WeightsKind.RELEASE, entry["registry"])
     if "hub" in entry:
-        return Weights(Source.HUB)
+        return Weights(WeightsKind.HUB)
     if "untrained" in entry:
-        return Weights(Source.INITIAL if entry["untrained"] else Source.INCLUDED)
-    return Weights(Source.RESULT)
+        return Weights(WeightsKind.INITIAL if entry["untrained"] else WeightsKind.INCLUDED)
+    return Weights(WeightsKind.RESULT)
 
 
 def demo_networks() -> list[str]:

@@ -1,8 +1,8 @@
 """Speed up attacks and predictions for a network whose weights no longer change.
 
 For built-in networks, ``batch_norm`` folds the batch norms and ``instance_norm`` replaces the instance norms. Other
-networks keep their layers: ``foreign_kernels`` checks whether our compiled kernels work for them, and ``plain_layout``
-dispatches their convolutions to these kernels.
+networks keep their layers: ``third_party_kernels`` checks whether our compiled kernels work for them, and
+``plain_layout`` dispatches their convolutions to these kernels.
 """
 
 from collections.abc import Iterator

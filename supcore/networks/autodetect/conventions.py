@@ -26,7 +26,7 @@ _MOST_MAPS = 8  # an output with more channels is a cost volume or a feature map
 
 
 @dataclass(frozen=True)
-class Feeding:
+class InputConvention:
     """The input conventions of a network. See :class:`~supcore.networks.options.OnnxNetworkOptions`."""
 
     packing: OnnxPacking
@@ -88,7 +88,7 @@ def view_size(inputs: Sequence[Input], packing: OnnxPacking) -> tuple[int | None
 
 
 @dataclass(frozen=True)
-class Reading:
+class OutputConvention:
     """The output conventions of a network. See :class:`~supcore.networks.options.OnnxNetworkOptions`."""
 
     output: int

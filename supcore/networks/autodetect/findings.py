@@ -3,7 +3,7 @@
 from collections.abc import Collection, Mapping, Sequence
 
 from supcore.networks._spec.advice import overriding_advice
-from supcore.networks.autodetect.conventions import Feeding
+from supcore.networks.autodetect.conventions import InputConvention
 from supcore.networks.autodetect.probing import Conventions
 
 
@@ -29,7 +29,7 @@ def _as_option(name: str, value: object) -> str:
     return f"{name}={f'{value:g}' if isinstance(value, float) else str(value).lower()}"
 
 
-def _rivals(best: Feeding, rivals: Sequence[Feeding]) -> str:
+def _rivals(best: InputConvention, rivals: Sequence[InputConvention]) -> str:
     """Return a remark that lists the input conventions that fit nearly as well as ``best``; empty if there are none."""
     others = [f"values={rival.values}" for rival in rivals if rival.values != best.values]
     others += [_as_option("bgr", rival.bgr) for rival in rivals if rival.values == best.values]

@@ -22,11 +22,19 @@ from supcore.data.manifest import StereoSample
 from supcore.data.synthetic import render_scene
 from supcore.data.synthetic.surfaces import photograph_file
 from supcore.errors import SupError
-from supcore.networks.autodetect.conventions import RANGES, Feeding, Reading, is_gray, maps_in, packings, view_size
+from supcore.networks.autodetect.conventions import (
+    RANGES,
+    InputConvention,
+    OutputConvention,
+    is_gray,
+    maps_in,
+    packings,
+    view_size,
+)
 from supcore.networks.autodetect.inputs import FREE_SIZE, Probed
 from supcore.networks.options import OnnxNetworkOptions, OnnxPacking, OnnxValues
 from supcore.utils.files.package_files import shipped_file
-from supcore.utils.validation.plausibility import Doubt, report
+from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 # A convention's error is the mean of min(|error|, CAP), in pixels, or in units of width / 400 for wider images.
 CAP = 3.0
@@ -69,10 +77,10 @@ class Conventions:
         open_ranges: if the input range was guessed, the error on the real image pair for each range that was tried.
     """
 
-    feeding: Feeding
-    reading: Reading
+    feeding: InputConvention
+    reading: OutputConvention
     error: float
-    rivals: Sequence[Feeding]
+    rivals: Sequence[InputConvention]
     pair: KnownPair
     open_ranges: Mapping[str, float] = field(default_factory=dict)
 
@@ -93,45 +101,47 @@ def probe(file: Probed, options: OnnxNetworkOptions, *, has_open_width: bool = F
         possible = " or ".join(packings(file))
         raise SupError(f"{file.path}: its inputs cannot have the packing {options.packing}; give {possible}")
     prober = _Prober(file, options)
-    feeding, reading = prober.geometry()
-    prober.check_stereo(feeding, reading)
-    prober.check_error(feeding, reading)
+    input_convention, output_convention = prober.geometry()
+    prober.check_stereo(input_convention, output_convention)
+    prober.check_error(input_convention, output_convention)
 
     # Select the input range on a real image pair and a rendered scene, and then select the color order.
-    candidates = [replace(feeding, values=values) for values in prober.values]
-    on_photograph = {candidate: prober.error(candidate, reading, 0) for candidate in candidates}
+    candidates = [replace(input_convention, values=values) for values in prober.values]
+    on_photograph = {candidate: prober.error(candidate, output_convention, 0) for candidate in candidates}
     least = min(on_photograph.values())
     close = [candidate for candidate, error in on_photograph.items() if error <= RIVAL * least]
-    errors = {candidate: prober.mean_error(candidate, reading) for candidate in close}
+    errors = {candidate: prober.mean_error(candidate, output_convention) for candidate in close}
     best = _most_common_of_best(errors)
     if options.bgr is None and not is_gray(file.inputs):
         other_colors = replace(best, bgr=True)
-        errors[other_colors] = prober.mean_error(other_colors, reading)
+        errors[other_colors] = prober.mean_error(other_colors, output_convention)
         best = _most_common_of_best({candidate: errors[candidate] for candidate in (best, other_colors)})
 
     rivals = [candidate for candidate, error in errors.items() if candidate != best and error <= RIVAL * errors[best]]
-    reading = prober.last_of_equal_outputs(best, reading)
+    output_convention = prober.last_of_equal_outputs(best, output_convention)
     pair = prober.pairs(best.packing)[0]
     # A given factor is used as is, unless it equals the test width: earlier releases printed that value for outputs
     # that are a fraction of the image width.
     may_grow = options.factor is None or abs(options.factor) == pair.truth.shape[3]
     has_open_reference = has_open_width and may_grow and options.reference_width is None
-    is_of_width = has_open_reference and is_relative(file, best, reading, pair)
+    is_of_width = has_open_reference and is_relative(file, best, output_convention, pair)
     prober.may_be_share = is_of_width or not has_open_width
-    _, reading = prober.best_reading(best, only=reading)
+    _, output_convention = prober.best_reading(best, only=output_convention)
     if options.factor is None:
-        reading = prober.with_exact_factor(best, reading)
+        output_convention = prober.with_exact_factor(best, output_convention)
     if is_of_width:
-        reading = replace(reading, reference_width=pair.truth.shape[3])
+        output_convention = replace(output_convention, reference_width=pair.truth.shape[3])
 
     # A weak network may do better with a wrong color order or input range, so the best fit can be wrong.
     if best.bgr and options.bgr is None:
-        prober.check_colors(best, reading)
-    open_ranges = {str(feeding.values): error for feeding, error in on_photograph.items() if len(candidates) > 1}
-    return Conventions(best, reading, errors[best], rivals, pair, open_ranges)
+        prober.check_colors(best, output_convention)
+    open_ranges = {
+        str(input_convention.values): error for input_convention, error in on_photograph.items() if len(candidates) > 1
+    }
+    return Conventions(best, output_convention, errors[best], rivals, pair, open_ranges)
 
 
-def is_relative(file: Probed, feeding: Feeding, reading: Reading, pair: KnownPair) -> bool:
+def is_relative(file: Probed, feeding: InputConvention, reading: OutputConvention, pair: KnownPair) -> bool:
     """Return whether the output is relative to the image width: whether it halves when padding doubles the width.
 
     Disparities in pixels would not change. A fraction of the width halves, as does the output of a network that resizes
@@ -149,9 +159,9 @@ def is_relative(file: Probed, feeding: Feeding, reading: Reading, pair: KnownPai
     return float((maps[1] / maps[0]).nanmedian()) < 0.5**0.5
 
 
-def _most_common_of_best(errors: dict[Feeding, float]) -> Feeding:
+def _most_common_of_best(errors: dict[InputConvention, float]) -> InputConvention:
     """Return the first, and thus most common, convention whose error is within :data:`TIE` of the lowest."""
-    return next(feeding for feeding, error in errors.items() if error <= TIE * min(errors.values()))
+    return next(input_convention for input_convention, error in errors.items() if error <= TIE * min(errors.values()))
 
 
 class _Prober:
@@ -161,7 +171,7 @@ class _Prober:
         self.file = file
         self.options = options
         self.may_be_share = True  # whether the output may be a fraction of the image width
-        self._outputs: dict[tuple[Feeding, int], list[Tensor]] = {}
+        self._outputs: dict[tuple[InputConvention, int], list[Tensor]] = {}
 
         # The candidate input ranges, the most common first.
         self.values: list[OnnxValues] = [*RANGES, "per_image"]
@@ -178,54 +188,62 @@ class _Prober:
         height, width = (own or given for own, given in sides)
         return known_pairs((height, width))
 
-    def outputs(self, feeding: Feeding, number: int) -> list[Tensor]:
+    def outputs(self, input_convention: InputConvention, number: int) -> list[Tensor]:
         """Return the network's outputs for the test pair with index ``number``."""
-        if (feeding, number) not in self._outputs:
-            pair = self.pairs(feeding.packing)[number]
-            self._outputs[feeding, number] = self.file.run(feeding.tensors(self.file.inputs, pair.left, pair.right))
-        return self._outputs[feeding, number]
+        if (input_convention, number) not in self._outputs:
+            pair = self.pairs(input_convention.packing)[number]
+            self._outputs[input_convention, number] = self.file.run(
+                input_convention.tensors(self.file.inputs, pair.left, pair.right)
+            )
+        return self._outputs[input_convention, number]
 
-    def error(self, feeding: Feeding, reading: Reading, number: int) -> float:
+    def error(self, input_convention: InputConvention, output_convention: OutputConvention, number: int) -> float:
         """Return the error on the test pair with index ``number``."""
-        pair = self.pairs(feeding.packing)[number]
-        return pair.error(reading.disparity(self.outputs(feeding, number), pair.truth.shape[2:]))
+        pair = self.pairs(input_convention.packing)[number]
+        return pair.error(output_convention.disparity(self.outputs(input_convention, number), pair.truth.shape[2:]))
 
-    def mean_error(self, feeding: Feeding, reading: Reading) -> float:
+    def mean_error(self, input_convention: InputConvention, output_convention: OutputConvention) -> float:
         """Return the mean error on both test pairs."""
-        return (self.error(feeding, reading, 0) + self.error(feeding, reading, 1)) / 2
+        return (
+            self.error(input_convention, output_convention, 0) + self.error(input_convention, output_convention, 1)
+        ) / 2
 
-    def geometry(self) -> tuple[Feeding, Reading]:
+    def geometry(self) -> tuple[InputConvention, OutputConvention]:
         """Find input and output conventions that reproduce the known disparities of the real image pair."""
         options = self.options
         orders = _allowed(options.right_first, [False, True])
         ways = product(self.values, orders, _allowed(options.packing, packings(self.file)))
         tried = []
         for values, right_first, packing in ways:
-            feeding = Feeding(packing, values, right_first, bgr=bool(options.bgr))
-            error, reading = self.best_reading(feeding)
-            tried.append((error, feeding, reading))
+            input_convention = InputConvention(packing, values, right_first, bgr=bool(options.bgr))
+            error, output_convention = self.best_reading(input_convention)
+            tried.append((error, input_convention, output_convention))
             if error < CLEAR_ERROR:
                 break
         tried.sort(key=lambda attempt: attempt[0])
         least, best, best_reading = tried[0]
-        for error, feeding, reading in tried:
+        for error, input_convention, output_convention in tried:
             # An optical flow network fits either view order, but right-first yields the right view's map.
-            if best.right_first and not feeding.right_first and error <= RIVAL * least:
+            if best.right_first and not input_convention.right_first and error <= RIVAL * least:
                 text = "right_first=true fits about as well as false, which is used; set the option right_first"
-                report(Doubt(f"{self.file.path}: {text}"))
-                return feeding, reading
+                report_failed_checks(FailedCheck(f"{self.file.path}: {text}"))
+                return input_convention, output_convention
         return best, best_reading
 
-    def best_reading(self, feeding: Feeding, only: Reading | None = None) -> tuple[float, Reading]:
+    def best_reading(
+        self, input_convention: InputConvention, only: OutputConvention | None = None
+    ) -> tuple[float, OutputConvention]:
         """Return the lowest error on the real pair and its output convention. With ``only``, fit just the factor."""
-        pair = self.pairs(feeding.packing)[0]
-        outputs = self.outputs(feeding, 0)
+        pair = self.pairs(input_convention.packing)[0]
+        outputs = self.outputs(input_convention, 0)
         size = pair.truth.shape[2:]
         attempts = []
-        for reading in [replace(only, factor=1.0)] if only else self._readings(outputs, size):
-            values = reading.disparity(outputs, size)
-            factor = self.options.factor or _factor(values, pair.truth, self._exact_factors(feeding, reading))
-            attempts.append((pair.error(factor * values), replace(reading, factor=factor)))
+        for output_convention in [replace(only, factor=1.0)] if only else self._readings(outputs, size):
+            values = output_convention.disparity(outputs, size)
+            factor = self.options.factor or _factor(
+                values, pair.truth, self._exact_factors(input_convention, output_convention)
+            )
+            attempts.append((pair.error(factor * values), replace(output_convention, factor=factor)))
         if not attempts:
             shapes = ", ".join(str(tuple(output.shape)) for output in outputs)
             raise SupError(
@@ -234,52 +252,63 @@ class _Prober:
             )
         return min(attempts, key=lambda attempt: attempt[0])
 
-    def _exact_factors(self, feeding: Feeding, reading: Reading) -> list[float]:
+    def _exact_factors(self, input_convention: InputConvention, output_convention: OutputConvention) -> list[float]:
         """Return the usual scale factors: for pixels of the input or the map, width fractions, and fixed point."""
-        if reading.is_depth:  # for depth, the factor is focal length × baseline, which can be any number
+        if output_convention.is_depth:  # for depth, the factor is focal length × baseline, which can be any number
             return []
-        width = self.pairs(feeding.packing)[0].truth.shape[3]
-        output = self.outputs(feeding, 0)[reading.output]
-        map_width = maps_in(output)[reading.channel].shape[0 if reading.transposed else 1]
+        width = self.pairs(input_convention.packing)[0].truth.shape[3]
+        output = self.outputs(input_convention, 0)[output_convention.output]
+        map_width = maps_in(output)[output_convention.channel].shape[0 if output_convention.transposed else 1]
         shares = [width] if self.may_be_share else []
         return [1, width / map_width, *shares, *(2.0**power for power in range(-8, 5))]
 
-    def with_exact_factor(self, feeding: Feeding, reading: Reading) -> Reading:
+    def with_exact_factor(
+        self, input_convention: InputConvention, output_convention: OutputConvention
+    ) -> OutputConvention:
         """Round the fitted scale factor to a nearby usual factor, so that the fit does not hide a network's bias."""
-        exact = _near(reading.factor, self._exact_factors(feeding, reading), MOST_BIAS)
+        exact = _near(output_convention.factor, self._exact_factors(input_convention, output_convention), MOST_BIAS)
         if exact is not None:
-            return replace(reading, factor=exact)
-        text = f"its factor, {reading.factor:g}, is fitted to a real image, which may hide a bias of the network"
-        report(Doubt(f"{self.file.path}: {text}; set the option factor"))
-        return reading
+            return replace(output_convention, factor=exact)
+        text = (
+            f"its factor, {output_convention.factor:g}, is fitted to a real image, which may hide a bias of the network"
+        )
+        report_failed_checks(FailedCheck(f"{self.file.path}: {text}; set the option factor"))
+        return output_convention
 
-    def last_of_equal_outputs(self, feeding: Feeding, reading: Reading) -> Reading:
+    def last_of_equal_outputs(
+        self, input_convention: InputConvention, output_convention: OutputConvention
+    ) -> OutputConvention:
         """Among outputs of similar accuracy, select the output that is computed last, which is the final prediction."""
         if self.options.output is not None:
-            return reading
-        outputs = self.outputs(feeding, 0)
-        most_error = SAME_OUTPUT * self.error(feeding, reading, 0)
-        equal = [reading]
+            return output_convention
+        outputs = self.outputs(input_convention, 0)
+        most_error = SAME_OUTPUT * self.error(input_convention, output_convention, 0)
+        equal = [output_convention]
         for number, output in enumerate(outputs):
-            other = replace(reading, output=number)
-            if output.shape == outputs[reading.output].shape and self.error(feeding, other, 0) <= most_error:
+            other = replace(output_convention, output=number)
+            if (
+                output.shape == outputs[output_convention.output].shape
+                and self.error(input_convention, other, 0) <= most_error
+            ):
                 equal.append(other)
         if len(set(equal)) == 1:
-            return reading
+            return output_convention
         return max(equal, key=lambda each: (self.file.output_work[each.output], each.output))
 
-    def check_colors(self, best: Feeding, reading: Reading) -> None:
+    def check_colors(self, best: InputConvention, output_convention: OutputConvention) -> None:
         """Warn if the BGR color order was guessed and RGB yields noticeably different disparities."""
         size = self.pairs(best.packing)[0].truth.shape[2:]
-        guessed, usual = (reading.disparity(self.outputs(each, 0), size) for each in (best, replace(best, bgr=False)))
+        guessed, usual = (
+            output_convention.disparity(self.outputs(each, 0), size) for each in (best, replace(best, bgr=False))
+        )
         difference = float((guessed - usual).abs().mean())
         if difference > MOST_DIFFERENCE_OF_TIES:
             text = f"bgr=true fits better than false, which may be chance, and moves disparities by {difference:.1f} px"
-            report(Doubt(f"{self.file.path}: {text}; set the option bgr"))
+            report_failed_checks(FailedCheck(f"{self.file.path}: {text}; set the option bgr"))
 
-    def check_error(self, feeding: Feeding, reading: Reading) -> None:
+    def check_error(self, input_convention: InputConvention, output_convention: OutputConvention) -> None:
         """Report a failed check if even the best convention has a large error on the real image pair."""
-        error = self.error(feeding, reading, 0)
+        error = self.error(input_convention, output_convention, 0)
         if error <= MOST_ERROR or self.options.are_complete:
             return
         is_unrelated = error > UNRELATED_ERROR
@@ -292,9 +321,9 @@ class _Prober:
             f"{self.file.path}: {finding}: at best, disparities of a real image are {error:.2f} px off, where up to "
             f"{MOST_ERROR:g} is usual; {self.file._remedy}"
         )
-        report(Doubt(text, is_strong=is_unrelated))
+        report_failed_checks(FailedCheck(text, is_strong=is_unrelated))
 
-    def _readings(self, outputs: Sequence[Tensor], size: Sequence[int]) -> Iterator[Reading]:
+    def _readings(self, outputs: Sequence[Tensor], size: Sequence[int]) -> Iterator[OutputConvention]:
         """Yield an output convention for each map with the views' aspect ratio: transposed or not, depth or not."""
         options = self.options
         for number in _allowed(options.output, range(len(outputs))):
@@ -308,21 +337,25 @@ class _Prober:
                     continue
                 height, width = maps[channel].shape[::-1] if transposed else maps[channel].shape
                 if abs(width / height * size[0] / size[1] - 1) < 0.1:
-                    yield Reading(number, channel, transposed, is_depth, 1.0, options.no_match, options.reference_width)
+                    yield OutputConvention(
+                        number, channel, transposed, is_depth, 1.0, options.no_match, options.reference_width
+                    )
 
-    def check_stereo(self, feeding: Feeding, reading: Reading) -> None:
+    def check_stereo(self, input_convention: InputConvention, output_convention: OutputConvention) -> None:
         """Report a failed check if shifting the right view does not increase the disparity, as in monocular depth."""
-        pair = self.pairs(feeding.packing)[0]
+        pair = self.pairs(input_convention.packing)[0]
         size = pair.truth.shape[2:]
         moved_right = F.pad(pair.right[..., SHIFT:], (0, SHIFT, 0, 0), "replicate")
-        moved = reading.disparity(self.file.run(feeding.tensors(self.file.inputs, pair.left, moved_right)), size)
-        growth = float((moved - reading.disparity(self.outputs(feeding, 0), size)).nanmedian())
+        moved = output_convention.disparity(
+            self.file.run(input_convention.tensors(self.file.inputs, pair.left, moved_right)), size
+        )
+        growth = float((moved - output_convention.disparity(self.outputs(input_convention, 0), size)).nanmedian())
         if not growth > SHIFT / 4 and not self.options.are_complete:
             text = (
                 f"{self.file.path}: does not perform stereo matching: if the right view moves by {SHIFT} px, its "
                 f"disparities change by {growth:.1f} px; {self.file._remedy}"
             )
-            report(Doubt(text, is_strong=True))
+            report_failed_checks(FailedCheck(text, is_strong=True))
 
 
 def _allowed(option: Any, values: Sequence[Any]) -> Sequence[Any]:

@@ -2,5 +2,5 @@
 
 ``builders`` imports and calls the class or function that a network name refers to. ``module_network`` wraps a plain
 ``nn.Module``, whose conventions ``module_probe`` auto-detects. ``repositories``, ``cuda``, ``_eager`` and
-``surroundings`` let such code run unmodified. ``declared_options`` reads the option names without running the code.
+``environment`` let such code run unmodified. ``declared_options`` reads the option names without running the code.
 """

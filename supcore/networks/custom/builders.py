@@ -24,7 +24,7 @@ from supcore.networks.custom.module_network import ModuleNetwork
 from supcore.networks.custom.module_probe import check_declarations
 from supcore.networks.custom.repositories import Repository
 from supcore.networks.registry import checked_classes, find_network, make_options, network_of_classes
-from supcore.utils._numbers import plain
+from supcore.utils._numbers import to_builtin
 from supcore.utils._process.torch_settings import restoring_torch_settings
 from supcore.utils.imports.opened_files import noting_opened_files, opened_files
 from supcore.utils.imports.own_code import files_of_layers, own_code_hash
@@ -253,6 +253,6 @@ def _divided(name: str, options: Mapping[str, Any]) -> tuple[ModuleOptions, dict
     """Split options into the validated conventions and the arguments for the builder or ``forward``."""
     own = {key: options[key] for key in MODULE_OPTIONS if key in options}
     for key in own.keys() - {"arguments"}:  # the user's code receives the values in `arguments` unchanged
-        own[key] = plain(own[key])
+        own[key] = to_builtin(own[key])
     settings = make_options(name, find_network(name), ModuleOptions, own)
     return settings, settings.arguments | {key: value for key, value in options.items() if key not in own}

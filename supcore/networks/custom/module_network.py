@@ -11,7 +11,7 @@ from torch import Tensor, nn
 
 from supcore.errors import SupError
 from supcore.networks._spec.metadata import WeightsOrigin, origin_of, record_origin
-from supcore.networks.autodetect.conventions import Feeding, Reading, maps_in
+from supcore.networks.autodetect.conventions import InputConvention, OutputConvention, maps_in
 from supcore.networks.autodetect.findings import findings
 from supcore.networks.autodetect.probing import is_relative, known_pairs, probe
 from supcore.networks.base import StereoNetwork, StereoOutput
@@ -25,7 +25,7 @@ from supcore.networks.output_checks import network_name
 from supcore.networks.registry import is_same_network
 from supcore.utils.runtime.device import is_exporting
 from supcore.utils.runtime.fingerprint import fingerprint_of
-from supcore.utils.validation.plausibility import Doubt, report
+from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 logger = logging.getLogger(__name__)
 
@@ -97,16 +97,18 @@ class ModuleNetwork(StereoNetwork):
     # ---- calls of the module -----------------------------------------------------------------------------------------
     def _disparity(self, left: Tensor, right: Tensor) -> Tensor:
         """Return the N×1×H×W disparity in pixels for padded images in [0, 1]."""
-        feeding, reading = self._conventions()
-        output = list(tensors_in(self._outputs(*feeding.tensors(INPUTS, left, right))))[reading.output]
+        input_convention, output_convention = self._conventions()
+        output = list(tensors_in(self._outputs(*input_convention.tensors(INPUTS, left, right))))[
+            output_convention.output
+        ]
         parts = output.chunk(len(left))
-        return torch.cat([replace(reading, output=0).disparity([part], left.shape[2:]) for part in parts])
+        return torch.cat([replace(output_convention, output=0).disparity([part], left.shape[2:]) for part in parts])
 
-    def _conventions(self) -> tuple[Feeding, Reading]:
+    def _conventions(self) -> tuple[InputConvention, OutputConvention]:
         options = self.options
-        feeding = Feeding("inputs", options.values, options.right_first, options.bgr)
-        reading = Reading(options.output, options.channel, False, options.is_depth, options.factor)
-        return feeding, replace(reading, reference_width=options.reference_width)
+        input_convention = InputConvention("inputs", options.values, options.right_first, options.bgr)
+        output_convention = OutputConvention(options.output, options.channel, False, options.is_depth, options.factor)
+        return input_convention, replace(output_convention, reference_width=options.reference_width)
 
     def _outputs(self, *views: Tensor) -> Any:
         if not self._has_gpu_branch_only:
@@ -196,8 +198,10 @@ class ModuleNetwork(StereoNetwork):
             self._probe()
         except SupError:  # auto-detection can fail, for example with untrained weights
             self.options = given
-            report(
-                Doubt(f"{subject}, and auto-detection failed with the new options; check the options output and factor")
+            report_failed_checks(
+                FailedCheck(
+                    f"{subject}, and auto-detection failed with the new options; check the options output and factor"
+                )
             )
             return
         record_origin(self, origin, options=valid)

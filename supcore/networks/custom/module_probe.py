@@ -13,16 +13,16 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from supcore.errors import SupError, lack_of_memory, sanitized
-from supcore.networks.autodetect.conventions import RANGES, Feeding, Reading
+from supcore.networks.autodetect.conventions import RANGES, InputConvention, OutputConvention
 from supcore.networks.autodetect.inputs import FREE_SIZE, Input
 from supcore.networks.autodetect.probing import MOST_ERROR, RIVAL, SAME_OUTPUT, UNRELATED_ERROR, KnownPair, known_pairs
 from supcore.networks.backward import operations
-from supcore.networks.base import StereoNetwork, stated
+from supcore.networks.base import StereoNetwork, declared_attribute
 from supcore.networks.custom.environment import place_of
 from supcore.networks.modes import evaluation_mode
 from supcore.networks.output_checks import network_name
-from supcore.networks.third_party import Foreign
-from supcore.utils.validation.plausibility import Doubt, report
+from supcore.networks.third_party import ThirdPartyState
+from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 logger = logging.getLogger(__name__)
 
@@ -76,7 +76,7 @@ class ProbedCode:
 
     def _call(self, tensors: Sequence[Tensor]) -> list[Tensor]:
         try:
-            with Foreign._trial(self._device, seed=0):
+            with ThirdPartyState._trial(self._device, seed=0):
                 return list(tensors_in(self._function(*(view.to(self._device).clone() for view in tensors))))
         except Exception as error:  # a user's code may raise any exception
             if type(error) is SupError or lack_of_memory(error):
@@ -111,7 +111,7 @@ class ProbedCode:
             return [len(operations(each)) for each in self._call([pair.left.clone().requires_grad_(), pair.right])]
         return [0] * len(self.run([pair.left, pair.right]))
 
-    def padding_unit(self, feeding: Feeding, reading: Reading) -> int:
+    def padding_unit(self, feeding: InputConvention, reading: OutputConvention) -> int:
         """Find the smallest padding unit with which the module runs and keeps its output scale and its predictions.
 
         A narrower border changes the predictions less than a wider one, as long as the module supports its size. A
@@ -136,7 +136,7 @@ class ProbedCode:
             least_change = min(least_change, change)
         return unit
 
-    def size_for(self, size: Size, feeding: Feeding, reading: Reading) -> Size:
+    def size_for(self, size: Size, feeding: InputConvention, reading: OutputConvention) -> Size:
         """Test the module at this (H, W). Return the size, or a larger size to pad to if the images are too small.
 
         Raises:
@@ -159,28 +159,30 @@ class ProbedCode:
             return larger
         return size
 
-    def _check_scale(self, size: Size, feeding: Feeding, reading: Reading) -> bool:
+    def _check_scale(self, size: Size, input_convention: InputConvention, output_convention: OutputConvention) -> bool:
         """Warn if the disparities for the test image, cropped or padded to ``size``, are correct only up to a scale.
 
         Returns:
             Whether all disparities are finite.
         """
         pair = _fitted(known_pairs(FREE_SIZE)[0], size)
-        outputs = self.run(feeding.tensors(INPUTS, pair.left, pair.right))
+        outputs = self.run(input_convention.tensors(INPUTS, pair.left, pair.right))
         try:
-            disparity = reading.disparity(outputs, size)
+            disparity = output_convention.disparity(outputs, size)
         except IndexError:
             raise SupError(
-                f"{self.path}: output {reading.output} is not a map; check the options output and channel"
+                f"{self.path}: output {output_convention.output} is not a map; check the options output and channel"
             ) from None
         scale = float((pair.truth / disparity).nanmedian())
         is_judged = min(size) >= SMALLEST_JUDGED_SIDE and scale > 0 and pair.error(scale * disparity) < MOST_ERROR
         if is_judged and max(scale, 1 / scale) > MOST_SCALE:
             text = f"on images of {size[0]}x{size[1]}, its disparities are {1 / scale:.2f} times the true ones"
-            report(Doubt(f"{self.path}: {text}; check the options factor and reference_width", topic=self.path))
+            report_failed_checks(
+                FailedCheck(f"{self.path}: {text}; check the options factor and reference_width", topic=self.path)
+            )
         return bool(disparity.isfinite().all())
 
-    def takes_batches(self, size: Size, feeding: Feeding, reading: Reading) -> bool:
+    def takes_batches(self, size: Size, feeding: InputConvention, reading: OutputConvention) -> bool:
         """Return whether a batch of two pairs of this (H, W) yields the same disparities as each pair alone."""
         pairs = [_fitted(pair, size) for pair in known_pairs(FREE_SIZE)]
         inputs = [feeding.tensors(INPUTS, pair.left, pair.right) for pair in pairs]
@@ -192,12 +194,14 @@ class ProbedCode:
             return False
         return together.shape == alone.shape and bool((together - alone).abs().mean() <= MOST_DIFFERENCE_IN_A_BATCH)
 
-    def _padded_by(self, pixels: int, pair: KnownPair, feeding: Feeding, reading: Reading) -> tuple[Tensor, float]:
+    def _padded_by(
+        self, pixels: int, pair: KnownPair, input_convention: InputConvention, output_convention: OutputConvention
+    ) -> tuple[Tensor, float]:
         """Pad a pair by ``pixels`` rows and columns; return the cropped disparities and the output values per pixel."""
         left, right = (F.pad(view, (0, pixels, 0, pixels), "replicate") for view in (pair.left, pair.right))
-        outputs = self.run(feeding.tensors(INPUTS, left, right))
-        disparity = reading.disparity(outputs, left.shape[2:])[..., : self.size[0], : self.size[1]]
-        return disparity, outputs[reading.output].numel() / left[0, 0].numel()
+        outputs = self.run(input_convention.tensors(INPUTS, left, right))
+        disparity = output_convention.disparity(outputs, left.shape[2:])[..., : self.size[0], : self.size[1]]
+        return disparity, outputs[output_convention.output].numel() / left[0, 0].numel()
 
 
 def _advice(error: Exception) -> str:
@@ -239,21 +243,21 @@ def check_declarations(network: StereoNetwork) -> None:
         return network._estimate_normalized(left, right, extra_block=True, finest_only=False)
 
     code = ProbedCode(network_name(network), estimate, network.device)
-    pair, _ = known_pairs(tuple(stated(network, "fixed_image_size") or FREE_SIZE))
-    feeding = Feeding("inputs", "0..1")
+    pair, _ = known_pairs(tuple(declared_attribute(network, "fixed_image_size") or FREE_SIZE))
+    input_convention = InputConvention("inputs", "0..1")
     declared = [(view - network._mean.cpu()) / network._std.cpu() for view in (pair.left, pair.right)]
     # Ignore errors: real failures recur on the user's own pairs, and a nested supcore network rejects other ranges.
     with evaluation_mode(network), suppress(SupError):
         errors = [pair.error(maps) for maps in code.run(declared) if maps.shape == pair.truth.shape]
         if min(errors) < min(UNRELATED_ERROR, errors[0] / SAME_OUTPUT):
             text = f"its first map is {errors[0]:.2f} px off on a real image, and a later one {min(errors):.2f} px"
-            report(Doubt(f"{code.path}: {text}; return the finest map first from estimate"))
+            report_failed_checks(FailedCheck(f"{code.path}: {text}; return the finest map first from estimate"))
 
         by_range = {}
         for values in RANGES:
-            views = replace(feeding, values=values).tensors(INPUTS, pair.left, pair.right)
+            views = replace(input_convention, values=values).tensors(INPUTS, pair.left, pair.right)
             by_range[values] = errors[0] if torch.equal(views[0], declared[0]) else pair.error(code.run(views)[0])
         best = min(by_range, key=by_range.__getitem__)
         if by_range[best] < min(UNRELATED_ERROR, errors[0] / RIVAL):
             text = f"is {errors[0]:.2f} px off on a real image, and {by_range[best]:.2f} px with the range {best}"
-            report(Doubt(f"{code.path}: {text}; check its image_mean and image_std"))
+            report_failed_checks(FailedCheck(f"{code.path}: {text}; check its image_mean and image_std"))

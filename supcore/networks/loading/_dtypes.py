@@ -9,7 +9,7 @@ from torch import Tensor
 
 from supcore.errors import SupError, sanitized
 from supcore.networks.loading._entries import has_shape
-from supcore.utils.validation.plausibility import Doubt, report
+from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 # Name suffix of the batch counters of batch norms. Files from before PyTorch 0.4.1 lack these counters, and evaluation
 # does not use them.
@@ -61,10 +61,12 @@ def check_types(
             f"{path}: the values of {len(changed)} entries change when converted to the network's data types, "
             f"{example(changed)}"
         )
-        report(Doubt(f"{text}; if that matters, save the weights in those data types"))
+        report_failed_checks(FailedCheck(f"{text}; if that matters, save the weights in those data types"))
     if integers:
         text = f"{path}: {len(integers)} parameters are stored as integers, {example(integers)}"
-        report(Doubt(f"{text}; if they are quantized, their scales are missing, so save them dequantized"))
+        report_failed_checks(
+            FailedCheck(f"{text}; if they are quantized, their scales are missing, so save them dequantized")
+        )
 
 
 def check_finite(path: str | Path, weights: Mapping[str, Any], buffers: Mapping[str, Tensor]) -> None:

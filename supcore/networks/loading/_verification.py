@@ -24,7 +24,7 @@ from supcore.networks.custom.builders import build_own
 from supcore.networks.custom.environment import building_on
 from supcore.networks.loading._dtypes import BATCH_COUNTER, cast
 from supcore.networks.loading._entries import has_shape, is_extra_state, memory_of
-from supcore.networks.third_party import Foreign
+from supcore.networks.third_party import ThirdPartyState
 from supcore.utils.runtime.device import forked_random_state
 
 _UNKNOWN_NAME = "entry_that_no_module_has"
@@ -115,7 +115,7 @@ class Initial:
     def _rebuilt(self) -> Mapping[str, Any] | None:
         """The state dict of a user's network that is built a second time; None if its builder is unknown."""
         network: Any = self.network
-        order = getattr(network, "_foreign", Foreign()).order
+        order = getattr(network, "_foreign", ThirdPartyState()).order
         if order is None:
             return None
         device = network.device
@@ -244,7 +244,7 @@ class _Verification:
 
     def _is_random(self, name: str) -> bool:
         """Return whether an unloaded parameter may have a random value."""
-        if name in self._defaults and getattr(self._network, "_foreign", Foreign()).order is None:
+        if name in self._defaults and getattr(self._network, "_foreign", ThirdPartyState()).order is None:
             return False
         initial = self._before.values.get(name)
         is_drawn_again = name in self._differing and not _are_equal(self._differing[name], initial)

@@ -19,7 +19,7 @@ from supcore.networks.registry import (
     network_of_classes,
     own_options,
 )
-from supcore.utils._numbers import plain
+from supcore.utils._numbers import to_builtin
 from supcore.utils.validation.options import check_options
 
 
@@ -50,7 +50,7 @@ def build_network(name: str, **options: Any) -> Any:
 
         network = build_own(name, options)
     else:
-        network = network_of_classes(name, *_classes(name, find_network(name)), plain(options))
+        network = network_of_classes(name, *_classes(name, find_network(name)), to_builtin(options))
     record_chosen_options(network, options)
     return network
 

@@ -30,10 +30,10 @@ from supcore.networks.loading.differences import BASE
 from supcore.networks.loading.state_dicts import _read_saved_state, _SavedState, _without_data_parallel
 from supcore.networks.loading.state_dicts import read_state_dict as read_state_dict
 from supcore.networks.registry import is_own
-from supcore.networks.third_party import Foreign
+from supcore.networks.third_party import ThirdPartyState
 from supcore.utils.files.tensors import is_safetensors, read_tensors, write_tensors
 from supcore.utils.runtime.fingerprint import fingerprint_of
-from supcore.utils.validation.plausibility import Doubt, report
+from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 _PYTORCH_WRAPPERS = re.compile(r"(?<![^.])(module|_orig_mod)\.")
 # The attribute of a network with the file entries that its own `load_state_dict` has stored outside its state dict.
@@ -60,8 +60,8 @@ def save_weights(network: nn.Module, path: str | Path, metadata: Mapping[str, An
         # A buffer may be infinite on purpose, as in an attention mask.
         if value.isnan().any() or (name in parameters and value.isinf().any()):
             raise SupError(f"{path}: not written, because {name} is not finite; train with a lower learning rate")
-    foreign = getattr(network, "_foreign", Foreign())
-    foreign.complete_options(network)
+    third_party = getattr(network, "_foreign", ThirdPartyState())
+    third_party.complete_options(network)
     header: dict[str, Any] = {}
     architecture = getattr(network, "architecture", None)
     if architecture:
@@ -71,9 +71,9 @@ def save_weights(network: nn.Module, path: str | Path, metadata: Mapping[str, An
         header["forward_arguments"] = fingerprint_of(vars(network)["_stated_arguments"])
     header.update(origin_of(network).inherited_header())
     header.update(metadata or {})
-    state = network.state_dict() if foreign.order is None else foreign.order.state_to_save(network)
+    state = network.state_dict() if third_party.order is None else third_party.order.state_to_save(network)
     state = state | vars(network).get(_SIDE_ENTRIES, {})
-    part = f"{foreign.saved_part}." if foreign.saved_part else ""
+    part = f"{third_party.saved_part}." if third_party.saved_part else ""
     state = {name.removeprefix(part): value for name, value in state.items() if name.startswith(part)}
     tensors = {name: value for name, value in state.items() if isinstance(value, Tensor)}
     write_tensors(path, tensors, header | header_for(state))
@@ -142,7 +142,7 @@ def load_weights(network: nn.Module, path: str | Path, *, key: str | None = None
 
 def _load_as_built(network: nn.Module, path: str | Path, key: str | None, prefix: str) -> list[str]:
     """Like :func:`load_weights`, but leave it to the caller to apply or report the options that the file needs."""
-    order = getattr(network, "_foreign", Foreign()).order
+    order = getattr(network, "_foreign", ThirdPartyState()).order
     with nullcontext() if order is None else order.as_built(network):
         return _load(network, path, key, prefix)
 
@@ -258,7 +258,7 @@ def _attempt_by_name(
         further += [name for name, value in stored.items() if id(value) not in taken]
     left_as_built = []
     # Allow a partial load only if the file has no additional entries: those would indicate mismatched names.
-    if getattr(network, "_foreign", Foreign()).order is not None and weights and not further:
+    if getattr(network, "_foreign", ThirdPartyState()).order is not None and weights and not further:
         absent = [name for name in expected if name not in weights and not _is_dispensable(name)]
         left_as_built = [name for name in absent if has_shape(expected[name])]  # a lazy module has no values yet
     needed = {name: value for name, value in expected.items() if name not in left_as_built}
@@ -511,7 +511,7 @@ def _check_values(path: str | Path, before: Initial, outcome: Outcome) -> None:
             overwritten += differing
     if overwritten:
         text = f"{path}: has different values for entries that share one tensor in the network"
-        report(Doubt(f"{text}, {_in_short(overwritten)}; if they matter, check its options"))
+        report_failed_checks(FailedCheck(f"{text}, {_in_short(overwritten)}; if they matter, check its options"))
 
 
 def _doubt_repeated_conversion(path: str | Path, network: nn.Module, outcome: Outcome) -> None:
@@ -526,7 +526,9 @@ def _doubt_repeated_conversion(path: str | Path, network: nn.Module, outcome: Ou
             changed.append(name)
     if changed:
         text = f"{path}: was saved from this network, but its load hooks change {len(changed)} entries again"
-        report(Doubt(f"{text}, {_in_short(changed)}; let the hooks convert only the weights of earlier versions"))
+        report_failed_checks(
+            FailedCheck(f"{text}, {_in_short(changed)}; let the hooks convert only the weights of earlier versions")
+        )
 
 
 def _report_gaps(path: str | Path, before: Initial, outcome: Outcome) -> None:
@@ -540,23 +542,23 @@ def _report_gaps(path: str | Path, before: Initial, outcome: Outcome) -> None:
         unloaded = {name: state[name] for name in outcome.unloaded}
         reshaped = {name: entries[name] for name in unloaded if not _has_shape_of(entries.get(name), state[name])}
         is_lazy = not all(map(has_shape, unloaded.values()))
-        if getattr(network, "_foreign", Foreign()).order is None or outcome.unused or reshaped or is_lazy:
+        if getattr(network, "_foreign", ThirdPartyState()).order is None or outcome.unused or reshaped or is_lazy:
             raise _mismatch_error(path, _mismatch(reshaped, unloaded, ()))
         text = (
             f"{path}: weights of another network or other options: {len(random)} missing entries stay random, "
             f"{_in_short(random)}; check the network's options, or load them where the network is built"
         )
-        report(Doubt(text, is_strong=True))
+        report_failed_checks(FailedCheck(text, is_strong=True))
     elif outcome.unloaded:
         text = f"{path}: lacks {len(outcome.unloaded)} entries, which keep their initial values"
         if any(name in entries for name in outcome.unloaded):
             text = f"{path}: the network does not load {len(outcome.unloaded)} entries, which keep their initial values"
-        report(Doubt(f"{text}: {_in_short(outcome.unloaded)}"))
+        report_failed_checks(FailedCheck(f"{text}: {_in_short(outcome.unloaded)}"))
 
     if outcome.unused:
         unused = [_PYTORCH_WRAPPERS.sub("", name) for name in outcome.unused]
         text = f"{path}: the network does not use {len(unused)} of its entries, {_in_short(unused)}"
-        report(Doubt(f"{text}; if they matter, check its options"))
+        report_failed_checks(FailedCheck(f"{text}; if they matter, check its options"))
 
     extra_states = [name for name in state if is_extra_state(name) and name not in entries]
     is_renamed = any(is_extra_state(name) and name not in state for name in entries)
@@ -565,4 +567,6 @@ def _report_gaps(path: str | Path, before: Initial, outcome: Outcome) -> None:
             f"{path}: {len(extra_states)} extra states are missing or unreadable and keep their initial values, "
             f"{_in_short(extra_states)}"
         )
-        report(Doubt(f"{text}; if they matter, save a state dict in which they are tensors or plain values"))
+        report_failed_checks(
+            FailedCheck(f"{text}; if they matter, save a state dict in which they are tensors or plain values")
+        )

@@ -10,9 +10,9 @@ from supcore.compat.adapters import adapted_by
 from supcore.errors import SupError
 from supcore.networks._spec.architecture import Architecture
 from supcore.networks._spec.resolution import resolve
-from supcore.networks._spec.weights import DEMO, REGISTRY, Releases, Source, demo_networks, named_weights
+from supcore.networks._spec.weights import DEMO, REGISTRY, LazyRegistry, WeightsKind, demo_networks, named_weights
 from supcore.networks.registry import NETWORKS, find_network
-from supcore.utils._numbers import plain
+from supcore.utils._numbers import to_builtin
 from supcore.utils.files import is_sha256, read_json, sha256
 from supcore.utils.files.package_files import shipped_file
 
@@ -63,11 +63,11 @@ def load_pretrained(
     find_network(name)  # reject an unknown name before anything is downloaded
     architecture = Architecture(name)
     if not architecture.runs_user_code:
-        options = plain(options)
-    releases = Releases(registry or shipped_file(REGISTRY))
+        options = to_builtin(options)
+    releases = LazyRegistry(registry or shipped_file(REGISTRY))
     chosen = named_weights(architecture, weights, releases)
     # Ignore `key` and `prefix` for pretrained weights, because a command passes the same key for all weights.
-    if chosen.source is not Source.RELEASE:
+    if chosen.source is not WeightsKind.RELEASE:
         chosen = replace(chosen, key=key, prefix=prefix)
     if chosen.name == DEMO and chosen.path is not None:
         verify_hash(chosen.path)
@@ -82,7 +82,7 @@ def default_cache() -> Path:
 
 def weights_by_network() -> dict[str, list[str]]:
     """Return the names of the weights that :func:`load_pretrained` accepts for each network."""
-    released = Releases().registry.weights
+    released = LazyRegistry().registry.weights
     bundled = bundled_networks()
     names: dict[str, list[str]] = {}
     for network in {**NETWORKS, **released}:

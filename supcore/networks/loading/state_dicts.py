@@ -24,7 +24,7 @@ from supcore.networks.loading._entries import (
 from supcore.networks.loading._plain_entries import entries_in
 from supcore.utils.files.tensorrt_weights import is_tensorrt_weights, read_tensorrt_weights
 from supcore.utils.files.tensors import _read_unchecked_tensors, _read_unchecked_torch, is_safetensors
-from supcore.utils.validation.plausibility import Doubt, report
+from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 _MOST_LISTED = 8  # maximum number of entry names that a message lists
 
@@ -248,7 +248,7 @@ def _warn_of_other_weights(path: str | Path, taken: Candidate, candidates: Seque
         text = f"{path}: contains several sets of weights; using {sanitized(taken.name)}"
         names = _listed(each.name for each in others)
         remedy = advice(python="pass the argument key", command="pass --key", configuration="set key next to the file")
-        report(Doubt(f"{text}; to choose another, {remedy}: {names}"))
+        report_failed_checks(FailedCheck(f"{text}; to choose another, {remedy}: {names}"))
 
 
 def _top_level_keys(content: Any) -> Iterable[Any]:

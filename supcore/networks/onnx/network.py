@@ -26,7 +26,7 @@ from supcore.networks.onnx.parallel import side_by_side
 from supcore.networks.options import OnnxNetworkOptions
 from supcore.ops.convolution_kernels import convolution_backend
 from supcore.utils.files.package_files import resolve_path
-from supcore.utils.validation.plausibility import Doubt, report
+from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 logger = logging.getLogger(__name__)
 
@@ -201,7 +201,7 @@ class OnnxNetwork(StereoNetwork):
                 f"{self.options.path}: seems to iterate, as RAFT does. Exporting removes the detach between "
                 "iterations, which weakens gradient-based attacks; also optimize SUPs on the PyTorch network"
             )
-            report(Doubt(text))
+            report_failed_checks(FailedCheck(text))
         return graph
 
     def _compare_with_plain(self, views: Sequence[Tensor], gradient: Tensor) -> None:
@@ -232,7 +232,7 @@ class OnnxNetwork(StereoNetwork):
             "gradient-based attacks may be weak; compare them with stripes, and with a SUP optimized on the PyTorch "
             "network"
         )
-        report(Doubt(text))
+        report_failed_checks(FailedCheck(text))
 
     def _report(self, given: OnnxNetworkOptions, stated: Collection[str], found: Conventions) -> str:
         """Describe the file's input signature and its given, detected and guessed conventions, by option name."""

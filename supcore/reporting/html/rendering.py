@@ -13,7 +13,7 @@ from PIL import Image
 
 from supcore.benchmark.network_names import distinct_name
 from supcore.errors import SupError
-from supcore.evaluation.display_names import label
+from supcore.evaluation.display_names import display_name
 from supcore.evaluation.intervals import FEWEST_IMAGES
 from supcore.evaluation.sup_names import epsilon_text
 from supcore.reporting.leaderboards.printing import (
@@ -25,7 +25,7 @@ from supcore.reporting.leaderboards.printing import (
     printed,
     ranking_matrices,
 )
-from supcore.reporting.leaderboards.ranking import Row, strongest
+from supcore.reporting.leaderboards.ranking import BenchmarkResult, strongest
 from supcore.reporting.leaderboards.row import NEW_TRAINING, curve_of, has_own_weights
 from supcore.reporting.reproduction.claims import printed_claims
 from supcore.utils.files import read_json
@@ -57,7 +57,7 @@ def render(template: str, **values: Any) -> str:
     environment = Environment(
         loader=loader, autoescape=True, trim_blocks=True, lstrip_blocks=True, undefined=StrictUndefined
     )
-    environment.globals |= {"label": label, "here": template.removesuffix(".j2"), "fewest_images": FEWEST_IMAGES}
+    environment.globals |= {"label": display_name, "here": template.removesuffix(".j2"), "fewest_images": FEWEST_IMAGES}
     return environment.get_template(template).render(**values)
 
 
@@ -88,7 +88,7 @@ def names_width(heatmap: str | Path) -> int:
     return int(is_colored.argmax())
 
 
-def to_html(rows: list[Row], about: Mapping[str, str], *, stands_alone: bool = False) -> str:
+def to_html(rows: list[BenchmarkResult], about: Mapping[str, str], *, stands_alone: bool = False) -> str:
     """Render the leaderboard as a single HTML file.
 
     Args:
@@ -100,7 +100,7 @@ def to_html(rows: list[Row], about: Mapping[str, str], *, stands_alone: bool = F
 
 
 def _leaderboard_page(
-    rows: list[Row], about: Mapping[str, str], *, stands_alone: bool = False, caveat: str = ""
+    rows: list[BenchmarkResult], about: Mapping[str, str], *, stands_alone: bool = False, caveat: str = ""
 ) -> str:
     """Like :func:`to_html`, with a warning about the weights, ``caveat``, at the top of the page."""
     return render(
@@ -135,12 +135,12 @@ def _divided(board: pd.DataFrame) -> list[pd.DataFrame]:
     return [board[main], board[["network", *board.columns.drop(main)]]]
 
 
-def _leaderboard_pictures(rows: Sequence[Row]) -> list[dict[str, Any]]:
+def _leaderboard_pictures(rows: Sequence[BenchmarkResult]) -> list[dict[str, Any]]:
     """Draw the bar and curve plots of each dataset with ground truth, each in a ``wide`` and a ``narrow`` version."""
     from supcore.reporting.leaderboards.picture import bars_from_clean_to_worst, curves_against_epsilon
     from supcore.reporting.plots.style import save_figure
 
-    rows_by_dataset: dict[str, list[Row]] = {}
+    rows_by_dataset: dict[str, list[BenchmarkResult]] = {}
     for row in rows:
         if row["clean"] is not None:
             rows_by_dataset.setdefault(row["dataset"], []).append(row)
@@ -162,7 +162,7 @@ def _leaderboard_pictures(rows: Sequence[Row]) -> list[dict[str, Any]]:
     return pictures
 
 
-def _summary(rows: Sequence[Row]) -> tuple[str, dict[str, str]]:
+def _summary(rows: Sequence[BenchmarkResult]) -> tuple[str, dict[str, str]]:
     """Summarize leaderboard rows by the lowest and highest error under each input condition.
 
     Returns:
@@ -212,7 +212,7 @@ def closing_lines(results: str | Path) -> list[str]:
 
 
 def _landing_page(
-    rows: Sequence[Row],
+    rows: Sequence[BenchmarkResult],
     comparison: pd.DataFrame,
     claims: pd.DataFrame,
     *,

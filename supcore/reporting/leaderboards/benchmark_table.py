@@ -18,7 +18,7 @@ from supcore.reporting.leaderboards.full_resolution import (
 )
 from supcore.reporting.leaderboards.row import (
     HEADINGS,
-    Row,
+    BenchmarkResult,
     caveats,
     curve_cells,
     error_cells,
@@ -62,7 +62,7 @@ _DISPENSABLE = (
 )
 
 
-def stored_rows(verdict: Row) -> list[Row]:
+def stored_rows(verdict: BenchmarkResult) -> list[BenchmarkResult]:
     """Return the stored results that were measured under the same conditions as ``verdict``, with runs merged."""
     rows = []
     for file in (STORED, STORED_ON_KITTI, STORED_ON_OPEN_DATA, stored_table(PROTOCOLS[2])):
@@ -70,7 +70,7 @@ def stored_rows(verdict: Row) -> list[Row]:
     return list(merge_runs({"stored": rows})["stored"])
 
 
-def printed(verdicts: Sequence[Row], others: Sequence[Row] = ()) -> pd.DataFrame:
+def printed(verdicts: Sequence[BenchmarkResult], others: Sequence[BenchmarkResult] = ()) -> pd.DataFrame:
     """Return a display table with one row per network, most robust first. Errors are D1 in percent.
 
     The worst error comes from the strongest attack found, so it is a lower bound. Networks for which this bound is
@@ -80,19 +80,19 @@ def printed(verdicts: Sequence[Row], others: Sequence[Row] = ()) -> pd.DataFrame
         verdicts: results of :func:`supcore.benchmark.benchmark`. Their names are marked with an asterisk.
         others: benchmark results to show for comparison.
     """
-    rows = [(f"* {_name(verdict)}", verdict) for verdict in verdicts]
+    rows = [(f"* {_name(result)}", result) for result in verdicts]
     rows += [(matcher_name(other) if "trained_on" in other else _name(other), other) for other in others]
     return _table(rows, verdicts)
 
 
-def for_terminal(verdicts: Sequence[Row], others: Sequence[Row], width: int) -> pd.DataFrame:
+def for_terminal(verdicts: Sequence[BenchmarkResult], others: Sequence[BenchmarkResult], width: int) -> pd.DataFrame:
     """Return the :func:`printed` table with weight names added, dropping columns to fit into ``width`` characters."""
-    rows = [(f"* {distinct_name(verdict, verdicts)}", verdict) for verdict in verdicts]
+    rows = [(f"* {distinct_name(result, verdicts)}", result) for result in verdicts]
     rows += [(matcher_name(other), other) for other in others]
     return fitted(_table(rows, verdicts), width, _DISPENSABLE)
 
 
-def _table(named_rows: Sequence[tuple[str, Row]], verdicts: Sequence[Row]) -> pd.DataFrame:
+def _table(named_rows: Sequence[tuple[str, BenchmarkResult]], results: Sequence[BenchmarkResult]) -> pd.DataFrame:
     """Sort and format the rows, and append the baseline that predicts one constant disparity for all test pairs."""
     rows = [row for _, row in named_rows]
     lines = []
@@ -104,24 +104,24 @@ def _table(named_rows: Sequence[tuple[str, Row]], verdicts: Sequence[Row]) -> pd
             lines[-1] |= training_cells(row)
         if _have_whole_scenes(rows):
             lines[-1] |= error_cells(row, _KEYS)
-    if verdicts and verdicts[0].get("constant") is not None:
-        constant = f"{verdicts[0]['constant']:.1f}"
+    if results and results[0].get("constant") is not None:
+        constant = f"{results[0]['constant']:.1f}"
         lines.append({"network": "constant map", "worst": constant, "clean": constant})
     return pd.DataFrame(lines).fillna("–")
 
 
-def _place(named_row: tuple[str, Row]) -> tuple[bool, float]:
+def _place(named_row: tuple[str, BenchmarkResult]) -> tuple[bool, float]:
     """Return the sort key of a row: increasing worst error, with probably underestimated errors last."""
     _, row = named_row
     return is_lower_bound(row), row["worst"]
 
 
-def is_lower_bound(row: Row) -> bool:
+def is_lower_bound(row: BenchmarkResult) -> bool:
     """Return whether the worst error may be far too low because of a warning, low effort or no white-box SUP."""
     return bool(standing(row))
 
 
-def _name(row: Row) -> str:
+def _name(row: BenchmarkResult) -> str:
     """Return the display name of a network. External networks use their class name or file path."""
     architecture = Architecture(row["target"])
     if architecture.is_onnx:
@@ -134,7 +134,7 @@ def _name(row: Row) -> str:
     return name.removeprefix(f"{miniature.kind} ") if miniature else name
 
 
-def _cells(name: str, row: Row, rows: Sequence[Row]) -> dict[str, str]:
+def _cells(name: str, row: BenchmarkResult, rows: Sequence[BenchmarkResult]) -> dict[str, str]:
     """Format a row as cells keyed by column heading."""
     cells = {"network": name, "worst": worst_cell(row)}
     cells |= error_cells(row, list(ERRORS.values()))

@@ -3,13 +3,13 @@
 from collections.abc import Sequence
 
 from supcore.benchmark.network_names import matcher_name
-from supcore.benchmark.result import Row
+from supcore.benchmark.result import BenchmarkResult
 
 _KEYS = ("whole_clean", "whole_attacked")
 _MOST_COST = 5.0  # largest acceptable increase of the clean D1, in percentage points
 
 
-def whole_scene_notes(rows: Sequence[Row]) -> list[str]:
+def whole_scene_notes(rows: Sequence[BenchmarkResult]) -> list[str]:
     """Return a note that explains the columns "whole clean" and "whole attacked", if any row has these errors."""
     if not _have_whole_scenes(rows):
         return []
@@ -20,7 +20,7 @@ def whole_scene_notes(rows: Sequence[Row]) -> list[str]:
     ]
 
 
-def cost_caveat(row: Row, rows: Sequence[Row]) -> str:
+def cost_caveat(row: BenchmarkResult, rows: Sequence[BenchmarkResult]) -> str:
     """Return a note if the clean error on full-size scenes far exceeds that of the original in ``rows``, or ""."""
     error = row.get("whole_clean")
     for other in rows:
@@ -35,11 +35,11 @@ def cost_caveat(row: Row, rows: Sequence[Row]) -> str:
     return ""
 
 
-def _have_whole_scenes(rows: Sequence[Row]) -> bool:
+def _have_whole_scenes(rows: Sequence[BenchmarkResult]) -> bool:
     return any("whole_clean" in row for row in rows)
 
 
-def _is_original(other: Row, row: Row) -> bool:
+def _is_original(other: BenchmarkResult, row: BenchmarkResult) -> bool:
     """Return whether ``row`` was fine-tuned from ``other``, by weights hash if available and otherwise by name."""
     if "original_hash" in row:
         return row["original_hash"] == other.get("weights_hash")
@@ -47,5 +47,5 @@ def _is_original(other: Row, row: Row) -> bool:
     return is_tuned and matcher_name(other) == _name_without_weights(row)
 
 
-def _name_without_weights(row: Row) -> str:
+def _name_without_weights(row: BenchmarkResult) -> str:
     return matcher_name(row | {"weights": None, "trainings": {}, "shipped": False})

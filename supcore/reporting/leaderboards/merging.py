@@ -15,7 +15,7 @@ from supcore.evaluation.columns import CLEAN, OWN, SEARCHED
 from supcore.evaluation.display_names import print_as_recorded
 from supcore.evaluation.sup_names import epsilon_text
 from supcore.reporting.leaderboards._sources import source_roles
-from supcore.reporting.leaderboards.ranking import Conditions, Row, leaderboard, rank, standing
+from supcore.reporting.leaderboards.ranking import BenchmarkResult, Conditions, leaderboard, rank, standing
 from supcore.reporting.leaderboards.row import checked, is_same_network
 from supcore.reporting.leaderboards.training_runs import merge_runs
 from supcore.reporting.statistics.summary import read_table
@@ -24,7 +24,7 @@ from supcore.utils.files import read_json
 from supcore.utils.files.package_files import SHIPPED
 
 
-def merged_leaderboard(paths: Sequence[str | Path]) -> list[Row]:
+def merged_leaderboard(paths: Sequence[str | Path]) -> list[BenchmarkResult]:
     """Rank the networks of several runs together.
 
     Args:
@@ -38,7 +38,7 @@ def merged_leaderboard(paths: Sequence[str | Path]) -> list[Row]:
             different conditions, so that their worst errors cannot be compared.
     """
     file_of: dict[tuple[str, str], str] = {}  # the file that contains each (dataset, network)
-    rows: list[Row] = []
+    rows: list[BenchmarkResult] = []
     rows_by_file = merge_runs({path: _read_rows(path) for path in dict.fromkeys(map(str, paths))})
     _tell_weights_apart(rows_by_file)
     for path, rows_of_file in rows_by_file.items():
@@ -68,9 +68,9 @@ def merged_leaderboard(paths: Sequence[str | Path]) -> list[Row]:
     return rank(rows)
 
 
-def _tell_weights_apart(rows_by_file: Mapping[str, Sequence[Row]]) -> None:
+def _tell_weights_apart(rows_by_file: Mapping[str, Sequence[BenchmarkResult]]) -> None:
     """Append a distinguishing suffix, in place, to networks that share a name but differ in weights or options."""
-    namesakes: dict[tuple[str, str], list[tuple[str, Row]]] = {}
+    namesakes: dict[tuple[str, str], list[tuple[str, BenchmarkResult]]] = {}
     for path, rows in rows_by_file.items():
         for row in rows:
             namesakes.setdefault((row["dataset"], row["target"]), []).append((path, row))
@@ -84,7 +84,7 @@ def _tell_weights_apart(rows_by_file: Mapping[str, Sequence[Row]]) -> None:
             row["target"] += f" ({name if weights.count(name) == 1 else addition})"
 
 
-def _differences(results: Sequence[tuple[str, Row]]) -> list[str]:
+def _differences(results: Sequence[tuple[str, BenchmarkResult]]) -> list[str]:
     """Return a distinguishing suffix for each result: its precision if all differ, otherwise its file and position."""
     precisions = [str(row.get("precision", "float32")) for _, row in results]
     if len(set(precisions)) == len(results):
@@ -93,14 +93,14 @@ def _differences(results: Sequence[tuple[str, Row]]) -> list[str]:
     return [path if paths.count(path) == 1 else f"{path} {number}" for number, path in enumerate(paths, start=1)]
 
 
-def _are_compared(first: Row, second: Row) -> bool:
+def _are_compared(first: BenchmarkResult, second: BenchmarkResult) -> bool:
     """Return whether two rows must be comparable: same dataset and epsilon, and both or neither "transfer only"."""
     if (first["dataset"], first["epsilon"]) != (second["dataset"], second["epsilon"]):
         return False
     return (standing(first) == "transfer only") == (standing(second) == "transfer only")
 
 
-def read_leaderboard(path: str | Path) -> list[Row]:
+def read_leaderboard(path: str | Path) -> list[BenchmarkResult]:
     """Read a ``leaderboard.json`` or a result file of ``supcore benchmark``, and recompute the ranks.
 
     The ranks stored in the file are ignored, because they may be based on too few images.
@@ -120,7 +120,7 @@ def read_leaderboard(path: str | Path) -> list[Row]:
     return rank(rows)
 
 
-def _read_rows(path: str) -> list[Row]:
+def _read_rows(path: str) -> list[BenchmarkResult]:
     """Read leaderboard rows from a benchmark's JSON file, or compute them from a transfer table."""
     if not path.endswith(".json"):
         return _rows_of_table(read_table(path), Path(path).with_suffix(".json"))
@@ -132,7 +132,7 @@ def _read_rows(path: str) -> list[Row]:
     return rows
 
 
-def _rows_of_table(table: pd.DataFrame, metadata: Path) -> list[Row]:
+def _rows_of_table(table: pd.DataFrame, metadata: Path) -> list[BenchmarkResult]:
     """Compute leaderboard rows from a transfer table, recording each network's SUPs as its evaluation conditions."""
     names = None
     searches = None
@@ -172,7 +172,7 @@ def _condition(row: Mapping[Any, Any]) -> str:
     return f"{sup} against {row['reference']}"
 
 
-def _check_alike(first: Row, second: Row, path: str) -> None:
+def _check_alike(first: BenchmarkResult, second: BenchmarkResult, path: str) -> None:
     """Raise an error if two networks differ in their SUPs or images, which would make the comparison unfair.
 
     Args:

@@ -10,11 +10,11 @@ from matplotlib.lines import Line2D
 from matplotlib.patches import Patch
 
 from supcore.benchmark.network_names import distinct_name, matcher_name
-from supcore.evaluation.display_names import label
+from supcore.evaluation.display_names import display_name
 from supcore.reporting.leaderboards.full_resolution import (
     _name_without_weights,
 )
-from supcore.reporting.leaderboards.row import Row, curve_of, gray_levels, has_seen_the_data, standing
+from supcore.reporting.leaderboards.row import BenchmarkResult, curve_of, gray_levels, has_seen_the_data, standing
 from supcore.reporting.leaderboards.training_runs import training_range
 from supcore.reporting.plots.style import styled
 
@@ -30,7 +30,7 @@ _LONGEST_NAME = 24  # the maximum number of characters per line of a network's n
 
 
 @styled
-def bars_from_clean_to_worst(rows: Sequence[Row], width: float = 5.6) -> Figure:
+def bars_from_clean_to_worst(rows: Sequence[BenchmarkResult], width: float = 5.6) -> Figure:
     """Draw one bar per network, most robust first. Networks with custom weights are placed below their original.
 
     Args:
@@ -51,7 +51,7 @@ def bars_from_clean_to_worst(rows: Sequence[Row], width: float = 5.6) -> Figure:
     axes.grid(axis="x", color="0.92", linewidth=0.5)
     axes.set_axisbelow(True)
     figure.suptitle(
-        f"{label(rows[0]['dataset'])}, {rows[0]['n_images']} images: clean to worst error found",
+        f"{display_name(rows[0]['dataset'])}, {rows[0]['n_images']} images: clean to worst error found",
         fontsize=8,
         parse_math=False,
     )
@@ -75,7 +75,7 @@ def bars_from_clean_to_worst(rows: Sequence[Row], width: float = 5.6) -> Figure:
     return figure
 
 
-def _draw_bar(axes: Axes, place: int, row: Row, epsilons: Sequence[str]) -> None:
+def _draw_bar(axes: Axes, place: int, row: BenchmarkResult, epsilons: Sequence[str]) -> None:
     """Draw one network's bar, with a segment per measured epsilon, and print its worst error next to the plot."""
     curve = curve_of(row)
     clean = start = row["clean"] or 0.0
@@ -95,7 +95,7 @@ def _draw_bar(axes: Axes, place: int, row: Row, epsilons: Sequence[str]) -> None
 
 
 @styled
-def curves_against_epsilon(rows: Sequence[Row], columns: int = 4) -> Figure:
+def curves_against_epsilon(rows: Sequence[BenchmarkResult], columns: int = 4) -> Figure:
     """Plot worst error against epsilon, with intervals: one panel per network, with the other networks in gray.
 
     Args:
@@ -129,17 +129,17 @@ def curves_against_epsilon(rows: Sequence[Row], columns: int = 4) -> Figure:
     return figure
 
 
-def _points(row: Row) -> tuple[list[float], list[float]]:
+def _points(row: BenchmarkResult) -> tuple[list[float], list[float]]:
     """Return the epsilons and the worst errors of a row, starting with the clean error at epsilon 0."""
     curve = curve_of(row)
     return [0.0, *map(float, curve)], [row["clean"] or 0.0, *(point["worst"] for point in curve.values())]
 
 
-def _with_originals(rows: Sequence[Row]) -> list[tuple[Row, str]]:
+def _with_originals(rows: Sequence[BenchmarkResult]) -> list[tuple[BenchmarkResult, str]]:
     """Return the rows in plotting order, each with the name of the original network it is listed under, or ""."""
     by_error = sorted(rows, key=lambda row: row["worst"])
     names = [matcher_name(row) for row in by_error]
-    below: dict[str, list[Row]] = {}
+    below: dict[str, list[BenchmarkResult]] = {}
     originals = []
     for row, name in zip(by_error, names, strict=True):
         without_weights = _name_without_weights(row)
@@ -155,7 +155,7 @@ def _with_originals(rows: Sequence[Row]) -> list[tuple[Row, str]]:
     return ordered
 
 
-def _name(row: Row, rows: Sequence[Row], original: str = "") -> str:
+def _name(row: BenchmarkResult, rows: Sequence[BenchmarkResult], original: str = "") -> str:
     """Return the label of a network. If it is listed under ``original``, omit the common prefix."""
     name = distinct_name(row, rows)
     if original and name.startswith(f"{original}, "):

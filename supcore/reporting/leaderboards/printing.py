@@ -6,7 +6,7 @@ from textwrap import fill
 import pandas as pd
 
 from supcore.benchmark.network_names import distinct_name
-from supcore.evaluation.display_names import label, miniature_note, miniature_of, network_label
+from supcore.evaluation.display_names import display_name, miniature_note, miniature_of, network_label
 from supcore.evaluation.metric_registry import METRICS, metric_label
 from supcore.evaluation.miniatures import Miniature, stored_miniature
 from supcore.reporting.leaderboards.full_resolution import (
@@ -15,7 +15,7 @@ from supcore.reporting.leaderboards.full_resolution import (
     cost_caveat,
     whole_scene_notes,
 )
-from supcore.reporting.leaderboards.ranking import ERRORS, Row, boards, standing
+from supcore.reporting.leaderboards.ranking import ERRORS, BenchmarkResult, boards, standing
 from supcore.reporting.leaderboards.row import (
     HEADINGS,
     curve_cells,
@@ -64,19 +64,19 @@ WEAKER_TEST = (
 )
 
 
-def is_benchmark(rows: Sequence[Row]) -> bool:
+def is_benchmark(rows: Sequence[BenchmarkResult]) -> bool:
     """Return whether all rows are results of ``supcore benchmark`` rather than of a workflow run."""
     return all("tested_by" in row for row in rows)
 
 
-def rank_text(row: Row) -> str:
+def rank_text(row: BenchmarkResult) -> str:
     """Format the rank or rank range of a network, such as ``2`` or ``1–3``."""
     if row["rank"] == row["last_rank"]:
         return str(row["rank"])
     return f"{row['rank']}–{row['last_rank']}"
 
 
-def printed(rows: Sequence[Row]) -> dict[str, pd.DataFrame]:
+def printed(rows: Sequence[BenchmarkResult]) -> dict[str, pd.DataFrame]:
     """Return one display table per ranking, keyed by title. Errors are D1 (%), by default against ground truth."""
     tables = {}
     for board in _sorted_boards(rows):
@@ -93,7 +93,7 @@ def printed(rows: Sequence[Row]) -> dict[str, pd.DataFrame]:
 
 
 def ranking_matrices(
-    rows: Sequence[Row], metric: str = "d1", failed: Collection[tuple[str, float, str]] = ()
+    rows: Sequence[BenchmarkResult], metric: str = "d1", failed: Collection[tuple[str, float, str]] = ()
 ) -> dict[tuple[str, float], Matrix]:
     """Format a ranking as compact tables for a paper, with one row per network.
 
@@ -109,10 +109,10 @@ def ranking_matrices(
 
 
 def _ranking_matrices(
-    rows: Sequence[Row], metric: str, failed: Collection[tuple[str, float, str]], objective: str
+    rows: Sequence[BenchmarkResult], metric: str, failed: Collection[tuple[str, float, str]], objective: str
 ) -> dict[tuple[str, float], Matrix]:
     """Like :func:`ranking_matrices`. ``objective`` is what the SUPs maximize, in words, or empty if it is unknown."""
-    rows_by_place: dict[tuple[str, float], list[Row]] = {}
+    rows_by_place: dict[tuple[str, float], list[BenchmarkResult]] = {}
     for row in rows:
         rows_by_place.setdefault((row["dataset"], float(row["epsilon"])), []).append(row)
     matrices = {}
@@ -122,7 +122,7 @@ def _ranking_matrices(
     return matrices
 
 
-def _ranking_matrix(board: Sequence[Row], metric: str, beaten: Collection[str], objective: str) -> Matrix:
+def _ranking_matrix(board: Sequence[BenchmarkResult], metric: str, beaten: Collection[str], objective: str) -> Matrix:
     """Format the rows of one dataset and epsilon. ``beaten`` lists the networks whose white-box attack has failed."""
     decimals = 2 if METRICS[metric].unit == "px" else 1
     errors = pd.DataFrame(board, index=[row["target"] for row in board])[list(_PAPER_COLUMNS)].astype(float)
@@ -144,8 +144,8 @@ def _ranking_matrix(board: Sequence[Row], metric: str, beaten: Collection[str], 
     first = board[0]
     reference = ", against the clean prediction," if first["reference"] == "clean" else ""
     title = (
-        f"{metric_label(metric)} on {label(first['dataset'])}{reference} under universal perturbations with an L∞ "
-        f"bound of ε = {first['epsilon']} on intensities in [0, 1]. Networks are ranked by their worst error."
+        f"{metric_label(metric)} on {display_name(first['dataset'])}{reference} under universal perturbations with "
+        f"an L∞ bound of ε = {first['epsilon']} on intensities in [0, 1]. Networks are ranked by their worst error."
     )
     matrix = Matrix(
         label=f"ranking-{first['epsilon']}-{first['dataset']}-{first['reference']}-{metric}".replace("_", "-"),
@@ -161,12 +161,12 @@ def _ranking_matrix(board: Sequence[Row], metric: str, beaten: Collection[str], 
     return matrix.with_note(_ranking_note(board, beaten, metric, objective))
 
 
-def _has_ranks(board: Sequence[Row]) -> bool:
+def _has_ranks(board: Sequence[BenchmarkResult]) -> bool:
     """Return whether several networks are ranked together."""
     return sum(not standing(row) for row in board) > 1
 
 
-def _ranking_note(board: Sequence[Row], beaten: Collection[str], metric: str, objective: str) -> str:
+def _ranking_note(board: Sequence[BenchmarkResult], beaten: Collection[str], metric: str, objective: str) -> str:
     """Explain the columns and marks of a :func:`_ranking_matrix`."""
     images = count_range(pd.Series([row["n_images"] for row in board]))
     sentences = [f"Means over {images} image{'' if images == '1' else 's'}."]
@@ -195,7 +195,7 @@ def _ranking_note(board: Sequence[Row], beaten: Collection[str], metric: str, ob
             reason = "no gradients were used"
             if row["warnings"]:
                 reason = in_words(row["warnings"][0]).partition(".")[0].replace("White-box", "white-box")
-            networks_by_reason.setdefault(reason, []).append(label(row["target"]))
+            networks_by_reason.setdefault(reason, []).append(display_name(row["target"]))
     for reason, networks in networks_by_reason.items():
         sentences.append(f"At least (≥): the attack may have failed on {', '.join(networks)}, because {reason}.")
     if any(standing(row) == "transfer only" for row in board):
@@ -205,7 +205,7 @@ def _ranking_note(board: Sequence[Row], beaten: Collection[str], metric: str, ob
     return " ".join(sentences)
 
 
-def to_text(rows: Sequence[Row], first_columns: Sequence[str] = ()) -> str:
+def to_text(rows: Sequence[BenchmarkResult], first_columns: Sequence[str] = ()) -> str:
     """Format the rankings and their notes as plain text, using the names that appear in commands and files.
 
     Except for names, the text is pure ASCII, because some terminals cannot display other characters.
@@ -235,7 +235,7 @@ def to_text(rows: Sequence[Row], first_columns: Sequence[str] = ()) -> str:
     return "\n\n".join(blocks)
 
 
-def for_terminal(rows: Sequence[Row], width: int) -> str:
+def for_terminal(rows: Sequence[BenchmarkResult], width: int) -> str:
     """Format the :func:`printed` tables and their notes, dropping columns to fit into ``width`` characters."""
     blocks = []
     for title, table in printed(rows).items():
@@ -245,7 +245,9 @@ def for_terminal(rows: Sequence[Row], width: int) -> str:
     return "\n\n".join([*blocks, "\n".join(fill(line, width) for line in explained)])
 
 
-def _with_seeds_and_data(table: pd.DataFrame, board: Sequence[Row], rows: Sequence[Row]) -> pd.DataFrame:
+def _with_seeds_and_data(
+    table: pd.DataFrame, board: Sequence[BenchmarkResult], rows: Sequence[BenchmarkResult]
+) -> pd.DataFrame:
     """Add columns for seeds, training data and additional errors, if any of ``rows`` provides these values."""
     if any("n_seeds" in row for row in rows):
         table = table.assign(seeds=[row.get("n_seeds", 1) for row in board], spread=list(map(_spread, board)))
@@ -256,7 +258,9 @@ def _with_seeds_and_data(table: pd.DataFrame, board: Sequence[Row], rows: Sequen
     return table
 
 
-def _with_curve(table: pd.DataFrame, board: Sequence[Row], rows: Sequence[Row], heading: str) -> pd.DataFrame:
+def _with_curve(
+    table: pd.DataFrame, board: Sequence[BenchmarkResult], rows: Sequence[BenchmarkResult], heading: str
+) -> pd.DataFrame:
     """Add columns for the smaller epsilons and the perturbation pool, if any of ``rows`` has several epsilons."""
     smaller = pd.DataFrame([curve_cells(row, rows, heading) for row in board])
     if smaller.empty:
@@ -264,7 +268,9 @@ def _with_curve(table: pd.DataFrame, board: Sequence[Row], rows: Sequence[Row], 
     return table.join(smaller).assign(pool=list(map(pool_cell, board)))
 
 
-def _with_trainings(table: pd.DataFrame, board: Sequence[Row], rows: Sequence[Row]) -> pd.DataFrame:
+def _with_trainings(
+    table: pd.DataFrame, board: Sequence[BenchmarkResult], rows: Sequence[BenchmarkResult]
+) -> pd.DataFrame:
     """Add columns for the number of training runs and their error range, if any of ``rows`` merges several runs."""
     if not any("trainings" in row for row in rows):
         return table
@@ -272,7 +278,7 @@ def _with_trainings(table: pd.DataFrame, board: Sequence[Row], rows: Sequence[Ro
 
 
 def _with_whole_scenes(
-    table: pd.DataFrame, board: Sequence[Row], rows: Sequence[Row], missing: str = "–"
+    table: pd.DataFrame, board: Sequence[BenchmarkResult], rows: Sequence[BenchmarkResult], missing: str = "–"
 ) -> pd.DataFrame:
     """Add columns for the errors on scenes at their original size, if any of ``rows`` provides these errors."""
     if not _have_whole_scenes(rows):
@@ -280,7 +286,7 @@ def _with_whole_scenes(
     return table.join(pd.DataFrame([error_cells(row, _KEYS) for row in board]).replace("–", missing))
 
 
-def merging_notes(rows: Sequence[Row]) -> list[str]:
+def merging_notes(rows: Sequence[BenchmarkResult]) -> list[str]:
     """Return notes that explain the reported errors of rows that merge several seeds or training runs."""
     sentences = []
     if any("n_seeds" in row for row in rows):
@@ -294,19 +300,19 @@ def merging_notes(rows: Sequence[Row]) -> list[str]:
     return sentences
 
 
-def _spread(row: Row) -> str:
+def _spread(row: BenchmarkResult) -> str:
     """Format the range of the worst error over the benchmark seeds, without spaces."""
     if "worst_lowest" not in row:
         return "-"
     return f"{row['worst_lowest']:.1f}-{row['worst']:.1f}"
 
 
-def _sorted_boards(rows: Sequence[Row]) -> list[list[Row]]:
+def _sorted_boards(rows: Sequence[BenchmarkResult]) -> list[list[BenchmarkResult]]:
     """Group the rows into rankings, sorted by dataset and then by decreasing epsilon."""
     return sorted(boards(rows), key=lambda board: (board[0]["dataset"], -float(board[0]["epsilon"])))
 
 
-def notes(rows: Sequence[Row], name: Callable[[str], str] = label) -> list[str]:
+def notes(rows: Sequence[BenchmarkResult], name: Callable[[str], str] = display_name) -> list[str]:
     """Return the notes below the rankings: reasons for an "at least" mark, advice, and failed plausibility checks.
 
     Args:
@@ -316,16 +322,16 @@ def notes(rows: Sequence[Row], name: Callable[[str], str] = label) -> list[str]:
     lines = []
     for row in rows:
         if standing(row) == "at least":
-            reasons = map(in_words, reservations(row)) if name is label else reservations(row)
+            reasons = map(in_words, reservations(row)) if name is display_name else reservations(row)
             lines += [f"{_network(row, name, rows)}: {reason}" for reason in reasons]
     if lines:
         lines.append(
             "The true worst-case error of these networks may be far above the reported error: see "
             "docs/how-to/defense.md."
         )
-    failure = " failed a plausibility check" if name is label else ", in doubt"
+    failure = " failed a plausibility check" if name is display_name else ", in doubt"
     for row in rows:
-        doubts = map(in_words, row.get("doubts", [])) if name is label else row.get("doubts", [])
+        doubts = map(in_words, row.get("doubts", [])) if name is display_name else row.get("doubts", [])
         lines += [f"{_network(row, name, rows)}{failure}: {doubt}." for doubt in doubts]
         for caveat in filter(None, [cost_caveat(row, rows), pool_caveat(row)]):
             lines.append(f"{_network(row, name, rows)}: {caveat}")
@@ -333,7 +339,7 @@ def notes(rows: Sequence[Row], name: Callable[[str], str] = label) -> list[str]:
     return list(dict.fromkeys(lines))  # remove notes that repeat across datasets
 
 
-def miniature_notes(rows: Sequence[Row], name: Callable[[str], str] = label) -> list[str]:
+def miniature_notes(rows: Sequence[BenchmarkResult], name: Callable[[str], str] = display_name) -> list[str]:
     """Return a note for each network that differs from its published architecture. ``name`` returns display names."""
     lines = []
     for row in rows:
@@ -343,22 +349,22 @@ def miniature_notes(rows: Sequence[Row], name: Callable[[str], str] = label) -> 
     return list(dict.fromkeys(lines))
 
 
-def _miniature(row: Row) -> Miniature | None:
+def _miniature(row: BenchmarkResult) -> Miniature | None:
     """Return how a row's network differs from the published architecture, or None. Benchmark rows store the options."""
     architecture, _, _ = row["target"].partition(" (")  # merged leaderboards may add the weights to a name
     return miniature_of(row["target"]) or stored_miniature(architecture, row.get("options"))
 
 
-def _network(row: Row, name: Callable[[str], str], rows: Sequence[Row] = ()) -> str:
+def _network(row: BenchmarkResult, name: Callable[[str], str], rows: Sequence[BenchmarkResult] = ()) -> str:
     """Return the display name of a row's network, made unique among ``rows``."""
-    if name is not label:
+    if name is not display_name:
         return name(row["target"])
     return distinct_name(row, rows) if is_benchmark([row]) else network_label(row["target"], _miniature(row))
 
 
-def _title(row: Row) -> str:
+def _title(row: BenchmarkResult) -> str:
     """Return the page title of the ranking that contains ``row``."""
-    title = f"{label(row['dataset'])}, ε = {row['epsilon']}"
+    title = f"{display_name(row['dataset'])}, ε = {row['epsilon']}"
     if row["reference"] == "clean":
         title += ", against the clean prediction"
     if standing(row):
@@ -366,12 +372,12 @@ def _title(row: Row) -> str:
     return title
 
 
-def _cells(row: Row, name: Callable[[str], str] = label) -> dict[str, str]:
+def _cells(row: BenchmarkResult, name: Callable[[str], str] = display_name) -> dict[str, str]:
     """Format a row as cells keyed by column heading. ``name`` returns the display names of networks and sources."""
     origin = f"{name(row['worst_source'])}, {name(row['worst_size'])}"
     if row["worst_seed"] is not None:
         origin += f", seed {row['worst_seed']}"
-    if "proofs" in row and name is label:
+    if "proofs" in row and name is display_name:
         origin = row.get("worst_attack", origin)
 
     cells = {
@@ -390,7 +396,7 @@ def _cells(row: Row, name: Callable[[str], str] = label) -> dict[str, str]:
     return cells
 
 
-def to_table(rows: Sequence[Row], first_columns: Sequence[str] = ()) -> pd.DataFrame:
+def to_table(rows: Sequence[BenchmarkResult], first_columns: Sequence[str] = ()) -> pd.DataFrame:
     """Return the leaderboard as a flat table for CSV export, starting with ``first_columns``.
 
     Text cells are escaped, because a spreadsheet could execute a name from a third-party leaderboard as a formula.

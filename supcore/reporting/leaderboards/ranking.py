@@ -11,7 +11,7 @@ from supcore.evaluation.columns import CLEAN, NOISE
 from supcore.evaluation.intervals import without_few_images
 from supcore.evaluation.sup_names import epsilon_text
 from supcore.reporting.leaderboards._sources import source_roles
-from supcore.reporting.leaderboards.row import HEADINGS, Row, standing
+from supcore.reporting.leaderboards.row import HEADINGS, BenchmarkResult, standing
 from supcore.reporting.tabular.selection import average_seeds, by_best_reference, groups, is_attack
 
 # The networks that the SUPs of each source were optimized on.
@@ -33,12 +33,12 @@ LEAST_ABOVE_NOISE = 0.5
 def leaderboard(
     table: pd.DataFrame,
     attacked: Attacked | None = None,
-    about: Mapping[str, Row] | None = None,
+    about: Mapping[str, BenchmarkResult] | None = None,
     conditions: Mapping[str, Mapping[str, Conditions]] | None = None,
     stripes: Collection[str] | None = None,
     *,
     metric: str = "d1",
-) -> list[Row]:
+) -> list[BenchmarkResult]:
     """Compute one leaderboard row per dataset, epsilon and network, ranked by :func:`rank`.
 
     Errors are measured against ground truth, or against the clean prediction if a dataset has no ground truth.
@@ -73,7 +73,7 @@ def leaderboard(
     errors = without_few_images(errors[errors["n_images"] > 0])
     rows = []
     for (dataset, _, target), attacks in groups(errors[is_attack(errors)], ["dataset", "epsilon", "target"]):
-        row: Row = {"family": None, "year": None, "license": None}
+        row: BenchmarkResult = {"family": None, "year": None, "license": None}
         if about is not None:
             row |= about.get(target, {})
         all_errors = errors[(errors["dataset"] == dataset) & (errors["target"] == target)]
@@ -87,7 +87,7 @@ def leaderboard(
 
 def _errors(
     all_errors: pd.DataFrame, attacks: pd.DataFrame, attacked: Attacked, stripes: Collection[str], metric: str
-) -> Row:
+) -> BenchmarkResult:
     """Compute the error entries of one leaderboard row.
 
     Args:
@@ -178,13 +178,13 @@ def _warnings(white_box: pd.DataFrame, waves: pd.DataFrame, noise: "pd.Series[fl
     return []
 
 
-def boards(rows: Sequence[Row]) -> list[list[Row]]:
+def boards(rows: Sequence[BenchmarkResult]) -> list[list[BenchmarkResult]]:
     """Split the rows into groups that are ranked separately: one per dataset, epsilon and :func:`standing`.
 
     A network appears more robust than it is if attacks cannot use its gradient. Networks with this problem form
     separate groups, which follow the main group.
     """
-    by_place: dict[tuple[str, str], dict[str, list[Row]]] = {}
+    by_place: dict[tuple[str, str], dict[str, list[BenchmarkResult]]] = {}
     for row in rows:
         place = (row["dataset"], row["epsilon"])
         if place not in by_place:
@@ -199,7 +199,7 @@ def boards(rows: Sequence[Row]) -> list[list[Row]]:
     return ranked_together
 
 
-def rank(rows: Sequence[Row]) -> list[Row]:
+def rank(rows: Sequence[BenchmarkResult]) -> list[BenchmarkResult]:
     """Rank networks by their error under the ``worst`` SUP, of any source and size; the most robust one is first.
 
     A network is better than another if its entire confidence interval lies below the other's. Each network receives a
@@ -216,12 +216,12 @@ def rank(rows: Sequence[Row]) -> list[Row]:
     return ranked
 
 
-def _limits(row: Row) -> Sequence[float]:
+def _limits(row: BenchmarkResult) -> Sequence[float]:
     """Return the confidence interval of the worst error, or (0, inf) if the row has no interval."""
     return row["worst_ci"] or (0.0, math.inf)
 
 
-def strongest(rows: Sequence[Row]) -> list[Row]:
+def strongest(rows: Sequence[BenchmarkResult]) -> list[BenchmarkResult]:
     """Return the rows at the largest epsilon of each dataset."""
     largest = {}
     for row in sorted(rows, key=lambda row: float(row["epsilon"])):

@@ -7,8 +7,8 @@ from typing import Any, Final, Literal, cast
 import pandas as pd
 from pydantic import TypeAdapter, ValidationError
 
+from supcore.benchmark.result import BenchmarkResult as BenchmarkResult
 from supcore.benchmark.result import Point, is_far_ahead
-from supcore.benchmark.result import Row as Row
 from supcore.errors import sanitized
 from supcore.evaluation.intervals import FEWEST_IMAGES
 from supcore.networks._spec.architecture import Architecture
@@ -37,7 +37,7 @@ _LARGEST: Final = ("white_box", "waves", "found", "scene_stripes")
 _KEYS_OF_POINT = ("epsilon", "worst", "worst_ci")
 _KEYS_OF_ROW = (*_KEYS_OF_POINT, "dataset", "reference", "target", "worst_source", "worst_size", "n_images", "n_sups")
 _CONTROLS = ("clean", "noise", "white_box", "transfer")
-_VALIDATOR = TypeAdapter(Row)
+_VALIDATOR = TypeAdapter(BenchmarkResult)
 NEW_TRAINING = (
     "Retraining on a different CPU produces different weights, whose worst error may differ by several percentage "
     "points. The saved worst-case perturbations confirm the errors only for the weights that were tested."
@@ -53,7 +53,7 @@ _TERMS = {
 
 
 # ---- values ----------------------------------------------------------------------------------------------------------
-def checked(entry: Mapping[str, Any]) -> Row:
+def checked(entry: Mapping[str, Any]) -> BenchmarkResult:
     """Validate a row read from an untrusted file, and fill in defaults for missing optional entries.
 
     Raises:
@@ -61,7 +61,7 @@ def checked(entry: Mapping[str, Any]) -> Row:
     """
     try:
         # Preserve the file's key order, which determines the order of additional CSV columns.
-        row = cast(Row, {**entry, **_VALIDATOR.validate_python(entry)})
+        row = cast(BenchmarkResult, {**entry, **_VALIDATOR.validate_python(entry)})
     except ValidationError as error:
         first = error.errors()[0]
         raise ValueError(sanitized(f"{'.'.join(map(str, first['loc']))}: {first['msg']}", 200)) from None
@@ -88,29 +88,29 @@ def _require(entries: Point, *keys: str) -> None:
             raise KeyError(key)
 
 
-def curve_of(row: Row) -> dict[str, Point]:
+def curve_of(row: BenchmarkResult) -> dict[str, Point]:
     """Return ``worst`` and ``worst_ci`` for each epsilon, in increasing order. Older rows have only one epsilon."""
     return {point["epsilon"]: point for point in (*row.get("curve", []), row)}
 
 
-def per_image_bound(row: Row) -> float:
+def per_image_bound(row: BenchmarkResult) -> float:
     """Return a lower bound on D1 under per-image attacks on all pairs. Older rows fall back to the worst SUP error."""
     return float(row.get("per_image_bound", row["worst"]))
 
 
-def pool_cell(row: Row) -> str:
+def pool_cell(row: BenchmarkResult) -> str:
     """Return how the perturbation pool was evaluated. Older rows default to "raced" if they have ``proofs``, or "-"."""
     return str(row.get("pool", "raced" if "proofs" in row else "-"))
 
 
-def has_own_weights(row: Row) -> bool:
+def has_own_weights(row: BenchmarkResult) -> bool:
     """Return whether a row's weights are a local file of the submitter, which other users cannot download."""
     weights = str(row.get("weights") or "")
     return bool(PurePath(weights).suffix) and "://" not in weights
 
 
 # ---- network identity ------------------------------------------------------------------------------------------------
-def is_same_network(first: Row, second: Row) -> bool:
+def is_same_network(first: BenchmarkResult, second: BenchmarkResult) -> bool:
     """Return whether two rows have equal weights, options, precision and code. Older results lack the last two."""
     if first.get("precision", "float32") != second.get("precision", "float32"):
         return False
@@ -119,7 +119,7 @@ def is_same_network(first: Row, second: Row) -> bool:
     return first.get("weights_hash") == second.get("weights_hash") and _options(first) == _options(second)
 
 
-def _options(row: Row) -> Any:
+def _options(row: BenchmarkResult) -> Any:
     """Return the network options for comparison. The path of a model file is ignored if its hash is available."""
     options = row.get("options")
     if isinstance(options, dict) and "sha256" in options:
@@ -127,14 +127,14 @@ def _options(row: Row) -> Any:
     return options
 
 
-def merge_seeds(rows_by_file: Mapping[str, Sequence[Row]]) -> dict[str, list[Row]]:
+def merge_seeds(rows_by_file: Mapping[str, Sequence[BenchmarkResult]]) -> dict[str, list[BenchmarkResult]]:
     """Merge all benchmark runs of each network into one row, listed under the file that contains the first run.
 
     The merged row is based on the run with the largest worst error, and includes the largest errors and all warnings of
     any run. With several seeds, it also contains ``n_seeds`` and ``worst_lowest``, the smallest worst error.
     """
     # Each group contains the file of its first row, and the rows of one network.
-    groups: list[tuple[str, list[Row]]] = []
+    groups: list[tuple[str, list[BenchmarkResult]]] = []
     for path, rows in rows_by_file.items():
         for row in rows:
             for _, group in groups:
@@ -144,13 +144,13 @@ def merge_seeds(rows_by_file: Mapping[str, Sequence[Row]]) -> dict[str, list[Row
             else:
                 groups.append((path, [row]))
 
-    merged: dict[str, list[Row]] = {path: [] for path in rows_by_file}
+    merged: dict[str, list[BenchmarkResult]] = {path: [] for path in rows_by_file}
     for path, group in groups:
         merged[path].append(_merged(group))
     return merged
 
 
-def _is_other_run(first: Row, second: Row) -> bool:
+def _is_other_run(first: BenchmarkResult, second: BenchmarkResult) -> bool:
     """Return whether two rows are benchmark runs of the same network on the same pairs. A missing seed means 0."""
     if any(first.get(key) != second.get(key) for key in ("dataset", "epsilon", "conditions", "tested_by")):
         return False
@@ -161,7 +161,7 @@ def _is_other_run(first: Row, second: Row) -> bool:
     return is_repeated and is_same_network(first, second)
 
 
-def without_path(row: Row) -> str:
+def without_path(row: BenchmarkResult) -> str:
     """Return the network name, omitting the path of its ONNX or Python file if the row stores the file's hash."""
     architecture = Architecture(str(row["target"]))
     options = row.get("options")
@@ -172,12 +172,12 @@ def without_path(row: Row) -> str:
     return architecture.name
 
 
-def _merged(rows: Sequence[Row]) -> Row:
+def _merged(rows: Sequence[BenchmarkResult]) -> BenchmarkResult:
     """Merge several benchmark runs of the same network into one row."""
     if len(rows) == 1:
         return rows[0]
     by_seed = sorted(rows, key=lambda row: row.get("seed", 0))
-    merged: Row = {"seed": 0, **max(by_seed, key=lambda row: row["worst"])}
+    merged: BenchmarkResult = {"seed": 0, **max(by_seed, key=lambda row: row["worst"])}
     for name in _LARGEST:
         if name in merged:
             errors = [row.get(name) for row in rows]
@@ -206,7 +206,7 @@ def _merged(rows: Sequence[Row]) -> Row:
     return merged
 
 
-def sentences_of(rows: Sequence[Row], key: Literal["warnings", "doubts"]) -> list[str]:
+def sentences_of(rows: Sequence[BenchmarkResult], key: Literal["warnings", "doubts"]) -> list[str]:
     """Collect the warnings or failed plausibility checks (``doubts``) of several rows, in order, without duplicates."""
     sentences = []
     for row in rows:
@@ -214,7 +214,7 @@ def sentences_of(rows: Sequence[Row], key: Literal["warnings", "doubts"]) -> lis
     return list(dict.fromkeys(sentences))
 
 
-def _of_strongest_per_image(rows: Sequence[Row]) -> Row:
+def _of_strongest_per_image(rows: Sequence[BenchmarkResult]) -> BenchmarkResult:
     """Return the largest per-image error of any run, with that run's pair count and worst SUP error on these pairs."""
     attacked = [row for row in rows if row.get("per_image") is not None]
     if not attacked:
@@ -223,11 +223,11 @@ def _of_strongest_per_image(rows: Sequence[Row]) -> Row:
     return _only(strongest, "per_image", "per_image_pairs", "worst_on_per_image_pairs")
 
 
-def _only(row: Row, *keys: str) -> Row:
-    return cast(Row, {key: row.get(key) for key in keys if key in row})
+def _only(row: BenchmarkResult, *keys: str) -> BenchmarkResult:
+    return cast(BenchmarkResult, {key: row.get(key) for key in keys if key in row})
 
 
-def _merged_curve(rows: Sequence[Row]) -> Row:
+def _merged_curve(rows: Sequence[BenchmarkResult]) -> BenchmarkResult:
     """Merge the runs' curves by taking the largest error at each epsilon. Return {} if there is only one epsilon."""
     points: dict[str, Point] = {}
     for row in rows:
@@ -241,14 +241,14 @@ def _merged_curve(rows: Sequence[Row]) -> Row:
 
 
 # ---- reliability of the worst error ----------------------------------------------------------------------------------
-def standing(row: Row) -> str:
+def standing(row: BenchmarkResult) -> str:
     """Return "transfer only" or "at least" if the worst error may be underestimated, and "" otherwise."""
     if row["white_box"] is None and row.get("waves") is None:
         return "transfer only"
     return "at least" if reservations(row) else ""
 
 
-def reservations(row: Row) -> list[str]:
+def reservations(row: BenchmarkResult) -> list[str]:
     """Return sentences that explain why the worst error may be greatly underestimated."""
     if row["warnings"]:
         return list(row["warnings"])
@@ -262,7 +262,7 @@ def reservations(row: Row) -> list[str]:
     return []
 
 
-def caveats(row: Row, rows: Sequence[Row] = ()) -> list[str]:
+def caveats(row: BenchmarkResult, rows: Sequence[BenchmarkResult] = ()) -> list[str]:
     """Return short labels for a row's caveats, most serious first. ``rows`` is searched for the original network."""
     words = [warning.partition(":")[0] for warning in row["warnings"]]
     if row.get("doubts"):
@@ -278,7 +278,7 @@ def caveats(row: Row, rows: Sequence[Row] = ()) -> list[str]:
     return words
 
 
-def pool_caveat(row: Row) -> str:
+def pool_caveat(row: BenchmarkResult) -> str:
     """Return a note if the run's attacks are much weaker than the perturbation pool, or "". The rank is unaffected."""
     found = row.get("found")
     if found is None or not is_far_ahead(row["worst"], found):
@@ -289,7 +289,7 @@ def pool_caveat(row: Row) -> str:
     )
 
 
-def has_seen_the_data(row: Row) -> bool:
+def has_seen_the_data(row: BenchmarkResult) -> bool:
     """Return whether a network on the public leaderboard is known to have been trained on a benchmark dataset."""
     trained_on = row.get("trained_on", "unknown")
     if "proofs" in row:  # only results of benchmark protocol version 3 or later contain `proofs`
@@ -298,7 +298,7 @@ def has_seen_the_data(row: Row) -> bool:
 
 
 # ---- cells -----------------------------------------------------------------------------------------------------------
-def worst_cell(row: Row) -> str:
+def worst_cell(row: BenchmarkResult) -> str:
     """Format the worst error and its interval, prefixed with "at least" if it may be greatly underestimated."""
     cell = f"{row['worst']:.1f}"
     if row["worst_ci"]:
@@ -307,7 +307,7 @@ def worst_cell(row: Row) -> str:
     return f"at least {cell}" if standing(row) == "at least" else cell
 
 
-def curve_cells(row: Row, rows: Sequence[Row], heading: str) -> dict[str, str]:
+def curve_cells(row: BenchmarkResult, rows: Sequence[BenchmarkResult], heading: str) -> dict[str, str]:
     """Format a row's worst error at each smaller epsilon in ``rows``. ``heading`` has a ``{}`` for the epsilon."""
     epsilons: set[str] = set()
     for other in rows:
@@ -329,7 +329,7 @@ def gray_levels(epsilon: str) -> str:
     return f"{round(255 * float(epsilon) + 1e-9, 1)} gray levels"
 
 
-def smallest_in_words(row: Row) -> str:
+def smallest_in_words(row: BenchmarkResult) -> str:
     """Return a sentence fragment that describes the effect of the smallest epsilon measured for a row."""
     epsilon, point = next(iter(curve_of(row).items()))
     change = f"a perturbation of {gray_levels(epsilon)} out of 255 (epsilon {epsilon})"
@@ -354,6 +354,6 @@ def fitted(table: pd.DataFrame, width: int, dispensable: Sequence[str]) -> pd.Da
     return table
 
 
-def error_cells(row: Row, keys: Sequence[str]) -> dict[str, str]:
+def error_cells(row: BenchmarkResult, keys: Sequence[str]) -> dict[str, str]:
     """Format the errors selected by ``keys`` as cells, keyed by column heading."""
     return {HEADINGS[key]: "–" if row.get(key) is None else f"{row.get(key):.1f}" for key in keys}

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 
 from supcore.benchmark.network_names import split_target
 from supcore.errors import SupError
-from supcore.reporting.leaderboards.row import Row, merge_seeds, sentences_of, without_path
+from supcore.reporting.leaderboards.row import BenchmarkResult, merge_seeds, sentences_of, without_path
 
 OF_TRAININGS = (
     "For a recipe with several training runs, the run with the median worst error is shown. 'Range' is the smallest "
@@ -12,7 +12,7 @@ OF_TRAININGS = (
 )
 
 
-def merge_runs(rows_by_file: Mapping[str, Sequence[Row]]) -> dict[str, list[Row]]:
+def merge_runs(rows_by_file: Mapping[str, Sequence[BenchmarkResult]]) -> dict[str, list[BenchmarkResult]]:
     """Merge the benchmark runs of each network, and then merge the networks trained with the same ``recipe``.
 
     The first step is :func:`~supcore.reporting.leaderboards.row.merge_seeds`. In the second step, the training run with
@@ -26,7 +26,7 @@ def merge_runs(rows_by_file: Mapping[str, Sequence[Row]]) -> dict[str, list[Row]
             missing, or a training run appears twice.
     """
     merged = merge_seeds(rows_by_file)
-    recipes: list[tuple[dict[str, object], list[tuple[str, Row]]]] = []
+    recipes: list[tuple[dict[str, object], list[tuple[str, BenchmarkResult]]]] = []
     for path, rows in merged.items():
         for row in rows:
             if "recipe" not in row:
@@ -46,14 +46,14 @@ def merge_runs(rows_by_file: Mapping[str, Sequence[Row]]) -> dict[str, list[Row]
     return merged
 
 
-def _what_trainings_share(row: Row) -> dict[str, object]:
+def _what_trainings_share(row: BenchmarkResult) -> dict[str, object]:
     """Return the values shared by all runs of a recipe. File hashes are excluded: ONNX files contain the weights."""
     options = {name: value for name, value in (row.get("options") or {}).items() if name not in ("path", "sha256")}
     shared = {key: row.get(key) for key in ("recipe", "dataset", "epsilon", "conditions", "precision", "code_hash")}
     return shared | {"network": without_path(row | {"target": split_target(row)[0]}), "options": options}
 
 
-def _median_training(members: Sequence[tuple[str, Row]]) -> Row:
+def _median_training(members: Sequence[tuple[str, BenchmarkResult]]) -> BenchmarkResult:
     """Merge the (file, row) pairs of a recipe's training runs into one row."""
     rows = sorted((row for _, row in members), key=lambda row: (row["worst"], str(row.get("weights_hash"))))
     trainings: dict[str, float] = {}
@@ -84,13 +84,13 @@ def _median_training(members: Sequence[tuple[str, Row]]) -> Row:
     return median
 
 
-def training_range(row: Row) -> tuple[float, float] | None:
+def training_range(row: BenchmarkResult) -> tuple[float, float] | None:
     """Return the minimum and maximum worst D1 (%) over a row's training runs, or None for a single run."""
     errors = row.get("trainings", {}).values()
     return (min(errors), max(errors)) if len(errors) > 1 else None
 
 
-def training_cells(row: Row) -> dict[str, str]:
+def training_cells(row: BenchmarkResult) -> dict[str, str]:
     """Format the number of training runs in a row and their error range as cells without spaces."""
     limits = training_range(row)
     if limits is None:

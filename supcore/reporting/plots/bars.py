@@ -13,7 +13,7 @@ from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 from matplotlib.patches import Rectangle
 
-from supcore.evaluation.display_names import attacked_by, label, ordered, source_label
+from supcore.evaluation.display_names import attacked_by, display_name, ordered, source_label
 from supcore.evaluation.metric_registry import metric_label
 from supcore.reporting.plots.style import COLUMN_WIDTH, PAGE_WIDTH, legend_below, panel_grid, series_colors, styled
 from supcore.reporting.tabular.selection import attack_rows, only_named
@@ -57,7 +57,7 @@ def transfer_bars(
 
     colors = series_colors(map(source_label, ordered(shown["source"])))
     rows = shown.assign(source=shown["source"].map(source_label)).drop(columns=f"published_{metric}", errors="ignore")
-    panels = {label(name): rows[rows["dataset"] == name] for name in ordered(shown["dataset"])}
+    panels = {display_name(name): rows[rows["dataset"] == name] for name in ordered(shown["dataset"])}
     networks = ordered(shown["target"])
     figure = grouped_bars(panels, ("target", networks), ("source", colors), metric=metric, numbers=True)
     figure.suptitle(title, fontsize=8)
@@ -128,8 +128,10 @@ def grouped_bars(
         axes.set_xlim(0, limit)
 
     if "dataset" in first_rows:
-        figure.suptitle(label(first_rows["dataset"].iloc[0]), fontsize=8)
-    handles: list[Any] = [Rectangle((0, 0), 1, 1, color=color, label=label(name)) for name, color in colors.items()]
+        figure.suptitle(display_name(first_rows["dataset"].iloc[0]), fontsize=8)
+    handles: list[Any] = [
+        Rectangle((0, 0), 1, 1, color=color, label=display_name(name)) for name, color in colors.items()
+    ]
     handles += [Line2D([], [], label=name, **look) for name, look in marks.items()]
     legend_below(figure, handles, 4)
     return figure
@@ -172,7 +174,7 @@ def draw_bars(
             missing = positions[rows[f"{metric}_mean"].isna()]
             axes.plot(np.full(len(missing), 0.035), missing, transform=axes.get_yaxis_transform(), **ABSENT_MARK)
 
-    axes.set_yticks(range(len(names)), list(map(label, names)))
+    axes.set_yticks(range(len(names)), list(map(display_name, names)))
     axes.set_ylim(len(names) - 0.4, -0.6)
     axes.tick_params(axis="y", length=0)
     axes.set_xlabel(metric_label(metric))
@@ -260,7 +262,7 @@ def transfer_heatmap(
     panels = {name: shown[shown["dataset"] == name] for name in ordered(shown["dataset"])}
 
     # To stay legible, reserve the full length of the labels and about half an inch per cell.
-    longest_label = max(len(label(source)) for source in ordered(shown["source"]))
+    longest_label = max(len(display_name(source)) for source in ordered(shown["source"]))
     most_targets = max(rows["target"].nunique() for rows in panels.values())
     most_sources = max(rows["source"].nunique() for rows in panels.values())
     panel_width = max(1.0, 0.1 + 0.075 * longest_label) + 0.45 * most_targets
@@ -276,7 +278,7 @@ def transfer_heatmap(
 
     for number, (axes, (dataset, rows)) in enumerate(zip(grid, panels.items(), strict=False)):
         _draw_heatmap(axes, rows, mean_column, shown[mean_column].max())
-        axes.set(title=label(dataset), xlabel="attacked network")
+        axes.set(title=display_name(dataset), xlabel="attacked network")
         is_leftmost = number % columns == 0
         axes.set_ylabel("perturbation from" if is_leftmost else "")
     for axes in grid[len(panels) :]:
@@ -320,7 +322,7 @@ def _draw_heatmap(axes: Axes, rows: pd.DataFrame, column: str, limit: float) -> 
     means = rows.pivot(index="source", columns="target", values=column).loc[sources, targets]
     text = rows.pivot(index="source", columns="target", values="text").loc[sources, targets]
     sns.heatmap(
-        means.rename(index=label, columns=label),
+        means.rename(index=display_name, columns=display_name),
         annot=text.fillna("").to_numpy(),
         fmt="",
         annot_kws={"fontsize": 6.5},

@@ -12,7 +12,7 @@ from matplotlib.ticker import LogFormatter, MaxNLocator
 
 from supcore.compat.calls import earlier_call
 from supcore.evaluation.columns import CLEAN
-from supcore.evaluation.display_names import label, ordered, source_label
+from supcore.evaluation.display_names import display_name, ordered, source_label
 from supcore.evaluation.metric_registry import metric_label
 from supcore.reporting.plots.style import COLUMN_WIDTH, PAGE_WIDTH, legend_below, panel_grid, series_looks, styled
 from supcore.reporting.tabular.selection import (
@@ -79,8 +79,10 @@ def error_against_epsilon(
     for target in ordered(shown["target"]):
         rows = shown[shown["target"] == target]
         # Clean images have epsilon 0, and provide the first point of every line.
-        panels[label(target)] = {source_label(name): rows[rows["source"].isin([CLEAN, name])] for name in sources}
-    title = f"{label(dataset)}, {size_in_words(size)}"
+        panels[display_name(target)] = {
+            source_label(name): rows[rows["source"].isin([CLEAN, name])] for name in sources
+        }
+    title = f"{display_name(dataset)}, {size_in_words(size)}"
     note = reference_note(shown)
     if note:
         title += f", {note}"

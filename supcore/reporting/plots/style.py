@@ -12,7 +12,7 @@ from matplotlib.figure import Figure
 
 from supcore.errors import SupError
 from supcore.evaluation.columns import CLEAN, NOISE
-from supcore.evaluation.display_names import label, run_labels, source_label
+from supcore.evaluation.display_names import display_name, run_labels, source_label
 from supcore.utils.files import atomic_path
 
 # Widths of figures in one column of a paper, and across the page, in inches.
@@ -120,7 +120,7 @@ def _series_numbers(names: Sequence[str]) -> dict[str, int]:
     in_run = run_labels()
     numbers = {}
     for name in names:
-        printed = label(name.removeprefix("SUP from "))  # legend entries of sources have this prefix
+        printed = display_name(name.removeprefix("SUP from "))  # legend entries of sources have this prefix
         if printed in in_run:
             numbers[name] = in_run.index(printed)
 

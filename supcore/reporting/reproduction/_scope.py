@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 import pandas as pd
 
 from supcore.evaluation.columns import CLEAN, NOISE, OWN
-from supcore.evaluation.display_names import label, ordered, published_label
+from supcore.evaluation.display_names import display_name, ordered, published_label
 from supcore.reporting.reproduction.claimed_errors import PAPER_SIZE
 from supcore.reporting.statistics.resampling import FEWEST_NETWORKS, FEWEST_TRAININGS, Comparison, Estimate
 
@@ -25,7 +25,7 @@ def our_evidence(pairs: pd.DataFrame) -> str:
     elif students:
         networks += f" (distilled: {_listed(students)})"
     images = pairs.groupby("dataset")["n_images"].min()
-    datasets = [f"{label(name)} ({images[name]})" for name in ordered(images.index)]
+    datasets = [f"{display_name(name)} ({images[name]})" for name in ordered(images.index)]
     return f"{networks} on {', '.join(datasets)}"
 
 
@@ -51,7 +51,7 @@ def limits_of_networks(pairs: pd.DataFrame, each: Mapping[str, Estimate]) -> lis
         if len(each) <= 1:
             limits.append(f"for {_listed(pairs['target'])} only")
         elif not is_over_networks:
-            contrasts = [f"{label(network)} {contrast}" for network, contrast in each.items()]
+            contrasts = [f"{display_name(network)} {contrast}" for network, contrast in each.items()]
             limits.append(f"for these networks only: {', '.join(contrasts)}")
 
         # Errors vary more across sources than across targets, so many targets cannot compensate for few sources.
@@ -139,7 +139,7 @@ def _has_transfer(pairs: pd.DataFrame) -> bool:
     return not pairs["source"].isin([OWN, CLEAN]).all()
 
 
-def _listed(names: Iterable[str], printed: Callable[[str], str] = label) -> str:
+def _listed(names: Iterable[str], printed: Callable[[str], str] = display_name) -> str:
     """Join the display names as in "A, B and C"."""
     # The name of the paper's robust architecture contains a comma, which would look like a list separator.
     *first, last = [printed(name).replace(", PM", " with PM") for name in ordered(names)]

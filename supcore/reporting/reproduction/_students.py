@@ -11,7 +11,7 @@ from typing import Any
 
 import pandas as pd
 
-from supcore.evaluation.display_names import label
+from supcore.evaluation.display_names import display_name
 
 # Both limits are in percentage points of D1. The gap limit is inclusive, and the drift limit is exclusive.
 LIMIT_OF_CLEAN_GAP = 1.0
@@ -47,7 +47,10 @@ def failed_conditions(pair: Mapping[Any, Any]) -> list[str]:
     if not clean_gap <= LIMIT_OF_CLEAN_GAP:
         failures.append(f"clean errors differ by {clean_gap:.2f} points, more than {LIMIT_OF_CLEAN_GAP:g}")
 
-    drifts = {f"the distilled {label(pair['target'])}": pair["drift"], "the distilled design": pair["drift_less"]}
+    drifts = {
+        f"the distilled {display_name(pair['target'])}": pair["drift"],
+        "the distilled design": pair["drift_less"],
+    }
     for student, points in drifts.items():
         if math.isnan(points):
             failures.append(f"{student} was not attacked after half of its steps")

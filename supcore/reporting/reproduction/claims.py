@@ -9,7 +9,7 @@ import numpy as np
 import pandas as pd
 
 from supcore.evaluation.columns import CLEAN, OWN
-from supcore.evaluation.display_names import label, size_key
+from supcore.evaluation.display_names import display_name, size_key
 from supcore.evaluation.intervals import FEWEST_IMAGES, ratio_interval
 from supcore.evaluation.sup_names import epsilon_text
 from supcore.reporting.reproduction import _scope, _students
@@ -472,7 +472,9 @@ def _left_out(claim: Claim, measured: pd.DataFrame, compared: pd.DataFrame) -> s
     # Only the last reason per network is reported, so sort the datasets used for the verdict last.
     others = others.sort_values("dataset", key=lambda names: names.isin(compared["dataset"]), kind="stable")
     obstacles = dict(zip(others["target"], _obstacles(claim, others), strict=True))
-    return ", ".join(f"without {label(network)} ({obstacle})" for network, obstacle in obstacles.items() if obstacle)
+    return ", ".join(
+        f"without {display_name(network)} ({obstacle})" for network, obstacle in obstacles.items() if obstacle
+    )
 
 
 def _shared(claim: Claim, compared: Mapping[Claim, pd.DataFrame]) -> list[str]:

@@ -6,7 +6,7 @@ from typing import Any
 import pandas as pd
 
 from supcore.evaluation.columns import CLEAN, PaperCell
-from supcore.evaluation.display_names import label, published_label
+from supcore.evaluation.display_names import display_name, published_label
 from supcore.evaluation.sup_names import epsilon_text
 
 # Networks of the paper that cannot be run.
@@ -45,7 +45,7 @@ def missing_reason(row: Mapping[Any, Any], known: Collection[tuple[str, ...]]) -
     sups = f"{cell.size} SUPs of {source}" if cell.size else f"attacks on {source}"
     reasons = {
         "dataset": f"not asked for here: needs the data set {cell.dataset}",
-        "target": f"not asked for here: {published_label(cell.target)} on {label(cell.dataset)}",
+        "target": f"not asked for here: {published_label(cell.target)} on {display_name(cell.dataset)}",
         "source": f"not asked for here: SUPs of {source}",
         "size": f"not in the grid here: {sups}",
         "epsilon": f"not in the grid here: {sups} with epsilon {cell.epsilon}",

@@ -11,7 +11,7 @@ from matplotlib.lines import Line2D
 
 from supcore.errors import SupError
 from supcore.evaluation.columns import CLEAN
-from supcore.evaluation.display_names import label, published_label
+from supcore.evaluation.display_names import display_name, published_label
 from supcore.evaluation.metric_registry import metric_label
 from supcore.reporting.leaderboards.ranking import leaderboard, strongest
 from supcore.reporting.plots.curves import PUBLISHED, published_handle
@@ -206,12 +206,12 @@ def _label_panel(axes: Axes, panel: pd.DataFrame) -> None:
     # A panel with a single dataset shows its name in the title; otherwise, each network label includes the dataset.
     datasets = panel["dataset"].unique()
     # Rows without a measurement use the paper's network name, because the run's label may denote a miniature.
-    names = panel["target"].map(label).where(panel["ours_worst"].notna(), panel["target"].map(published_label))
+    names = panel["target"].map(display_name).where(panel["ours_worst"].notna(), panel["target"].map(published_label))
     title = []
     if len(datasets) == 1:
-        title.append(label(datasets[0]))
+        title.append(display_name(datasets[0]))
     else:
-        names += ", " + panel["dataset"].map(label)
+        names += ", " + panel["dataset"].map(display_name)
     if panel["ours_worst"].isna().all():
         title.append("published")
     elif panel["worst"].isna().all():

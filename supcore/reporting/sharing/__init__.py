@@ -1,4 +1,4 @@
-"""Share results as model cards (``cards``), archives (``bundles``) or reusable stored runs (``stored_run``)."""
+"""Share results as model cards (``cards``) or archives (``bundles``)."""
 
 from typing import TYPE_CHECKING
 

@@ -9,7 +9,7 @@ from typing import Any
 import pandas as pd
 
 from supcore.errors import SupError
-from supcore.evaluation.display_names import label, miniature_note, network_label
+from supcore.evaluation.display_names import display_name, miniature_note, network_label
 from supcore.evaluation.miniatures import stored_miniature
 from supcore.evaluation.sup_names import epsilon_text, size_text
 from supcore.networks.loading.differences import BASE
@@ -314,7 +314,7 @@ def _measured_errors(path: Path, cells: Mapping[str, Any], transfer: str | Path)
 
         for metric, name in METRICS.items():
             network = _network_name(attack["target"], miniatures)
-            row = {"dataset": _escaped(label(attack["dataset"])), "network": network, "against": reference}
+            row = {"dataset": _escaped(display_name(attack["dataset"])), "network": network, "against": reference}
             if "target" in cells:  # the card of a network lists every SUP
                 source = _network_name(attack["source"], miniatures)
                 row["SUP"] = f"{source}, {attack['size']}, {epsilon_text(attack['epsilon'])}"

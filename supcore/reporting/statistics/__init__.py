@@ -1,5 +1,5 @@
 """Compute means and 95 % confidence intervals from per-image errors.
 
-``summary`` builds the table, ``intervals`` computes the intervals of its means, and ``resampling`` computes the
+``summary`` builds the table, with the intervals of :mod:`supcore.evaluation.intervals`. ``resampling`` computes the
 intervals of paired comparisons.
 """

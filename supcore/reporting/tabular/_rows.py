@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Literal
 import pandas as pd
 
 from supcore.evaluation.columns import CLEAN
-from supcore.evaluation.display_names import label
+from supcore.evaluation.display_names import display_name
 
 if TYPE_CHECKING:
     from supcore.reporting.tabular.printed_tables import Matrix
@@ -69,7 +69,7 @@ def printed_rows(matrix: Matrix, *, verbatim: bool = False) -> list[Row]:
     for section, group in groupby(range(len(index)), key=sections.__getitem__):
         positions = list(group)
         for position in positions:
-            name = label(names[position])
+            name = display_name(names[position])
             if names[position] in matrix._remarks:
                 name += f" ({matrix._remarks[names[position]]})"
             rows.append(Row(section, name, "measured", _measured_cells(matrix, position, verbatim)))

@@ -13,7 +13,7 @@ from typing import Literal
 import numpy as np
 import pandas as pd
 
-from supcore.evaluation.display_names import SORT_KEYS, attacked_by, label, miniature_of, ordered
+from supcore.evaluation.display_names import SORT_KEYS, attacked_by, display_name, miniature_of, ordered
 from supcore.evaluation.metric_registry import METRICS, metric_label
 from supcore.reporting.tabular._escaping import latex_text, markdown_text
 from supcore.reporting.tabular._rows import Row, printed_rows
@@ -148,7 +148,7 @@ class Matrix:
 
     def _headings(self) -> list[str]:
         """Return the column headings. The headings of a compact table are used verbatim, without a name lookup."""
-        return [str(name) if self._is_compact else label(name) for name in self.cells.columns]
+        return [str(name) if self._is_compact else display_name(name) for name in self.cells.columns]
 
     def _rows(self) -> list[Row]:
         """Return the rows formatted for a paper or an HTML page."""
@@ -209,7 +209,7 @@ def arrange(shown: pd.DataFrame, layout: TableLayout, name: str, what: str, metr
         values={str(column): pivoted[str(column)] for column in numbers},
         decimals=2 if is_in_pixels else 1,
         title=(
-            f"{metric_label(metric)} on {label(dataset)} with respect to {compared_with}: "
+            f"{metric_label(metric)} on {display_name(dataset)} with respect to {compared_with}: "
             f"{_with_tiles_in_words(what)}; rows: {row_title}, columns: {column_title}."
         ),
         bold_note=_bold_note(numbers, rule),
@@ -317,7 +317,7 @@ def _with_tiles_in_words(text: str) -> str:
     """Replace size identifiers, such as ``tile64``, with display names in a description of perturbations."""
     text = re.sub(r"\b(tile\d+(?:x\d+)?|tall\d+) (SUPs|perturbations)", r"\2 as \1", text)
     text = re.sub(r"\bfull (SUPs|perturbations)", r"full-image \1", text)
-    return re.sub(r"\b(?:tile\d+(?:x\d+)?|tall\d+)\b", lambda size: label(size[0]), text)
+    return re.sub(r"\b(?:tile\d+(?:x\d+)?|tall\d+)\b", lambda size: display_name(size[0]), text)
 
 
 def _cell(ours: float, low: float, high: float, spread: float) -> str:

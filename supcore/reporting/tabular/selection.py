@@ -9,7 +9,7 @@ import pandas as pd
 from supcore.compat.calls import earlier_call
 from supcore.errors import SupError
 from supcore.evaluation.columns import CLEAN, NOISE
-from supcore.evaluation.display_names import label, ordered, size_key
+from supcore.evaluation.display_names import display_name, ordered, size_key
 from supcore.evaluation.intervals import without_few_images
 from supcore.evaluation.sup_names import epsilon_text, tile_size
 
@@ -110,7 +110,7 @@ def reference_note(rows: pd.DataFrame) -> str:
         return ""
     if len(datasets) == rows["dataset"].nunique():
         return "against the clean prediction"
-    return f"{', '.join(map(label, datasets))} against the clean prediction"
+    return f"{', '.join(map(display_name, datasets))} against the clean prediction"
 
 
 def usable_rows(table: pd.DataFrame, reference: str, dataset: str | None = None) -> pd.DataFrame:
@@ -203,7 +203,7 @@ def size_in_words(size: str) -> str:
     if size == "full":
         return "full-image perturbations"
     if size.startswith("tall"):
-        return label(size)
+        return display_name(size)
     try:
         height, width = tile_size(size, (0, 0))
     except SupError:

@@ -2,7 +2,7 @@
 
 Importing PyTorch takes seconds, and jobs that only read CSV files do not need it. Each such study is therefore split in
 two: the class here has its tables and figures, and its public subclass in ``studies/`` adds the evaluation.
-Nothing in this package may import PyTorch. The scripts of the workflow may import this package, although it is private.
+Nothing in this package may import PyTorch.
 """
 
 from collections.abc import Mapping

@@ -12,7 +12,7 @@ from supcore import reporting
 from supcore.corruptions._rig_faults import is_rig, rig_label
 from supcore.errors import SupError
 from supcore.evaluation.columns import ATTACK, CLEAN, NO_CORRUPTION, SETTING
-from supcore.evaluation.display_names import attack_title, attack_words, label, ordered
+from supcore.evaluation.display_names import attack_title, attack_words, display_name, ordered
 from supcore.reporting.reproduction.published import PublishedResults
 from supcore.studies.base import Study
 from supcore.studies.plans.corruptions import CorruptionsPlan, published_conditions
@@ -118,7 +118,7 @@ def named_corruptions(table: pd.DataFrame) -> pd.DataFrame:
     has_several = table.groupby("corruption")["severity"].transform("nunique") > 1
     severity = (" " + table["severity"].astype(str)).where(has_several, "")
     is_uncorrupted = table["corruption"] == NO_CORRUPTION
-    names = (table["corruption"].map(label) + severity).mask(is_uncorrupted, "no corruption")
+    names = (table["corruption"].map(display_name) + severity).mask(is_uncorrupted, "no corruption")
     for row, name, level in table[["corruption", "severity"]].itertuples():
         if is_rig(name) and int(level) > 0:  # severity 0 marks a mean over severities
             names[row] = rig_label(name, int(level))

@@ -9,7 +9,7 @@ import pandas as pd
 
 from supcore import reporting
 from supcore.evaluation.columns import CLEAN
-from supcore.evaluation.display_names import label, ordered
+from supcore.evaluation.display_names import display_name, ordered
 from supcore.reporting.reproduction.published import PublishedResults
 from supcore.studies._reports.lines import condition_names, lines_of
 from supcore.studies.base import Study
@@ -46,7 +46,7 @@ class FeaturesReport(FeaturesPlan, Study):
     def matrices(self, shown: pd.DataFrame) -> Iterator[reporting.Matrix]:
         """Yield one table of both correlations by condition and encoder stage, for each dataset and network."""
         for (dataset, network), rows in reporting.groups(shown, ["dataset", "target"]):
-            caption = f"Feature correlation of {label(network)} on {label(dataset)}"
+            caption = f"Feature correlation of {display_name(network)} on {display_name(dataset)}"
             if rows["n_images"].any():
                 caption += ": between the views at corresponding points / with the clean features. "
                 caption += f"n = {rows['n_images'].max()} images."
@@ -79,8 +79,8 @@ class FeaturesReport(FeaturesPlan, Study):
         panels = {}
         for measure, title in _TITLES.items():
             for network in ordered(examined["target"]):
-                panels[f"{label(network)}\n{title}"] = lines_of(examined[examined["target"] == network], measure)
+                panels[f"{display_name(network)}\n{title}"] = lines_of(examined[examined["target"] == network], measure)
         entries = list(lines_of(shown, "with_clean"))
-        title = label(shown["dataset"].iloc[0])
+        title = display_name(shown["dataset"].iloc[0])
         panels = panels or {"no network could be measured": {}}
         return reporting.curves.line_panels(panels, entries, title, x="layer", y="correlation")

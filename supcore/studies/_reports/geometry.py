@@ -10,7 +10,7 @@ import pandas as pd
 
 from supcore import reporting
 from supcore.evaluation.columns import CLEAN
-from supcore.evaluation.display_names import label, ordered
+from supcore.evaluation.display_names import display_name, ordered
 from supcore.studies._reports.lines import condition_names, lines_of
 from supcore.studies.base import Study
 from supcore.studies.plans.geometry import GeometryPlan
@@ -47,7 +47,7 @@ class GeometryReport(GeometryPlan, Study):
         """Yield two tables per dataset and network: pixels that appear nearer or farther, and a disparity histogram."""
         for (dataset, network), rows in reporting.groups(shown, ["dataset", "target"]):
             rows = rows.assign(condition=condition_names(rows), range=rows.apply(_range_in_words, axis=1))
-            place = f"{label(network)} on {label(dataset)}. n = {rows['n_images'].min()} images."
+            place = f"{display_name(network)} on {display_name(dataset)}. n = {rows['n_images'].min()} images."
             name = f"{dataset}-{network}".replace("_", "-")
 
             moved = rows[(rows["source"] != CLEAN) & (rows["true_mean"] > 0)]
@@ -71,9 +71,9 @@ class GeometryReport(GeometryPlan, Study):
         panels = {}
         for measure, title in titles.items():
             for network in ordered(ranges["target"]):
-                panels[f"{label(network)}\n{title}"] = lines_of(ranges[ranges["target"] == network], measure)
+                panels[f"{display_name(network)}\n{title}"] = lines_of(ranges[ranges["target"] == network], measure)
         entries = list(lines_of(ranges, "predicted"))
-        title = label(shown["dataset"].iloc[0])
+        title = display_name(shown["dataset"].iloc[0])
         return reporting.curves.line_panels(panels, entries, title, x="disparity_from", y="pixels (%)")
 
 

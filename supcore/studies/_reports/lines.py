@@ -3,16 +3,16 @@
 import pandas as pd
 
 from supcore.evaluation.columns import CLEAN, NOISE
-from supcore.evaluation.display_names import label
+from supcore.evaluation.display_names import display_name
 from supcore.evaluation.sup_names import epsilon_text
 
 
 def condition_names(rows: pd.DataFrame) -> "pd.Series[str]":
     """Return the display name of each row's source. Sizes and epsilons are included only if there are several."""
-    names = rows["source"].map(label).mask(rows["source"] == rows["target"], "white-box SUP")
+    names = rows["source"].map(display_name).mask(rows["source"] == rows["target"], "white-box SUP")
     is_perturbed = rows["source"] != CLEAN
     if len(rows.loc[is_perturbed, ["size", "epsilon"]].drop_duplicates()) > 1:
-        bounds = ", " + rows["size"].map(label) + ", ε = " + rows["epsilon"].map(epsilon_text)
+        bounds = ", " + rows["size"].map(display_name) + ", ε = " + rows["epsilon"].map(epsilon_text)
         names = names.mask(is_perturbed, names + bounds)
     if "seed" in rows and rows.loc[rows["source"] == NOISE, "seed"].nunique() > 1:
         names = names.mask(rows["source"] == NOISE, names + ", seed " + rows["seed"].astype(str))

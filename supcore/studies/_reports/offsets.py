@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import pandas as pd
 
 from supcore import reporting
-from supcore.evaluation.display_names import label, ordered
+from supcore.evaluation.display_names import display_name, ordered
 from supcore.studies.base import Study
 from supcore.studies.plans.offsets import OffsetsPlan
 
@@ -38,8 +38,8 @@ class OffsetsReport(OffsetsPlan, Study):
             yield reporting.Matrix(
                 label=f"offsets-{dataset}".replace("_", "-"),
                 caption=(
-                    f"Mean length of the sampling offsets of each deformable convolution on {label(dataset)}, in "
-                    f"feature-map cells. n = {rows['n_images'].min()} images."
+                    f"Mean length of the sampling offsets of each deformable convolution on {display_name(dataset)}, "
+                    f"in feature-map cells. n = {rows['n_images'].min()} images."
                 ),
                 corner="layer \\ network",
                 cells=cells,
@@ -53,6 +53,6 @@ class OffsetsReport(OffsetsPlan, Study):
             layers = shown
         # The line plot reads the D1 columns, so copy the offsets into them.
         layers = layers.assign(**{f"d1_{part}": layers[f"offset_{part}"] for part in ("mean", "ci_low", "ci_high")})
-        lines = {label(network): layers[layers["target"] == network] for network in ordered(layers["target"])}
-        title = label(shown["dataset"].iloc[0])
+        lines = {display_name(network): layers[layers["target"] == network] for network in ordered(layers["target"])}
+        title = display_name(shown["dataset"].iloc[0])
         return reporting.curves.line_panels({"clean images": lines}, list(lines), title, x="layer", y="offset (cells)")

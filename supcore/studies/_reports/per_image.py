@@ -9,7 +9,7 @@ import pandas as pd
 
 from supcore import reporting
 from supcore.evaluation.columns import CLEAN, SOURCE
-from supcore.evaluation.display_names import label, ordered
+from supcore.evaluation.display_names import display_name, ordered
 from supcore.evaluation.sup_names import epsilon_text
 from supcore.reporting.reproduction.published import PublishedResults
 from supcore.studies.base import Study
@@ -67,13 +67,13 @@ class PerImageReport(PerImagePlan, Study):
         layout = reporting.TableLayout("attack", "target", ("attack", "network"), reporting.HIGHEST_IN_COLUMN)
         for (_, _, source, epsilon), rows in reporting.groups(_ends(shown), SOURCE):
             bound = epsilon_text(epsilon)
-            caption = f"{compared} on {label(source)}, {self._bound(epsilon)}"
+            caption = f"{compared} on {display_name(source)}, {self._bound(epsilon)}"
             yield reporting.arrange(rows, layout, f"per-image-{source}-{bound}", caption, self._metric)
 
         layout = reporting.TableLayout("steps", "attack", ("steps", "attack"), reporting.HIGHEST_IN_COLUMN)
         for (_, _, source, epsilon), rows in reporting.groups(_over_steps(shown), SOURCE):
             rows = rows.sort_values("steps", kind="stable").astype({"steps": "int64"}).astype({"steps": str})
-            caption = f"per-image attacks on {label(source)} by number of steps, {self._bound(epsilon)}"
+            caption = f"per-image attacks on {display_name(source)} by number of steps, {self._bound(epsilon)}"
             name = f"per-image-steps-{source}-{epsilon_text(epsilon)}"
             yield reporting.arrange(rows, layout, name, caption, self._metric)
 
@@ -90,10 +90,10 @@ class PerImageReport(PerImagePlan, Study):
         norm = " (L2)" if self._is_l2 else ""
         panels = {}
         for (source, epsilon), rows in reporting.groups(shown, ["source", "epsilon"]):
-            panels[f"optimized on {label(source)}\nε = {epsilon_text(epsilon)}{norm}"] = rows
+            panels[f"optimized on {display_name(source)}\nε = {epsilon_text(epsilon)}{norm}"] = rows
         attacks = reporting.distinct(shown, "attack")
         if "steps" in shown:
-            return self._curves(panels, attacks, label(shown["dataset"].iloc[0]))
+            return self._curves(panels, attacks, display_name(shown["dataset"].iloc[0]))
         networks = ordered(shown["target"])
         return reporting.bars.grouped_bars(panels, ("attack", attacks), ("target", networks), metric=self._metric)
 
@@ -101,8 +101,8 @@ class PerImageReport(PerImagePlan, Study):
         """Plot the error against the number of steps, with one line per attack."""
         lines = {}
         for name, rows in panels.items():
-            lines[name] = {label(attack): rows[rows["attack"] == attack] for attack in attacks}
-        return reporting.curves.line_panels(lines, map(label, attacks), title, x="steps", metric=self._metric)
+            lines[name] = {display_name(attack): rows[rows["attack"] == attack] for attack in attacks}
+        return reporting.curves.line_panels(lines, map(display_name, attacks), title, x="steps", metric=self._metric)
 
     # ---- caption text ------------------------------------------------------------------------------------------------
 
@@ -168,8 +168,8 @@ def beside_universal(table: pd.DataFrame, transfer: pd.DataFrame) -> pd.DataFram
 
         # Give the clean rows the attacks' source and epsilon, because tables and panels are grouped by both.
         parts.append(clean.assign(attack=CLEAN, source=source, epsilon=epsilon))
-        parts.append(sups.assign(attack="SUP, " + sups["size"].map(label)))
-        parts.append(rows.assign(attack="per image, " + rows["attack"].map(label)))
+        parts.append(sups.assign(attack="SUP, " + sups["size"].map(display_name)))
+        parts.append(rows.assign(attack="per image, " + rows["attack"].map(display_name)))
     if not parts:
         return table
     return pd.concat(parts, ignore_index=True)

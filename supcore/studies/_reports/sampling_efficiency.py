@@ -9,7 +9,7 @@ import pandas as pd
 
 from supcore import reporting
 from supcore.evaluation.columns import GRID
-from supcore.evaluation.display_names import label, ordered
+from supcore.evaluation.display_names import display_name, ordered
 from supcore.evaluation.sup_names import epsilon_text
 from supcore.studies.base import Study
 from supcore.studies.plans.sampling_efficiency import SamplingEfficiencyPlan
@@ -42,10 +42,10 @@ class SamplingEfficiencyReport(SamplingEfficiencyPlan, Study):
             return _by_network(shown)
         panels = {}
         for (size, epsilon), rows in reporting.groups(shown, ["size", "epsilon"]):
-            lines = {label(source): rows[rows["source"] == source] for source in ordered(rows["source"])}
+            lines = {display_name(source): rows[rows["source"] == source] for source in ordered(rows["source"])}
             panels[f"{size} SUPs, ε = {epsilon_text(epsilon)}"] = lines
-        entries = [label(source) for source in ordered(shown["source"])]
-        return reporting.curves.line_panels(panels, entries, label(shown["dataset"].iloc[0]), x="samples")
+        entries = [display_name(source) for source in ordered(shown["source"])]
+        return reporting.curves.line_panels(panels, entries, display_name(shown["dataset"].iloc[0]), x="samples")
 
     def paper_rows(self, table: pd.DataFrame) -> pd.DataFrame:
         """Return all rows, with the number of training samples as their ``condition``."""
@@ -56,7 +56,7 @@ def _with_transfer(shown: pd.DataFrame) -> Iterator[reporting.Matrix]:
     """Yield one table of D1 by training samples and evaluated network for each source."""
     layout = reporting.TableLayout("samples", "target", ("training samples", "network"), reporting.HIGHEST_IN_COLUMN)
     for (*_, source), rows in reporting.groups(shown.sort_values("samples", kind="stable"), [*GRID, "source"]):
-        caption = f"SUPs from {label(source)} during optimization"
+        caption = f"SUPs from {display_name(source)} during optimization"
         yield reporting.arrange(rows.astype({"samples": str}), layout, f"samples-{source}", caption)
 
 
@@ -66,6 +66,8 @@ def _by_network(shown: pd.DataFrame) -> Figure:
     panels = {}
     for target in ordered(shown["target"]):
         rows = shown[shown["target"] == target]
-        panels[f"measured on {label(target)}"] = {label(source): rows[rows["source"] == source] for source in sources}
-    title = label(shown["dataset"].iloc[0])
-    return reporting.curves.line_panels(panels, list(map(label, sources)), title, x="samples", logarithmic=True)
+        panels[f"measured on {display_name(target)}"] = {
+            display_name(source): rows[rows["source"] == source] for source in sources
+        }
+    title = display_name(shown["dataset"].iloc[0])
+    return reporting.curves.line_panels(panels, list(map(display_name, sources)), title, x="samples", logarithmic=True)

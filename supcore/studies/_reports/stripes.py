@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import pandas as pd
 
 from supcore import reporting
-from supcore.evaluation.display_names import label, ordered
+from supcore.evaluation.display_names import display_name, ordered
 from supcore.evaluation.sup_names import epsilon_text
 from supcore.studies.base import Study
 from supcore.studies.plans.stripes import StripesPlan
@@ -42,8 +42,8 @@ class StripesReport(StripesPlan, Study):
         panels = {}
         for network in ordered(strongest["target"]):
             rows = strongest[strongest["target"] == network]
-            panels[label(network)] = {moved: rows, followed: _followed_as_d1(rows)}
-        title = f"{label(shown['dataset'].iloc[0])}, ε = {epsilon_text(strongest['epsilon'].iloc[0])}"
+            panels[display_name(network)] = {moved: rows, followed: _followed_as_d1(rows)}
+        title = f"{display_name(shown['dataset'].iloc[0])}, ε = {epsilon_text(strongest['epsilon'].iloc[0])}"
         return reporting.curves.line_panels(panels, [moved, followed], title, x="pretended", y="pixels (%)")
 
 

@@ -11,7 +11,7 @@ from safetensors import SafetensorError
 from safetensors.torch import load_file, save
 from torch import Tensor
 
-from supcore.attack.search_utils import spread
+from supcore.attack.search_utils import evenly_spaced
 from supcore.data.dataset import StereoDataset, StereoPair, pairs_digest
 from supcore.errors import SupError
 from supcore.networks import StereoNetwork
@@ -47,7 +47,7 @@ class TaughtPairs(StereoDataset):
     ) -> None:
         without_truth = [sample for sample in pairs.samples if not sample.disparity]
         with_truth = [sample for sample in pairs.samples if sample.disparity]
-        taught = [without_truth[index] for index in spread(range(len(without_truth)), most_pairs)]
+        taught = [without_truth[index] for index in evenly_spaced(range(len(without_truth)), most_pairs)]
         keeps_pairs = pairs._memory is not None
         super().__init__(taught + with_truth, pairs.image_size, keep_in_memory=keeps_pairs, known=pairs._known)
 

@@ -12,7 +12,7 @@ from torch import Tensor
 
 from supcore.attack.attacked_networks import frozen
 from supcore.attack.options import SEARCHED_PAIRS, Selection, SupOptions
-from supcore.attack.screening import Scenes, scaled
+from supcore.attack.screening import SearchContext, scale_by_effort
 from supcore.attack.stripe._scene_search import WIDE_SEARCHES, scene_candidates
 from supcore.attack.stripe.screening_search import repeating
 from supcore.data.dataset import StereoDataset, StereoPair
@@ -144,18 +144,18 @@ class AlternatingFinetuning(SelfLabeledFinetuning):
 
         search = WIDE_SEARCHES[number % len(WIDE_SEARCHES)]
         with frozen(network), torch.no_grad():
-            scenes = Scenes(network, pairs[:SEARCHED_PAIRS], epsilon)
-            profile = scenes.profile()
-            found = scene_candidates(scenes, profile, seed, [search], effort * STRIPE_EFFORT)
+            context = SearchContext(network, pairs[:SEARCHED_PAIRS], epsilon)
+            profile = context.profile()
+            found = scene_candidates(context, profile, seed, [search], effort * STRIPE_EFFORT)
         self._profile = torch.tensor(profile)
 
         # The strongest SUPs are often refined stripes, which a short optimization from zero does not reach.
-        height, crop_width = scenes.size
+        height, crop_width = context.size
         width = min(TILE_WIDTHS[number % len(TILE_WIDTHS)], crop_width)
         ((wave, follows_scene),) = found
         start = repeating(wave, width).tiles((height, width), epsilon, profile if follows_scene else None)
-        options = SupOptions(step_rule="multistart", steps=scaled(ATTACK_STEPS, effort), batch=1, seed=seed)
-        selecting = pairs[: scaled(SELECTING_PAIRS, effort)]
+        options = SupOptions(step_rule="multistart", steps=scale_by_effort(ATTACK_STEPS, effort), batch=1, seed=seed)
+        selecting = pairs[: scale_by_effort(SELECTING_PAIRS, effort)]
         tiles = tall_sup(network, pairs[SELECTING_PAIRS:], selecting, epsilon, options, start)
         self._pool.add(tiles, found)
 

@@ -15,12 +15,12 @@ Terms:
 Modules, in reading order:
 
 - ``result``, ``kind`` and ``record`` describe a result, its type, and its provenance record.
-- ``contents`` hashes files, and ``changes`` describes how two fingerprints differ.
-- ``steps`` holds the dependency graph, with one ``Step`` per job.
-- ``judge`` checks each step for staleness, and restores a current copy if there is one.
-- ``copies`` and ``shelf`` manage the copies. A *shelf* is the archive of the previous versions of one result.
-- ``contradictions`` rejects stored results that conflict with the user's own provenance records.
-- ``run`` is the entry point for the scheduler, and ``making`` is the entry point for a job. ``order`` passes messages
-  between the two.
-- ``kept`` is independent of the rest. It uses a file lock to compute a shared cached value only once.
+- ``hashing`` hashes files, and ``changes`` describes how two fingerprints differ.
+- ``graph`` holds the dependency graph, with one ``JobNode`` per job.
+- ``staleness`` checks each node for staleness, and restores a current copy if there is one.
+- ``archive`` stores the previous versions of a result, and ``restore`` finds a matching copy among them.
+- ``conflicts`` rejects stored results that conflict with the user's own provenance records.
+- ``scheduler`` is the entry point for the scheduler, and ``job`` is the entry point for a job. ``messages`` passes
+  messages between the two.
+- ``compute_once`` is independent of the rest. It uses a file lock to compute a shared cached value only once.
 """

@@ -1,7 +1,7 @@
 """Store archived copies of replaced results and checkpoints.
 
-A :class:`Shelf` is the archive of one result or checkpoint: files or folders whose names share a prefix and end with a
-hash. Files are archived as hard links where possible, which requires neither copying nor additional disk space.
+A :class:`Archive` is the archive of one result or checkpoint: files or folders whose names share a prefix and end with
+a hash. Files are archived as hard links where possible, which requires neither copying nor additional disk space.
 """
 
 import os
@@ -14,7 +14,7 @@ from pathlib import Path
 MOST_REPLACED = 3  # the maximum number of archived copies of one result or checkpoint
 
 
-class Shelf:
+class Archive:
     """The archived copies of one result or checkpoint, each a file or folder whose name ends with a hash.
 
     Args:
@@ -46,7 +46,7 @@ def discard(copies: Iterable[Path]) -> None:
             copy.unlink(missing_ok=True)
 
 
-def duplicate(source: Path, target: Path, *, may_link: bool = True) -> None:
+def link_or_copy(source: Path, target: Path, *, may_link: bool = True) -> None:
     """Hard-link or copy a file atomically, or each file of a folder. Do nothing if ``source`` is missing.
 
     If ``may_link`` is False, the file is always copied, without its timestamps and permissions.
@@ -54,7 +54,7 @@ def duplicate(source: Path, target: Path, *, may_link: bool = True) -> None:
     if source.is_dir():
         target.mkdir(parents=True, exist_ok=True)
         for child in source.iterdir():
-            duplicate(child, target / child.name, may_link=may_link)
+            link_or_copy(child, target / child.name, may_link=may_link)
         return
     if not source.is_file() or (target.exists() and source.samefile(target)):
         return

@@ -10,8 +10,8 @@ from functools import cached_property
 from itertools import chain
 
 from supcore.utils._cache.changes import Change
-from supcore.utils._cache.graph import SETTING, Step
-from supcore.utils._cache.hashing import Contents
+from supcore.utils._cache.graph import SETTING, JobNode
+from supcore.utils._cache.hashing import HashCache
 from supcore.utils._cache.record import Record, hashes_by_path, read_record
 
 _UNKNOWN_HASH = "not the stored one"
@@ -21,39 +21,39 @@ class OwnRecords:
     """Checks stored results against the user's provenance records of one result and of its downstream results.
 
     Args:
-        step: the job that produces the result, after the result was compared with its provenance record.
+        node: the job that produces the result, after the result was compared with its provenance record.
         written: the result's provenance record, or None if it has none.
         contents: the cache of file hashes.
     """
 
-    def __init__(self, step: Step, written: Record | None, contents: Contents) -> None:
-        self._step = step
+    def __init__(self, node: JobNode, written: Record | None, hash_cache: HashCache) -> None:
+        self._node = node
         self._written = written
-        self._contents = contents
+        self._hash_cache = hash_cache
 
     def against_origin(self, stored: Record) -> Change | None:
         """Report a user file that differs from the version that the stored result used; return None if none does."""
-        step = self._step
-        result = step.result
-        if not step.lacks_source and not stored.opened:
+        node = self._node
+        result = node.result
+        if not node.lacks_source and not stored.opened:
             return None
         source = result.hashed_setting
         for name, digest in self._users_files():
             if name == SETTING:
-                if step.lacks_source and digest != stored.settings.get(source):
+                if node.lacks_source and digest != stored.settings.get(source):
                     return result.kind.reworded(result, Change(source, setting=source))
                 continue
             path = result.kind.opened_path(result, name)
-            if digest in stored.opened.values() and self._contents.of(path) not in (None, digest):
+            if digest in stored.opened.values() and self._hash_cache.of(path) not in (None, digest):
                 return Change(path)
         return None
 
     def against_outputs(self, stored: Record) -> Change | None:
         """Report a stored output that differs from the version that the user's results used; otherwise return None."""
-        result = self._step.result
+        result = self._node.result
         if self._written is not None:
             # A stale result is not compared, because it will be replaced anyway.
-            differing = [] if self._step.changes else result.other_outputs(self._written, stored)
+            differing = [] if self._node.changes else result.other_outputs(self._written, stored)
         else:
             differing = []
             for path, digest in hashes_by_path(result.outputs, stored.outputs).items():
@@ -63,26 +63,26 @@ class OwnRecords:
 
     def assume_outputs(self) -> None:
         """Use the user's recorded hashes for missing outputs, so that downstream stored results are rejected too."""
-        hashes = dict.fromkeys(self._step.result.files, _UNKNOWN_HASH)
+        hashes = dict.fromkeys(self._node.result.files, _UNKNOWN_HASH)
         for path, _, digest in self._readings:
             if digest:
                 hashes[path] = digest
-        for path in self._step.absent.intersection(hashes):
-            self._contents.assume(path, hashes[path])
+        for path in self._node.absent.intersection(hashes):
+            self._hash_cache.assume(path, hashes[path])
 
     def _users_files(self) -> Iterator[tuple[str, str]]:
         """Yield the names and hashes of the user's files that the result was last computed from."""
-        step = self._step
+        node = self._node
         if self._written is not None:
             yield from self._written.opened.items()
-            source = self._written.settings.get(step.result.hashed_setting)
-            if source and self._written.selection == step.present.selection:
+            source = self._written.settings.get(node.result.hashed_setting)
+            if source and self._written.selection == node.present.selection:
                 yield SETTING, source
             return
         # Search downstream results breadth-first: the closest results have the most recent provenance records.
-        later = list(dict.fromkeys(step.users))
+        later = list(dict.fromkeys(node.users))
         while later:
-            origins = [self._record_of(each).origins.get(step.recipe) for each in later]
+            origins = [self._record_of(each).origins.get(node.recipe) for each in later]
             for files in filter(None, origins):
                 yield from files.items()
             if any(origins):
@@ -97,18 +97,18 @@ class OwnRecords:
         hashes by position, and the list may have changed since. The last item is None if the list's length changed.
         """
         readings = []
-        for user in dict.fromkeys(self._step.users):
+        for user in dict.fromkeys(self._node.users):
             record = self._record_of(user)
-            if not self._step.is_origin_of(record, self._contents):
+            if not self._node.is_origin_of(record, self._hash_cache):
                 continue
             for name, paths in user.result.inputs.items():
                 hashes = record.inputs.get(name, [None])
                 for position, path in enumerate(paths if None not in hashes else ()):
-                    if path in self._step.result.files:
+                    if path in self._node.result.files:
                         readings.append((path, hashes, hashes[position] if len(hashes) == len(paths) else None))
         return readings
 
-    def _record_of(self, step: Step) -> Record:
+    def _record_of(self, node: JobNode) -> Record:
         """Return the provenance record of a downstream result, or an empty record if it has none."""
-        file = step.result.record_file
-        return self._contents.once(str(file), lambda: read_record(file) or Record({}, {}))
+        file = node.result.record_file
+        return self._hash_cache.once(str(file), lambda: read_record(file) or Record({}, {}))

@@ -1,10 +1,10 @@
 """The dependency graph of results, and the selection of the jobs that must run.
 
-A :class:`Step` is one node: a job, its result, and the outcome of the staleness check. Its *makers* are the upstream
-steps that produce its inputs, and its *users* are the downstream steps. Its *recipe* is a hash of its own settings and
-those of all upstream steps; it is unrelated to training recipes.
+A :class:`JobNode` is one node: a job, its result, and the outcome of the staleness check. Its *makers* are the upstream
+nodes that produce its inputs, and its *users* are the downstream nodes. Its *recipe* is a hash of its own settings and
+those of all upstream nodes; it is unrelated to training recipes.
 
-:func:`steps_to_run` selects the stale and forced steps, the steps whose missing outputs are needed, and every step
+:func:`nodes_to_run` selects the stale and forced nodes, the nodes whose missing outputs are needed, and every node
 whose inputs may change as a consequence.
 """
 
@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Protocol
 
 from supcore.utils._cache.changes import Change
-from supcore.utils._cache.hashing import Contents, digest_of
+from supcore.utils._cache.hashing import HashCache, digest_of
 from supcore.utils._cache.record import Record, hashes_by_path
 from supcore.utils._cache.restore import Copy
 from supcore.utils._cache.result import UNLISTED, Result
@@ -51,18 +51,18 @@ class Job(Protocol):
         """Notify the scheduler that the job's outputs have been restored."""
 
 
-class Step:
+class JobNode:
     """A node of the dependency graph: a job whose result is checked by fingerprint, whether or not the job will run.
 
     Args:
         job: the scheduler's job.
         result: the result that the job produces.
-        steps: the previously added steps, keyed by output path.
+        nodes: the previously added nodes, keyed by output path.
         stored: the result's copies in stored runs, in order of precedence.
 
     Attributes:
-        makers: the upstream steps that produce the fingerprinted inputs, keyed by input path.
-        users: the downstream steps that read this step's outputs.
+        makers: the upstream nodes that produce the fingerprinted inputs, keyed by input path.
+        users: the downstream nodes that read this node's outputs.
         absent: the paths of the missing outputs.
         present: the current fingerprint.
         recorded: the recorded fingerprint, or None if neither the outputs nor their provenance record exist.
@@ -71,20 +71,20 @@ class Step:
             Rejected copies are removed from ``stored``.
         taken: the copy from a stored run that replaced the result, or that would replace it in a real run.
         is_certain: whether the contents of the outputs are guaranteed not to change during this run.
-        recipe: a hash of the settings of this step and of all upstream steps.
+        recipe: a hash of the settings of this node and of all upstream nodes.
     """
 
-    def __init__(self, job: Job, result: Result, steps: Mapping[str, "Step"], stored: list[Copy]) -> None:
+    def __init__(self, job: Job, result: Result, nodes: Mapping[str, "JobNode"], stored: list[Copy]) -> None:
         self.job = job
         self.result = result
         self.stored = stored
-        self.makers = {path: steps[path] for path in chain(*result.inputs.values()) if path in steps}
-        self.users: list[Step] = []
+        self.makers = {path: nodes[path] for path in chain(*result.inputs.values()) if path in nodes}
+        self.users: list[JobNode] = []
         self._ancestors = {self}
         for maker in self.makers.values():
             maker.users.append(self)
             self._ancestors |= maker._ancestors
-        follows_forced = any(path in steps and steps[path].is_asked_for for path in result.followed)
+        follows_forced = any(path in nodes and nodes[path].is_asked_for for path in result.followed)
         self.is_asked_for: bool = job.is_asked_for or follows_forced
         self.absent = {path for path in job.outputs if not os.path.exists(path)}  # noqa: PTH110
         self.present = Record({}, {})
@@ -95,10 +95,10 @@ class Step:
         self.is_certain = False
         self.recipe = ""
 
-    def look(self, contents: Contents) -> None:
-        """Compute the step's current fingerprint, its output hashes and its settings hash, ``recipe``."""
-        self.present = self.result.present(contents)
-        self.present.outputs = self.result.output_hashes(contents)
+    def look(self, hash_cache: HashCache) -> None:
+        """Compute the node's current fingerprint, its output hashes and its settings hash, ``recipe``."""
+        self.present = self.result.present(hash_cache)
+        self.present.outputs = self.result.output_hashes(hash_cache)
         settings = self.present.settings | {self.result.hashed_setting: None}
         self.recipe = digest_of([settings, self.present.selection, [each.recipe for each in self.makers.values()]])[:16]
 
@@ -159,14 +159,14 @@ class Step:
         for maker in self.makers.values():
             known |= maker.recorded.origins if maker.recorded else {}
         origins: dict[str, dict[str, str]] = {maker.recipe: {} for maker in self.makers.values()}
-        for step in self._ancestors - {self}:
-            files = known.get(step.recipe, {}) | step._users_files()
+        for node in self._ancestors - {self}:
+            files = known.get(node.recipe, {}) | node._users_files()
             if files:
-                origins[step.recipe] = files
+                origins[node.recipe] = files
         return origins
 
     def _users_files(self) -> dict[str, str]:
-        """Return the known hashes of the files that this step reads and that no other step produces."""
+        """Return the known hashes of the files that this node reads and that no other node produces."""
         files: dict[str, str] = {}
         for record in filter(None, (self.recorded, self.present)):
             hashes = hashes_by_path(self.result.inputs, record.inputs) | record.opened
@@ -174,27 +174,27 @@ class Step:
             files |= {name: digest for name, digest in hashes.items() if digest and name not in self.makers}
         return files
 
-    def is_origin_of(self, record: Record, contents: Contents) -> bool:
-        """Return whether a downstream provenance ``record`` matches this step's current settings and user files."""
-        for step in self._ancestors:
-            for name, digest in record.origins.get(step.recipe, {}).items():
+    def is_origin_of(self, record: Record, hash_cache: HashCache) -> bool:
+        """Return whether a downstream provenance ``record`` matches this node's current settings and user files."""
+        for node in self._ancestors:
+            for name, digest in record.origins.get(node.recipe, {}).items():
                 if name == SETTING:
-                    now = step._users_files().get(name)
+                    now = node._users_files().get(name)
                 else:
-                    now = contents.of(step.result.kind.opened_path(step.result, name))
+                    now = hash_cache.of(node.result.kind.opened_path(node.result, name))
                 if now not in (None, digest):
                     return False
         return self.recipe in record.origins
 
 
-def steps_to_run(steps: Mapping[str, Step], others: Iterable[Job]) -> set[Step]:
-    """Select the steps that must run.
+def nodes_to_run(nodes: Mapping[str, JobNode], others: Iterable[Job]) -> set[JobNode]:
+    """Select the nodes that must run.
 
-    These are the stale and forced steps, the steps whose missing outputs are needed, and all steps whose inputs may
+    These are the stale and forced nodes, the nodes whose missing outputs are needed, and all nodes whose inputs may
     change as a consequence.
 
     Args:
-        steps: all steps, keyed by output path.
+        nodes: all nodes, keyed by output path.
         others: the jobs that have no fingerprint and will run.
     """
     needed: set[str] = set()
@@ -203,19 +203,19 @@ def steps_to_run(steps: Mapping[str, Step], others: Iterable[Job]) -> set[Step]:
         needed.update(job.inputs)
         changing.update(job.outputs)
 
-    running: set[Step] = set()
+    running: set[JobNode] = set()
     state = None
     while state != (len(running), len(changing)):
         state = (len(running), len(changing))
-        for step in dict.fromkeys(steps.values()):
-            follows = not changing.isdisjoint(chain(*step.result.inputs.values()))
-            is_needed = not step.absent.isdisjoint(needed) or not step.absent.isdisjoint(step.job.targets)
-            if step.result.name in needed:
-                is_needed |= not all(map(os.path.exists, step.result.kind.read_with_it(step.result)))
-            if step.changes or step.is_asked_for or follows or is_needed:
-                running.add(step)
-                needed.update(step.job.inputs)
-                changing.add(str(step.result.record_file))
-                if follows or not step.is_predictable:
-                    changing.update(step.result.files)
+        for node in dict.fromkeys(nodes.values()):
+            follows = not changing.isdisjoint(chain(*node.result.inputs.values()))
+            is_needed = not node.absent.isdisjoint(needed) or not node.absent.isdisjoint(node.job.targets)
+            if node.result.name in needed:
+                is_needed |= not all(map(os.path.exists, node.result.kind.read_with_it(node.result)))
+            if node.changes or node.is_asked_for or follows or is_needed:
+                running.add(node)
+                needed.update(node.job.inputs)
+                changing.add(str(node.result.record_file))
+                if follows or not node.is_predictable:
+                    changing.update(node.result.files)
     return running

@@ -1,6 +1,6 @@
 """Compute content hashes of files and folders, independently of their locations and timestamps.
 
-:class:`Contents` caches the hashes for one point in time. A *reader* is a custom hash function for a file that should
+:class:`HashCache` caches the hashes for one point in time. A *reader* is a custom hash function for a file that should
 not be compared byte by byte, such as a manifest, which is hashed by the images that it lists.
 
 A *note* is a small JSON file in ``.snakemake/supcore``. Notes cache the hashes of large files across runs, and carry
@@ -25,10 +25,10 @@ _SETTLED_NS = 2 * 10**9  # a newer file could change again without getting a dif
 
 Value = TypeVar("Value")
 # A custom hash function. Its arguments are the file, the original path (if the file is a copy), and the hash cache.
-Reader = Callable[[Path, str, "Contents"], str | None]
+Reader = Callable[[Path, str, "HashCache"], str | None]
 
 
-class Contents:
+class HashCache:
     """A cache of file hashes for one point in time, in which each file is hashed at most once.
 
     Attributes:
@@ -44,9 +44,9 @@ class Contents:
         self._hashes: dict[str, str | None] = {}
         self._values: dict[Hashable, Any] = {}
 
-    def anew(self) -> "Contents":
+    def anew(self) -> "HashCache":
         """Return an empty hash cache that uses the same custom hash functions and file substitutions."""
-        later = Contents(self.may_write)
+        later = HashCache(self.may_write)
         later.readers = self.readers
         later.stand_ins = self.stand_ins
         return later

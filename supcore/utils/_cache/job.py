@@ -15,11 +15,11 @@ from typing import Any
 
 from supcore.errors import SupError
 from supcore.utils._cache.changes import Change
-from supcore.utils._cache.hashing import Contents
+from supcore.utils._cache.hashing import HashCache
 from supcore.utils._cache.kind import Kind
 from supcore.utils._cache.messages import Order, hand_in, order_of
 from supcore.utils._cache.record import Record
-from supcore.utils._cache.restore import DISPLACED_NOTE, Copy, Replaced, in_place, offers
+from supcore.utils._cache.restore import DISPLACED_NOTE, Copy, ResultArchive, in_place, offers
 from supcore.utils._cache.result import Result
 from supcore.utils.files import checked_writes, write_json
 
@@ -49,23 +49,23 @@ class Work:
         self._log = log
         self._has_order = order is not None
         self.order = order or Order()
-        self._shelf = Replaced(result)
+        self._archive = ResultArchive(result)
         self._stored = [Copy(Path(folder), places, is_foreign=True) for folder, places in self.order.stored]
-        self._contents = Contents()
+        self._hash_cache = HashCache()
 
-        result.declare(self._contents)
+        result.declare(self._hash_cache)
         for name, outputs in self.order.makers:
-            kind_named(name).declare(outputs, self._contents)
+            kind_named(name).declare(outputs, self._hash_cache)
         for path, digest in self.order.inputs.items():
-            if path in self.order.absent or self._contents.of(path) is None:
-                self._contents.assume(path, digest)
-        _check_inputs(self.order.inputs, self._contents)
-        self._present = result.present(self._contents)
+            if path in self.order.absent or self._hash_cache.of(path) is None:
+                self._hash_cache.assume(path, digest)
+        _check_inputs(self.order.inputs, self._hash_cache)
+        self._present = result.present(self._hash_cache)
 
     def is_in_place(self) -> bool:
         """Return whether the outputs already exist and are current, because another process has run the same job."""
-        recorded = self._result.recorded(self._contents)
-        present = replace(self._present, outputs=self._result.output_hashes(self._contents.anew()))
+        recorded = self._result.recorded(self._hash_cache)
+        present = replace(self._present, outputs=self._result.output_hashes(self._hash_cache.anew()))
         if recorded is None or self._changes(in_place(self._result), recorded, present):
             return False
         self._hand_in(recorded)
@@ -76,20 +76,20 @@ class Work:
         result = self._result
         noun = result.kind.noun(result)
         if noun:  # archive any result that a concurrent run with different settings has written
-            self._shelf.put(None)
-        self._shelf.rescue(self._present, self._contents)
+            self._archive.put(None)
+        self._archive.rescue(self._present, self._hash_cache)
         reasons = []
         stored = [] if self.order.forced_by else self._stored
-        for copy in offers(result, stored, self._present, self._contents, can_run=True):
-            records = copy.records(result, self._present, self._contents)
+        for copy in offers(result, stored, self._present, self._hash_cache, can_run=True):
+            records = copy.records(result, self._present, self._hash_cache)
             if records is None:
                 continue
             changes = self._changes(copy, *records)
             if not changes:
                 logger.info("%s: reused, because its settings and inputs are unchanged", result.name)
-                if self._shelf.replace_with(copy, records[0], self._present, self._contents, self._log):
+                if self._archive.replace_with(copy, records[0], self._present, self._hash_cache, self._log):
                     logger.warning(DISPLACED_NOTE)
-                result.kind.settle(result, self._contents)
+                result.kind.settle(result, self._hash_cache)
                 self._hand_in(records[0])
                 return True
             if not copy.is_foreign:
@@ -101,15 +101,15 @@ class Work:
     def _changes(self, copy: Copy, recorded: Record, present: Record) -> list[Change]:
         """Return the reasons why a copy cannot be reused as the result of this job."""
         missing = [Change(f"{Path(path).name} is missing") for path in sorted(copy.absent)]
-        return missing or self._result.changes(recorded, present, self._contents, settings=self.order.settings_count)
+        return missing or self._result.changes(recorded, present, self._hash_cache, settings=self.order.settings_count)
 
     def replaced(self) -> Iterator[tuple[Path, dict[str, Any]]]:
         """Yield the folder and the fingerprint of each intact previous version of the result that a job computed.
 
         Versions from stored runs come last.
         """
-        for copy in [*self._shelf.offers(), *self._stored]:
-            record = copy.whole_record(self._result, self._present, self._contents)
+        for copy in [*self._archive.offers(), *self._stored]:
+            record = copy.whole_record(self._result, self._present, self._hash_cache)
             if record is not None:
                 yield copy.record_file.parent, record.stored_form()
 
@@ -123,7 +123,7 @@ class Work:
         # Manifests and other file listings are not rechecked, because rehashing all listed files would take too long.
         files = {path: digest for path, digest in self.order.inputs.items() if path not in self.order.listings}
         try:
-            with checked_writes(partial(_check_replaced, files, self._contents.anew(), {})):
+            with checked_writes(partial(_check_replaced, files, self._hash_cache.anew(), {})):
                 yield
         except BaseException:
             if not any(Path(path).exists() for path in result.files):
@@ -132,13 +132,13 @@ class Work:
         if not result.has_provenance:
             write_json(result.record_file, {"fingerprint": self.fingerprint()})
         mark.unlink(missing_ok=True)
-        self._hand_in(result.recorded(self._contents))
+        self._hand_in(result.recorded(self._hash_cache))
         if result.kind.noun(result):  # archive now: an interrupted scheduler may delete the finished outputs
-            self._shelf.put(self._log)
+            self._archive.put(self._log)
 
     def fingerprint(self) -> dict[str, Any]:
         """Return the fingerprint to store in the provenance file, including the hashes of the written outputs."""
-        outputs = self._result.output_hashes(self._contents.anew())
+        outputs = self._result.output_hashes(self._hash_cache.anew())
         return replace(self._present, outputs=outputs, opened=self._result.kind.opened(self._result)).stored_form()
 
     def _hand_in(self, record: Record | None) -> None:
@@ -146,20 +146,20 @@ class Work:
             hand_in(self._result.name, record)
 
 
-def _check_inputs(hashes: Mapping[str, str | None], contents: Contents) -> None:
+def _check_inputs(hashes: Mapping[str, str | None], hash_cache: HashCache) -> None:
     for path, digest in hashes.items():
-        if digest and contents.of(path) not in (None, digest):
+        if digest and hash_cache.of(path) not in (None, digest):
             raise SupError(
                 f"{path}: has changed since this run was planned; restart the run, and use a separate "
                 "pathvars.shared folder for each run with different settings"
             )
 
 
-def _check_replaced(hashes: Mapping[str, str | None], contents: Contents, seen: dict[str, tuple[int, int]]) -> None:
+def _check_replaced(hashes: Mapping[str, str | None], hash_cache: HashCache, seen: dict[str, tuple[int, int]]) -> None:
     """Verify the hashes of inputs that were rewritten since the last call. ``seen`` tracks their inodes and mtimes."""
     for path, digest in hashes.items():
         with suppress(FileNotFoundError):
             status = Path(path).stat()
             if seen.get(path) != (status.st_ino, status.st_mtime_ns):
-                _check_inputs({path: digest}, contents.anew())
+                _check_inputs({path: digest}, hash_cache.anew())
                 seen[path] = (status.st_ino, status.st_mtime_ns)

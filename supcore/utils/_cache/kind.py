@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from supcore.utils._cache.changes import Change
-from supcore.utils._cache.hashing import Contents, Reader
+from supcore.utils._cache.hashing import HashCache, Reader
 from supcore.utils._cache.record import Files, Hashes, Record, read_record
 
 if TYPE_CHECKING:
@@ -60,22 +60,22 @@ class Kind:
 
     # ---- the fingerprint ----
 
-    def declare(self, files: Files, contents: Contents) -> None:
-        """Register the custom hash functions and file substitutions for a job's ``files`` with ``contents``."""
+    def declare(self, files: Files, hash_cache: HashCache) -> None:
+        """Register the custom hash functions and file substitutions for a job's ``files`` with ``hash_cache``."""
         for name in files.keys() & self.readers.keys():
-            contents.readers.update(dict.fromkeys(files[name], self.readers[name]))
+            hash_cache.readers.update(dict.fromkeys(files[name], self.readers[name]))
         for name, other in self.stand_ins.items():
-            contents.stand_ins.update(zip(files.get(name, ()), files.get(other, ()), strict=False))
+            hash_cache.stand_ins.update(zip(files.get(name, ()), files.get(other, ()), strict=False))
 
-    def describe(self, result: Result, contents: Contents) -> tuple[dict[str, Any], dict[str, Any]]:
+    def describe(self, result: Result, hash_cache: HashCache) -> tuple[dict[str, Any], dict[str, Any]]:
         """Return the ``settings`` and ``selection`` entries of the current fingerprint, as JSON-serializable values."""
         return result.params | {"wildcards": result.wildcards}, {}
 
-    def output_hashes(self, result: Result, places: Files, contents: Contents) -> Hashes:
+    def output_hashes(self, result: Result, places: Files, hash_cache: HashCache) -> Hashes:
         """Return the hashes of the outputs, reading the outputs or their copies from the paths in ``places``."""
         hashes = {}
         for name, paths in result.outputs.items():
-            hashes[name] = list(map(contents.of, places[name], paths))
+            hashes[name] = list(map(hash_cache.of, places[name], paths))
         return hashes
 
     def opened(self, result: Result) -> dict[str, str]:
@@ -86,7 +86,7 @@ class Kind:
         """Return the current path of a file that :meth:`opened` lists as ``name``."""
         return name
 
-    def read(self, result: Result, contents: Contents, file: Path | None = None) -> Record | None:
+    def read(self, result: Result, hash_cache: HashCache, file: Path | None = None) -> Record | None:
         """Read the result's provenance record, or its copy in ``file``. Return None if it is missing or damaged."""
         return read_record(file or result.record_file)
 
@@ -106,7 +106,7 @@ class Kind:
 
     # ---- archived copies ----
 
-    def shelf(self, first: Path) -> tuple[Path, Path]:
+    def archive_location(self, first: Path) -> tuple[Path, Path]:
         """Return the archive folder of this result type, and the path prefix of one result's archived copies."""
         return first.parent, first.with_name(f".kept_{first.name}")
 
@@ -119,7 +119,7 @@ class Kind:
         return read_record(record_file) is not None
 
     def further_copies(
-        self, result: Result, present: Record, copies: list[Copy], contents: Contents, *, can_run: bool
+        self, result: Result, present: Record, copies: list[Copy], hash_cache: HashCache, *, can_run: bool
     ) -> Iterator[Copy]:
         """Yield additional candidates to replace a stale or missing result, if none of its archived copies is current.
 
@@ -127,7 +127,7 @@ class Kind:
             result: the result to replace.
             present: the current fingerprint of the result.
             copies: all existing versions: the result itself, its archived copies, and its copies in stored runs.
-            contents: the cache of file hashes.
+            hash_cache: the cache of file hashes.
             can_run: whether all inputs of the result's job exist.
         """
         return (copy for copy in copies if copy.is_foreign)
@@ -135,7 +135,7 @@ class Kind:
     def rescue(self, result: Result, copy: Copy, record: Record) -> None:
         """Save the parts of an intact archived copy that later jobs can reuse."""
 
-    def settle(self, result: Result, contents: Contents) -> None:
+    def settle(self, result: Result, hash_cache: HashCache) -> None:
         """Update the parts of a current result that are excluded from its fingerprint, such as file paths.
 
         Raises:

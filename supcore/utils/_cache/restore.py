@@ -1,8 +1,8 @@
 """Archive results before they are replaced, and restore results from the archive or from a stored run.
 
 A :class:`Copy` is the files of one result in some location. A *foreign* copy comes from a stored run and is only read.
-:class:`Replaced` manages a result's *shelf*, the archive of its previous versions. A result is archived before its job
-reruns, so that it can be restored if the job fails or the user returns to the previous settings.
+:class:`ResultArchive` manages the archive of a result's previous versions. A result is archived before its
+job reruns, so that it can be restored if the job fails or the user returns to the previous settings.
 
 Two marker files qualify an archived copy:
 
@@ -18,8 +18,8 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from supcore.errors import SupError, file_errors
-from supcore.utils._cache.archive import MOST_REPLACED, Shelf, discard, duplicate
-from supcore.utils._cache.hashing import Contents
+from supcore.utils._cache.archive import MOST_REPLACED, Archive, discard, link_or_copy
+from supcore.utils._cache.hashing import HashCache
 from supcore.utils._cache.record import Record
 from supcore.utils._cache.result import Result
 from supcore.utils.files import sha256
@@ -71,24 +71,24 @@ class Copy:
         """Whether the user has requested a recomputation of the result since this copy was archived."""
         return (self.folder / _RETIRED).exists()
 
-    def records(self, result: Result, present: Record, contents: Contents) -> tuple[Record, Record] | None:
+    def records(self, result: Result, present: Record, hash_cache: HashCache) -> tuple[Record, Record] | None:
         """Return the copy's provenance record, and ``present`` updated with the hashes of the copy's outputs.
 
         Return None if the copy has no record. For a copy from a stored run, the machine settings in the returned record
         are replaced by the current values. The provenance file keeps the original values.
         """
-        recorded = result.recorded(contents, self.record_file)
+        recorded = result.recorded(hash_cache, self.record_file)
         if recorded is None:
             return None
         if self.is_foreign:
             settings = {name: value for name, value in recorded.settings.items() if name not in _MACHINE}
             machine = {name: present.settings[name] for name in _MACHINE if name in present.settings}
             recorded = replace(recorded, settings=settings | machine)
-        return recorded, replace(present, outputs=result.output_hashes(contents, self.places))
+        return recorded, replace(present, outputs=result.output_hashes(hash_cache, self.places))
 
-    def whole_record(self, result: Result, present: Record, contents: Contents) -> Record | None:
+    def whole_record(self, result: Result, present: Record, hash_cache: HashCache) -> Record | None:
         """Return the copy's provenance record if a job computed the copy and its first output is intact, else None."""
-        records = self.records(result, present, contents)
+        records = self.records(result, present, hash_cache)
         if records is None:
             return None
         recorded, found = records
@@ -103,9 +103,9 @@ class Copy:
             for path, place in self.places.items():
                 if Path(path).is_file() and not Path(place).exists():
                     Path(path).unlink()
-                duplicate(Path(place), Path(path), may_link=not self.is_foreign)
+                link_or_copy(Path(place), Path(path), may_link=not self.is_foreign)
             if log:
-                duplicate(self.folder / _LOG, Path(log))
+                link_or_copy(self.folder / _LOG, Path(log))
             # An interrupted job may have left the marker for unfinished outputs.
             result.unfinished_mark.unlink(missing_ok=True)
 
@@ -140,7 +140,7 @@ def in_stored_runs(result: Result, stored: StoredRuns) -> list[Copy]:
     return copies
 
 
-class Replaced:
+class ResultArchive:
     """The archive of the previous versions of one result.
 
     ``Kind.copies`` sets how many versions are retained. Additional versions are kept only until the job has finished.
@@ -151,12 +151,12 @@ class Replaced:
 
     def __init__(self, result: Result) -> None:
         self._result = result
-        self.folder, stem = result.kind.shelf(Path(result.name))
-        self._shelf = Shelf(stem)
+        self.folder, stem = result.kind.archive_location(Path(result.name))
+        self._archive = Archive(stem)
 
     def __iter__(self) -> Iterator[Copy]:
         """Iterate over all archived copies, newest first."""
-        return (in_folder(self._result, folder) for folder in self._shelf.copies())
+        return (in_folder(self._result, folder) for folder in self._archive.copies())
 
     def offers(self) -> list[Copy]:
         """Return the archived copies that may be restored automatically."""
@@ -177,24 +177,24 @@ class Replaced:
             folder.mkdir(parents=True, exist_ok=True)
             # Files that an interrupted run has already archived are kept, since their originals may have been deleted.
             for path, place in copy.places.items():
-                duplicate(Path(path), Path(place))
+                link_or_copy(Path(path), Path(place))
             for companion in self._result.kind.companions:
                 name = companion.format(stem=first.stem)
-                duplicate(first.with_name(name), folder / name)
+                link_or_copy(first.with_name(name), folder / name)
             if log and not (folder / _LOG).exists():
-                duplicate(Path(log), folder / _LOG)
+                link_or_copy(Path(log), folder / _LOG)
             (folder / _RETIRED).unlink(missing_ok=True)
             os.utime(folder)
         return copy
 
-    def rescue(self, present: Record, contents: Contents) -> None:
+    def rescue(self, present: Record, hash_cache: HashCache) -> None:
         """Call ``Kind.rescue`` on each intact archived copy, to save reusable parts before the copy is deleted."""
         for copy in self:
-            record = copy.whole_record(self._result, present, contents)
+            record = copy.whole_record(self._result, present, hash_cache)
             if record is not None:
                 self._result.kind.rescue(self._result, copy, record)
 
-    def replace_with(self, copy: Copy, record: Record, present: Record, contents: Contents, log: str | None) -> bool:
+    def replace_with(self, copy: Copy, record: Record, present: Record, hash_cache: HashCache, log: str | None) -> bool:
         """Replace the result with a copy. Call :meth:`put` first.
 
         If a copy from a stored run replaces a different measurement, the user's version is retained in the archive.
@@ -203,7 +203,7 @@ class Replaced:
             copy: an up-to-date copy of the result.
             record: the copy's provenance record, from :meth:`Copy.records`.
             present: the current fingerprint of the result.
-            contents: the cache of file hashes.
+            hash_cache: the cache of file hashes.
             log: the path of the job's log.
 
         Returns:
@@ -213,21 +213,21 @@ class Replaced:
         has_displaced = False
         if copy.is_foreign and not result.kind.repeats and not result.kind.is_quick:
             for own in self:
-                hashes = replace(present, outputs=result.output_hashes(contents, own.places))
+                hashes = replace(present, outputs=result.output_hashes(hash_cache, own.places))
                 is_same = result.name in own.absent or not result.other_outputs(hashes, record)
                 if not is_same and not (own.folder / _DISPLACED).exists():
                     with file_errors(f"{result.name}: cannot be archived in {own.folder}", "free space there"):
                         _mark(own.folder, _DISPLACED)
                     has_displaced = True
         copy.take(result, log)
-        written = result.recorded(contents)
+        written = result.recorded(hash_cache)
         if written is not None and written.settings != record.settings:  # the copy was computed on another machine
             result.write(record)
         return has_displaced
 
     def retire(self) -> None:
         """Exclude the archived copies from automatic restoration, because the user requested a recomputation."""
-        for folder in self._shelf.copies():
+        for folder in self._archive.copies():
             _mark(folder, _RETIRED)
 
     def tidy(self) -> None:
@@ -235,7 +235,7 @@ class Replaced:
         kind = self._result.kind
         own_folder = self._own_folder()
         needless = []
-        replaced = []
+        archive = []
         displaced = []
         for copy in self:
             is_another = copy.folder != own_folder and self._result.name not in copy.absent
@@ -244,10 +244,10 @@ class Replaced:
             elif not (kind.copies and is_another and kind.took_work(copy.record_file)):
                 needless.append(copy.folder)
             elif kind.is_made_by_job(copy.record_file):
-                replaced.append(copy.folder)
-        discard(needless + replaced[kind.copies :] + displaced[MOST_REPLACED:])
+                archive.append(copy.folder)
+        discard(needless + archive[kind.copies :] + displaced[MOST_REPLACED:])
         with suppress(OSError):  # stop at the first non-empty folder
-            for folder in self._shelf.stem.parents:
+            for folder in self._archive.stem.parents:
                 if self.folder != Path(self._result.name).parent and folder.is_relative_to(self.folder):
                     folder.rmdir()
 
@@ -255,7 +255,7 @@ class Replaced:
         """Return the archive folder for the result's existing files, or None if there is nothing to archive."""
         for file in (self._result.record_file, Path(self._result.name)):
             if file.is_file():
-                return self._shelf.place(sha256(file))
+                return self._archive.place(sha256(file))
         return None
 
 
@@ -267,10 +267,10 @@ def _mark(folder: Path, name: str) -> None:
 
 
 def offers(
-    result: Result, stored: Sequence[Copy], present: Record, contents: Contents, *, can_run: bool
+    result: Result, stored: Sequence[Copy], present: Record, hash_cache: HashCache, *, can_run: bool
 ) -> Iterator[Copy]:
     """Yield the copies that could replace a result: the user's archived copies, then ``Kind.further_copies``."""
-    shelf = Replaced(result)
-    yield from shelf.offers()
-    copies = [in_place(result), *shelf, *stored]
-    yield from result.kind.further_copies(result, present, copies, contents, can_run=can_run)
+    archive = ResultArchive(result)
+    yield from archive.offers()
+    copies = [in_place(result), *archive, *stored]
+    yield from result.kind.further_copies(result, present, copies, hash_cache, can_run=can_run)

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from supcore.utils._cache.changes import Change, changed_settings
-from supcore.utils._cache.hashing import Contents
+from supcore.utils._cache.hashing import HashCache
 from supcore.utils._cache.kind import Kind
 from supcore.utils._cache.record import Files, Hashes, Record
 from supcore.utils.files import read_json, write_json
@@ -98,30 +98,30 @@ class Result:
 
     # ---- the current fingerprint ----
 
-    def declare(self, contents: Contents) -> None:
-        """Register the result's custom hash functions with ``contents``. Call this before hashing any of its files."""
-        self.kind.declare(self.inputs, contents)
-        self.kind.declare(self.outputs, contents)
+    def declare(self, hash_cache: HashCache) -> None:
+        """Register the result's custom hash functions with ``hash_cache``. Call this before hashing its files."""
+        self.kind.declare(self.inputs, hash_cache)
+        self.kind.declare(self.outputs, hash_cache)
 
-    def present(self, contents: Contents) -> Record:
+    def present(self, hash_cache: HashCache) -> Record:
         """Return the current fingerprint of the job: its settings and input hashes, without output hashes."""
-        settings, selection = self.kind.describe(self, contents)
-        hashes = {name: list(map(contents.of, paths)) for name, paths in self.inputs.items()}
+        settings, selection = self.kind.describe(self, hash_cache)
+        hashes = {name: list(map(hash_cache.of, paths)) for name, paths in self.inputs.items()}
         return Record(settings, hashes, selection=selection)
 
-    def output_hashes(self, contents: Contents, copies: Mapping[str, str] | None = None) -> Hashes:
+    def output_hashes(self, hash_cache: HashCache, copies: Mapping[str, str] | None = None) -> Hashes:
         """Return the hashes of the outputs, or of their ``copies`` if given."""
         places = dict(self.outputs)
         if copies:
             for name, paths in self.outputs.items():
                 places[name] = [copies[path] for path in paths]
-        return self.kind.output_hashes(self, places, contents)
+        return self.kind.output_hashes(self, places, hash_cache)
 
     # ---- the provenance record ----
 
-    def recorded(self, contents: Contents, file: Path | None = None) -> Record | None:
+    def recorded(self, hash_cache: HashCache, file: Path | None = None) -> Record | None:
         """Read the result's provenance record, or its copy in ``file``. Return None if it is missing or damaged."""
-        return self.kind.read(self, contents, file)
+        return self.kind.read(self, hash_cache, file)
 
     def write(self, record: Record) -> None:
         """Write the provenance record of a finished result, preserving the file's other entries and its timestamp."""
@@ -135,7 +135,9 @@ class Result:
 
     # ---- the comparison ----
 
-    def changes(self, recorded: Record, present: Record, contents: Contents, *, settings: bool = True) -> list[Change]:
+    def changes(
+        self, recorded: Record, present: Record, hash_cache: HashCache, *, settings: bool = True
+    ) -> list[Change]:
         """List the files that differ from the provenance record, and the differing settings if ``settings`` is True.
 
         A missing file is not reported as a change.
@@ -161,7 +163,7 @@ class Result:
 
         for name, digest in recorded.opened.items():
             path = self.kind.opened_path(self, name)
-            if contents.of(path) not in (None, digest):
+            if hash_cache.of(path) not in (None, digest):
                 changes.append(Change(path))
 
         # The hash of a listing changes when the listed files change, which must not be reported as an altered output.

@@ -24,7 +24,7 @@ from torch import Tensor, nn
 
 from supcore.compat.adapters import adapted_by
 from supcore.errors import SupError, file_errors
-from supcore.utils._cache.archive import MOST_REPLACED, Shelf, discard, duplicate
+from supcore.utils._cache.archive import MOST_REPLACED, Archive, discard, link_or_copy
 from supcore.utils._cache.hashing import digest_of
 from supcore.utils.files import atomic_path
 from supcore.utils.files.tensors import first_line, read_torch, refuse_zip_bomb
@@ -172,7 +172,7 @@ def load_checkpoint(path: str | Path, job: dict[str, Any]) -> dict[str, Any] | N
         job: everything that the result depends on, compared with the state's entry ``job``. Differences are logged.
     """
     path = Path(path)
-    shelf = Shelf(path.with_name(f".{path.name}.replaced"))
+    archive = Archive(path.with_name(f".{path.name}.replaced"))
     changes = []
     if path.is_file():
         state = _read_checkpoint(path)
@@ -180,17 +180,17 @@ def load_checkpoint(path: str | Path, job: dict[str, Any]) -> dict[str, Any] | N
         if not changes:
             return state
         with file_errors(f"{path}: cannot be kept aside", "make room, or delete it"):
-            duplicate(path, shelf.place(digest_of(fingerprint_of(state["job"]))), may_link=False)
+            link_or_copy(path, archive.place(digest_of(fingerprint_of(state["job"]))), may_link=False)
 
     # Another process of the same training run may already have restored the matching checkpoint, so check `path` too.
-    for file in [*shelf.copies(), path]:
+    for file in [*archive.copies(), path]:
         with suppress(SupError):
             state = _read_checkpoint(file)
             if not _changes(state["job"], job):
                 with suppress(OSError):
                     file.replace(path)
                 return state
-    discard(shelf.copies()[MOST_REPLACED:])
+    discard(archive.copies()[MOST_REPLACED:])
     if changes:
         line = "%s: checkpoint of a job with different %s; starting over"
         logger.warning(line, path, ", ".join(sorted(changes)))

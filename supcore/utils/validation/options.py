@@ -6,7 +6,7 @@ from numbers import Integral, Real
 from typing import Any, Literal, Union, get_args, get_origin
 
 from supcore.errors import SupError, known_names
-from supcore.utils._numbers import plain
+from supcore.utils._numbers import to_builtin
 
 _WORDS = {bool: "true or false", int: "a whole number", float: "a number", str: "text", types.NoneType: "null"}
 
@@ -40,7 +40,7 @@ def _as_annotated(known: Mapping[str, Any], options: Mapping[str, Any]) -> dict[
     converted = dict(options)
     for name, value in options.items():
         if _words(known.get(name)) is not None and not _fits(value, known[name]):
-            converted[name] = plain(value)
+            converted[name] = to_builtin(value)
     return converted
 
 

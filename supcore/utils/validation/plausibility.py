@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 
 from supcore.errors import SupError
 
-__all__ = ["Doubt", "DoubtError", "noting_doubts", "report"]
+__all__ = ["DoubtError", "FailedCheck", "noting_doubts", "report_failed_checks"]
 
 logger = logging.getLogger(__name__)
 
@@ -26,7 +26,7 @@ class DoubtError(SupError):
 
 
 @dataclass(frozen=True)
-class Doubt:
+class FailedCheck:
     """A failed plausibility check.
 
     Attributes:
@@ -58,7 +58,7 @@ class _Block:
 _BLOCK: ContextVar[_Block | None] = ContextVar("doubts", default=None)
 
 
-def report(*doubts: Doubt) -> None:
+def report_failed_checks(*doubts: FailedCheck) -> None:
     """Report failed plausibility checks. Within :func:`noting_doubts`, each warning is issued only once.
 
     Raises:
@@ -66,14 +66,14 @@ def report(*doubts: Doubt) -> None:
     """
     block = _BLOCK.get() or _Block()
     stopping = []
-    for doubt in doubts:
-        if doubt.is_strong and not block.despite_doubts:
-            stopping.append(doubt.text)
-        elif doubt.text not in block.texts and doubt.topic not in block.topics:
-            if doubt.topic:
-                block.topics.add(doubt.topic)
-            block.texts.append(doubt.text)
-            block.warn(doubt.text)
+    for failed_check in doubts:
+        if failed_check.is_strong and not block.despite_doubts:
+            stopping.append(failed_check.text)
+        elif failed_check.text not in block.texts and failed_check.topic not in block.topics:
+            if failed_check.topic:
+                block.topics.add(failed_check.topic)
+            block.texts.append(failed_check.text)
+            block.warn(failed_check.text)
     if stopping:
         raise DoubtError(". ".join([*stopping, OVERRULING]))
 

@@ -17,7 +17,7 @@ from supcore.compat.adapters import adapted_by
 from supcore.networks._spec.architecture import Architecture
 from supcore.networks._spec.header import read_entries
 from supcore.utils._cache.changes import Change
-from supcore.utils._cache.hashing import Contents, digest_of, file_hash
+from supcore.utils._cache.hashing import HashCache, digest_of, file_hash
 from supcore.utils._cache.kind import Kind
 from supcore.utils._cache.record import Record, read_record
 from supcore.utils._cache.restore import Copy
@@ -31,17 +31,17 @@ from supcore.utils.runtime.fingerprint import fingerprint_of
 class StereoKind(Kind):
     """The base result type for the workflow's rules, and for rules that a user adds."""
 
-    def describe(self, result: Result, contents: Contents) -> tuple[dict[str, Any], dict[str, Any]]:
+    def describe(self, result: Result, contents: HashCache) -> tuple[dict[str, Any], dict[str, Any]]:
         settings, selection = super().describe(result, contents)
         return fingerprint_of(settings), selection
 
     @adapted_by("_fingerprints.read_earlier_record")
-    def read(self, result: Result, contents: Contents, file: Path | None = None) -> Record | None:
+    def read(self, result: Result, contents: HashCache, file: Path | None = None) -> Record | None:
         return super().read(result, contents, file)
 
     @adapted_by("_fingerprints.offer_earlier_download")
     def further_copies(
-        self, result: Result, present: Record, copies: list[Copy], contents: Contents, *, can_run: bool
+        self, result: Result, present: Record, copies: list[Copy], contents: HashCache, *, can_run: bool
     ) -> Iterator[Copy]:
         return super().further_copies(result, present, copies, contents, can_run=can_run)
 
@@ -101,7 +101,7 @@ def _code_folders(result: Result) -> Iterator[tuple[str, Path]]:
             yield f"<network {number}>/", source.absolute().parent
 
 
-def read_weights(file: Path, original: str, contents: Contents) -> str:
+def read_weights(file: Path, original: str, contents: HashCache) -> str:
     """Hash a weights file, ignoring the path of the user's code or ONNX file in its header."""
     return file_hash(file, _weights_hash)
 
@@ -120,7 +120,7 @@ def _weights_hash(file: Path) -> str:
     return sha256(file)
 
 
-def read_predictions(file: Path, original: str, contents: Contents) -> str:
+def read_predictions(file: Path, original: str, contents: HashCache) -> str:
     """Hash clean predictions. Recomputed predictions, which may be rounded differently, keep the original hash."""
     digest = file_hash(file)
     with suppress(OSError, ValueError, KeyError, TypeError):

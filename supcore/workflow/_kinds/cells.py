@@ -19,7 +19,7 @@ from itertools import chain, zip_longest
 from pathlib import Path
 from typing import Any
 
-from supcore.utils._cache.hashing import SCRATCH, Contents, digest_of
+from supcore.utils._cache.hashing import SCRATCH, HashCache, digest_of
 from supcore.utils._cache.record import Record
 from supcore.utils._cache.restore import Copy, in_folder
 from supcore.utils._cache.result import Result
@@ -57,7 +57,7 @@ class ErrorsBySup(StereoKind):
                 write_cell(file, cell)
 
     def further_copies(
-        self, result: Result, present: Record, copies: list[Copy], contents: Contents, *, can_run: bool
+        self, result: Result, present: Record, copies: list[Copy], contents: HashCache, *, can_run: bool
     ) -> Iterator[Copy]:
         """Yield the stored tables that agree with the user's metrics, and then a table assembled from cached cells.
 

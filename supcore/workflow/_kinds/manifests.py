@@ -18,7 +18,7 @@ from supcore.data.manifest import FILES, StereoSample, read_manifest, write_mani
 from supcore.data.pairing import is_readable_folder
 from supcore.errors import SupError
 from supcore.utils._cache.changes import Change
-from supcore.utils._cache.hashing import Contents, file_hash, names_in, note, note_file, recall
+from supcore.utils._cache.hashing import HashCache, file_hash, names_in, note, note_file, recall
 from supcore.utils._cache.record import Files, Hashes
 from supcore.utils._cache.result import UNLISTED, Result
 from supcore.utils.files.package_files import resolve_path
@@ -32,7 +32,7 @@ Rows = list[dict[str, str]]
 class ListedPairs(StereoKind):
     """The manifest of a dataset on disk, fingerprinted by its pairs instead of ``entry`` and ``layout_options``."""
 
-    def describe(self, result: Result, contents: Contents) -> tuple[dict[str, Any], dict[str, Any]]:
+    def describe(self, result: Result, contents: HashCache) -> tuple[dict[str, Any], dict[str, Any]]:
         settings = result.params | {"wildcards": result.wildcards}
         selection = selection_of(settings.pop("entry"), settings.pop("layout_options"), result.wildcards["split"])
         try:
@@ -44,7 +44,7 @@ class ListedPairs(StereoKind):
             settings["pairs"] = None if rows is None else _pairs_hash(_samples_in(rows), result.name, contents)
         return fingerprint_of(settings), selection
 
-    def output_hashes(self, result: Result, places: Files, contents: Contents) -> Hashes:
+    def output_hashes(self, result: Result, places: Files, contents: HashCache) -> Hashes:
         if not _has_data(result):  # the cached image hashes may belong to another copy of the dataset
             return {"manifest": [None]}
         return super().output_hashes(result, places, contents)
@@ -58,7 +58,7 @@ class ListedPairs(StereoKind):
         place = f"Dataset {result.wildcards['dataset']} is missing from {result.params['entry']['root']}"
         return f"{place}; using the recorded hashes of its pairs to check whether its results are up to date"
 
-    def settle(self, result: Result, contents: Contents) -> None:
+    def settle(self, result: Result, contents: HashCache) -> None:
         if Path(result.name).is_file():
             _follow(result.name, _listed_rows(result, contents), contents)
 
@@ -66,7 +66,7 @@ class ListedPairs(StereoKind):
 class WrittenPairs(StereoKind):
     """The result type of a job that writes a folder of ``images`` and a ``manifest``, whose hash covers the images."""
 
-    def output_hashes(self, result: Result, places: Files, contents: Contents) -> Hashes:
+    def output_hashes(self, result: Result, places: Files, contents: HashCache) -> Hashes:
         (folder,) = places["images"]
         count = f"{len(names_in(folder))} files" if Path(folder).is_dir() else None
         pairs = contents.of(places["manifest"][0], result.name)
@@ -74,7 +74,7 @@ class WrittenPairs(StereoKind):
             pairs = "lists other images"
         return {"manifest": [pairs], "images": [count]}
 
-    def settle(self, result: Result, contents: Contents) -> None:
+    def settle(self, result: Result, contents: HashCache) -> None:
         """Update the image paths in the manifest if the results folder has moved."""
         folder = Path(result.outputs["images"][0])
         if not Path(result.name).is_file() or not folder.is_dir():
@@ -101,14 +101,14 @@ def selection_of(entry: Mapping[str, Any], layout_options: Mapping[str, Any], sp
     return fingerprint_of(keys | {"crop": entry.get("fit") == "crop", "exclude": bool(entry.get("exclude"))})
 
 
-def read_pairs(file: Path, original: str, contents: Contents) -> str | None:
+def read_pairs(file: Path, original: str, contents: HashCache) -> str | None:
     """Hash the pairs in a manifest; None if a missing file has no cached hash. A damaged manifest is hashed as is."""
     with suppress(SupError):
         return _pairs_hash(_samples(str(file), contents), original, contents)
     return file_hash(file)
 
 
-def _samples(manifest: str, contents: Contents) -> list[StereoSample]:
+def _samples(manifest: str, contents: HashCache) -> list[StereoSample]:
     return contents.once(manifest, lambda: read_manifest(manifest))
 
 
@@ -122,7 +122,7 @@ def _has_data(result: Result) -> bool:
     return is_readable_folder(root) and any(root.iterdir())
 
 
-def _listed_rows(result: Result, contents: Contents) -> Rows | None:
+def _listed_rows(result: Result, contents: HashCache) -> Rows | None:
     """Return the manifest rows that the job would write, or None if the dataset is missing.
 
     Raises:
@@ -134,7 +134,7 @@ def _listed_rows(result: Result, contents: Contents) -> Rows | None:
     return contents.once(("rows", result.name), lambda: listed_pairs(*arguments).rows)
 
 
-def _pairs_hash(samples: list[StereoSample], manifest: str, contents: Contents) -> str | None:
+def _pairs_hash(samples: list[StereoSample], manifest: str, contents: HashCache) -> str | None:
     """Hash the contents of stereo pairs. Only files that have changed since they were last hashed are read."""
 
     def find() -> str | None:
@@ -154,7 +154,7 @@ def _pairs_hash(samples: list[StereoSample], manifest: str, contents: Contents) 
     return contents.once(tuple(samples), find)
 
 
-def _follow(manifest: str, rows: Rows | None, contents: Contents) -> None:
+def _follow(manifest: str, rows: Rows | None, contents: HashCache) -> None:
     """Write the current image paths to a manifest, preserving its timestamp so that Snakemake reruns no job."""
     if rows is None or _samples(manifest, contents) == _samples_in(rows):
         return

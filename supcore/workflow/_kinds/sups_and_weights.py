@@ -11,7 +11,7 @@ from pathlib import Path
 from supcore.networks._spec.weights import VERIFIED
 from supcore.utils._cache.archive import MOST_REPLACED
 from supcore.utils._cache.changes import Change
-from supcore.utils._cache.hashing import Contents
+from supcore.utils._cache.hashing import HashCache
 from supcore.utils._cache.record import Record
 from supcore.utils._cache.result import Result
 from supcore.utils.files import read_json
@@ -44,7 +44,7 @@ class Sup(_Work):
     def noun(self, result: Result) -> str:
         return "SUP"
 
-    def shelf(self, first: Path) -> tuple[Path, Path]:
+    def archive_location(self, first: Path) -> tuple[Path, Path]:
         folder = first.parents[5] / "replaced_sups"
         return folder, folder / first.parent.relative_to(first.parents[4])
 
@@ -59,11 +59,11 @@ class Weights(_Work):
     def noun(self, result: Result) -> str:
         return "training run" if not self.repeats or self.took_work(result.record_file) else ""
 
-    def shelf(self, first: Path) -> tuple[Path, Path]:
+    def archive_location(self, first: Path) -> tuple[Path, Path]:
         folder = first.parents[2] / "replaced_weights"
         return folder, folder / first.parent.name / first.stem
 
-    def read(self, result: Result, contents: Contents, file: Path | None = None) -> Record | None:
+    def read(self, result: Result, contents: HashCache, file: Path | None = None) -> Record | None:
         record = super().read(result, contents, file)
         if record is not None and needs_conversion(result, record, file or result.record_file):
             record.settings[VERIFIED] = False

@@ -13,7 +13,7 @@ from typing import Any
 from supcore.data.download.registry import HubSource
 from supcore.errors import SupError
 from supcore.networks._spec.architecture import Architecture
-from supcore.networks._spec.weights import DEMO, DEMO_FOLDER, Releases, Source, named_weights
+from supcore.networks._spec.weights import DEMO, DEMO_FOLDER, LazyRegistry, WeightsKind, named_weights
 from supcore.workflow.config.removals import Removed
 from supcore.workflow.planning.sup_sources import EACH_NETWORK, source_networks
 
@@ -30,7 +30,7 @@ def expand_networks(config: dict[str, Any], removed: Removed) -> None:
     Raises:
         SupError: the weights of a network cannot be determined; the message names the key.
     """
-    releases = Releases(config["weights_registry"])
+    releases = LazyRegistry(config["weights_registry"])
     labels = {}
     for network, original in config["networks"].items():
         entry = config["networks"][network] = dict(original)  # YAML lets several networks share one mapping
@@ -57,7 +57,7 @@ def expand_networks(config: dict[str, Any], removed: Removed) -> None:
 
 
 def _long_weights(
-    network: str, architecture: Architecture, entry: dict[str, Any], releases: Releases
+    network: str, architecture: Architecture, entry: dict[str, Any], releases: LazyRegistry
 ) -> tuple[str, dict[str, Any]]:
     """Return the label and long form of a network's weights. ``key`` and ``prefix`` move there from ``entry``."""
     key = f"config key networks.{network}.weights"
@@ -68,21 +68,21 @@ def _long_weights(
         raise SupError(f"{key}: an ONNX file contains its weights; remove this key")
     try:
         weights = named_weights(architecture, word, releases)
-        hub = HubSource.parse(weights.name) if weights.source is Source.HUB else None
-        if weights.source is Source.RELEASE:
+        hub = HubSource.parse(weights.name) if weights.source is WeightsKind.HUB else None
+        if weights.source is WeightsKind.RELEASE:
             releases.entry(architecture, weights)
     except SupError as error:
         raise SupError(f"{key}: {str(error).removesuffix(' (--weights)')}") from None
 
-    if weights.source is Source.FILE and weights.name != DEMO:
+    if weights.source is WeightsKind.FILE and weights.name != DEMO:
         reading = {name: entry.pop(name) for name in _READING_KEYS if name in entry}
         return "own", {"bundled": word, **reading}
     _refuse_reading_keys(network, entry)
-    if weights.source is Source.FILE:
+    if weights.source is WeightsKind.FILE:
         return DEMO, {"bundled": f"{DEMO_FOLDER}/{architecture.name}.safetensors"}
     if hub is not None:
         return "own", {"hub": hub.hub, "file": hub.file, "revision": hub.revision}
-    if weights.source is Source.RELEASE:
+    if weights.source is WeightsKind.RELEASE:
         # As with --option, the user's options take precedence over the options in the registry.
         options = {"options": dict(entry["options"])} if entry.get("options") else {}
         return weights.name, {"registry": weights.name, **options}

@@ -6,5 +6,5 @@ recomputed, if its recorded fingerprint differs from the current one.
 - ``kinds`` lists the result types that rules can declare.
 - ``planner`` runs in Snakemake's main process. It passes the jobs to the cache, and makes Snakemake run only those that
   the cache selects.
-- ``making`` runs inside a job. It reuses a current result, or records the fingerprint of the new one.
+- ``job`` runs inside a job. It reuses a current result, or records the fingerprint of the new one.
 """

@@ -12,12 +12,12 @@ from typing import Any
 
 from supcore.compat.adapters import earlier_members
 from supcore.errors import SupError
-from supcore.utils._cache.graph import Step
-from supcore.utils._cache.restore import Replaced
+from supcore.utils._cache.graph import JobNode
+from supcore.utils._cache.restore import ResultArchive
 from supcore.utils._cache.scheduler import Run
 from supcore.workflow._kinds.unverified_weights import unverified_warning
 from supcore.workflow.fingerprints.kinds import _result_of
-from supcore.workflow.snakemake_internals import LOGGER, Invocation, PlannedJob, refusal
+from supcore.workflow.snakemake_internals import LOGGER, Invocation, PlannedJob, workflow_error
 
 _MOST_NAMED = 4  # the maximum number of differences that a warning lists per rule
 
@@ -45,8 +45,8 @@ class Planner:
         self._prepare = [prepare]
         runs = {own: [folders] if isinstance(folders, Path) else folders for own, folders in (stored or {}).items()}
         self._run = Run(call, LOGGER.warning, settings_count=not call.options.ignores_settings, stored=runs)
-        call.around_each_job(self._with_step(self._run.start), self._with_step(self._run.restore))
-        call.after_each_job(self._with_step(self._finish))
+        call.around_each_job(self._with_node(self._run.start), self._with_node(self._run.restore))
+        call.after_each_job(self._with_node(self._finish))
 
     # ---- while Snakemake plans ----
 
@@ -71,8 +71,8 @@ class Planner:
         run = self._run
         new_steps = []
         for job in jobs:
-            step = self._step(job)
-            if step is None or step.job.inputs != job.inputs:
+            node = self._node(job)
+            if node is None or node.job.inputs != job.inputs:
                 new_steps.append(run.add(job, _result_of(job.rule_name, job.wildcards, *job.named_lists())))
         if self._call.options.deletes_outputs:
             while new_steps:
@@ -80,24 +80,24 @@ class Planner:
         try:
             run.decide(new_steps, others)
         except SupError as error:
-            raise refusal(error) from None
+            raise workflow_error(error) from None
         self._tell_of_taken(new_steps)
-        for step in new_steps:
-            warning = None if step.changes else unverified_warning(step.result, is_last=self._call.makes_results)
+        for node in new_steps:
+            warning = None if node.changes else unverified_warning(node.result, is_last=self._call.makes_results)
             if warning:
                 LOGGER.warning(f"Warning: {warning}")
 
         decisions = {}
         for job in jobs:
-            step = run.steps[job.outputs[0]]
+            node = run.nodes[job.outputs[0]]
             # Snakemake detects missing outputs itself, so a job need not be forced for that reason alone.
-            is_only_absent = step.absent and not step.changes and not step.is_asked_for
-            if step not in run.unfinished or not is_only_absent:
-                decisions[job] = step in run.unfinished
+            is_only_absent = node.absent and not node.changes and not node.is_asked_for
+            if node not in run.unfinished or not is_only_absent:
+                decisions[job] = node in run.unfinished
         return decisions
 
-    def _tell_of_taken(self, steps: Sequence[Step]) -> None:
-        folders = [_stored_folder(step) for step in steps if step.taken and step.stored]
+    def _tell_of_taken(self, nodes: Sequence[JobNode]) -> None:
+        folders = [_stored_folder(node) for node in nodes if node.taken and node.stored]
         for folder, count in Counter(folders).items():
             verb = "Reused" if self._call.makes_results else "A real run would reuse"
             LOGGER.info(f"{verb} {count} stored {'result' if count == 1 else 'results'} from {folder}")
@@ -108,15 +108,15 @@ class Planner:
         """Map each planned job to a short reason why it runs, and to the settings and files that have changed."""
         reasons: dict[PlannedJob, tuple[str, list[str]]] = {}
         for job in jobs:
-            step = self._step(job)
-            if step is None:
+            node = self._node(job)
+            if node is None:
                 reasons[job] = ("forced" if job.is_asked_for else "scheduled by Snakemake (no fingerprint)", [])
-            elif step.is_asked_for:
+            elif node.is_asked_for:
                 reasons[job] = ("forced", [])
-            elif step.changes:
-                reasons[job] = ("stale", [change.words for change in step.changes])
-            elif step.absent:
-                reasons[job] = ("a required output is missing" if step.recorded else "not computed yet", [])
+            elif node.changes:
+                reasons[job] = ("stale", [change.words for change in node.changes])
+            elif node.absent:
+                reasons[job] = ("a required output is missing" if node.recorded else "not computed yet", [])
             else:
                 reasons[job] = ("upstream jobs may change its inputs", [])
         return reasons
@@ -125,10 +125,10 @@ class Planner:
         """Return a warning for each stored run whose results these jobs cannot reuse, listing the differences."""
         words: dict[Path, dict[str, list[str]]] = {}
         for job in jobs:
-            step = self._step(job)
-            if step is None or step.is_asked_for or step.result.kind.is_quick:
+            node = self._node(job)
+            if node is None or node.is_asked_for or node.result.kind.is_quick:
                 continue
-            for folder, changes in self._run.judge.why_not_stored(step).items():
+            for folder, changes in self._run.checker.why_not_stored(node).items():
                 # A stored table with a different set of perturbations still provides the metrics of the shared ones.
                 if any(each.setting == "perturbations" for each in changes):
                     changes = [each for each in changes if each.setting != "perturbations" and "sups" not in each.words]
@@ -155,14 +155,14 @@ class Planner:
             SupError: a metadata file cannot be written.
         """
         replaced: Counter[tuple[str, Path, bool]] = Counter()
-        for step in filter(None, map(self._step, jobs)):
-            noun = step.result.kind.noun(step.result)
+        for node in filter(None, map(self._node, jobs)):
+            noun = node.result.kind.noun(node.result)
             if self._call.only_touches:
-                if step.recorded and self._call.makes_results:
-                    self._run.judge.touch(step)
-            elif noun and not step.is_predictable and (step.recorded or step.was_used):
-                is_sure = step.is_asked_for or step.changes or step.absent
-                replaced[noun, Replaced(step.result).folder, not is_sure] += 1
+                if node.recorded and self._call.makes_results:
+                    self._run.checker.touch(node)
+            elif noun and not node.is_predictable and (node.recorded or node.was_used):
+                is_sure = node.is_asked_for or node.changes or node.absent
+                replaced[noun, ResultArchive(node.result).folder, not is_sure] += 1
 
         for (noun, folder, is_open), count in replaced.items():
             subject = f"1 finished {noun}" if count == 1 else f"{count} finished {noun}s"
@@ -172,25 +172,25 @@ class Planner:
 
     # ---- while Snakemake runs ----
 
-    def _step(self, job: PlannedJob) -> Step | None:
-        return self._run.steps.get(job.outputs[0]) if job.outputs else None
+    def _node(self, job: PlannedJob) -> JobNode | None:
+        return self._run.nodes.get(job.outputs[0]) if job.outputs else None
 
-    def _with_step(self, react: Callable[[Step], None]) -> Callable[[PlannedJob], None]:
+    def _with_node(self, react: Callable[[JobNode], None]) -> Callable[[PlannedJob], None]:
         def react_to_job(job: PlannedJob) -> None:
-            step = self._step(job)
+            node = self._node(job)
             try:
-                if step is not None and self._call.makes_results and not self._call.only_touches:
-                    react(step)
+                if node is not None and self._call.makes_results and not self._call.only_touches:
+                    react(node)
             except SupError as error:
-                raise refusal(error) from None
+                raise workflow_error(error) from None
 
         return react_to_job
 
-    def _finish(self, step: Step) -> None:
+    def _finish(self, node: JobNode) -> None:
         if not self._call.only_submits:
-            self._run.finish(step)
+            self._run.finish(node)
 
 
-def _stored_folder(step: Step) -> Path:
+def _stored_folder(node: JobNode) -> Path:
     """Return the stored run that a result was copied from. An assembled table is attributed to the first stored run."""
-    return next((copy for copy in step.stored if copy == step.taken), step.stored[0]).folder
+    return next((copy for copy in node.stored if copy == node.taken), node.stored[0]).folder

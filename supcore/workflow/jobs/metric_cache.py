@@ -14,7 +14,7 @@ import pandas as pd
 from supcore.compat.adapters import adapted_by
 from supcore.errors import SupError
 from supcore.perturbation import StereoPerturbation
-from supcore.utils._cache.archive import Shelf
+from supcore.utils._cache.archive import Archive
 from supcore.utils._cache.compute_once import keep
 from supcore.utils._cache.hashing import note, recall
 from supcore.utils.files import sha256
@@ -146,8 +146,8 @@ def _with_equal_tiles(sup: str | None) -> Iterator[str | None]:
     if sup is None:
         return
     with suppress(IndexError, SupError):  # no archive exists for an external file, or an archived copy is damaged
-        _, stem = kind("optimized SUP").shelf(Path(sup))
-        for folder in Shelf(stem).copies():
+        _, stem = kind("optimized SUP").archive_location(Path(sup))
+        for folder in Archive(stem).copies():
             today, earlier = (StereoPerturbation.load(file) for file in (sup, folder / Path(sup).name))
             if today.left.equal(earlier.left) and today.right.equal(earlier.right):
                 yield str(folder / Path(sup).name)

@@ -10,7 +10,7 @@ from supcore.compat.adapters import renamed_arguments
 from supcore.networks import StereoNetwork
 from supcore.networks._spec import loader
 from supcore.networks._spec.resolution import planned_spec
-from supcore.networks._spec.weights import Source, Weights
+from supcore.networks._spec.weights import Weights, WeightsKind
 from supcore.networks.acceleration import accelerate
 
 
@@ -24,7 +24,7 @@ def new_network(
         device: the device on which to build the network.
         awaits_weights: whether ``load_weights`` follows. If so, user code receives the weights before ``eval()``.
     """
-    return loader.build(planned_spec(description, Weights(Source.INITIAL)), device, awaits_weights=awaits_weights)
+    return loader.build(planned_spec(description, Weights(WeightsKind.INITIAL)), device, awaits_weights=awaits_weights)
 
 
 def overlooked_options(network: StereoNetwork, description: dict[str, Any]) -> list[str]:
@@ -32,7 +32,7 @@ def overlooked_options(network: StereoNetwork, description: dict[str, Any]) -> l
 
     Networks are built from the configuration alone. Options that ``description`` sets explicitly are not reported.
     """
-    overlooked = loader.overlooked_options(network, planned_spec(description, Weights(Source.RESULT)))
+    overlooked = loader.overlooked_options(network, planned_spec(description, Weights(WeightsKind.RESULT)))
     return [f"{name}: {json.dumps(value, sort_keys=True)}" for name, value in overlooked.items()]
 
 
@@ -44,4 +44,4 @@ def load_network(description: dict[str, Any], weights: str, device: str | torch.
 
 def _trainable_network(description: dict[str, Any], weights: str, device: str | torch.device) -> StereoNetwork:
     """Load a network from a weights file that another job has written, without acceleration."""
-    return loader.load(planned_spec(description, Weights(Source.RESULT, path=Path(weights))), device)
+    return loader.load(planned_spec(description, Weights(WeightsKind.RESULT, path=Path(weights))), device)

@@ -10,7 +10,7 @@ from supcore.workflow.launch.downloads import MissingFilesError, Need, fetch_all
 from supcore.workflow.launch.skip_unavailable import _ask_to_keep_stored, ask_to_go_on
 from supcore.workflow.planning.configured_files import class_maps_lie_in, listed_pairs
 from supcore.workflow.planning.plan import Plan
-from supcore.workflow.snakemake_internals import LOGGER, Invocation, PlannedJob, refusal
+from supcore.workflow.snakemake_internals import LOGGER, Invocation, PlannedJob, workflow_error
 
 # Maps each result type that reads a user's files to the configuration key that specifies their path.
 _KEYS = {
@@ -117,11 +117,11 @@ class Fetching:
             elif self._has_remaining_work(error.needs):
                 ask_to_go_on(error, _results_about(jobs, error.needs), overlay)
             if not self._call.keeps_going:
-                raise refusal(error) from None
+                raise workflow_error(error) from None
             heading = "Some jobs will fail, because they require files that could not be obtained:"
             LOGGER.warning("\n".join([heading, *error.lines]))
         except SupError as error:
-            raise refusal(error) from None
+            raise workflow_error(error) from None
 
     def _needs(self, jobs: Sequence[PlannedJob]) -> list[Need]:
         needs = []

@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from supcore.networks._spec.resolution import planned_spec
-from supcore.networks._spec.weights import Source, Weights, configured_weights
+from supcore.networks._spec.weights import Weights, WeightsKind, configured_weights
 from supcore.utils.validation.plausibility import noting_doubts
 from supcore.workflow.planning.cost import STEP_SIZE
 
@@ -57,8 +57,8 @@ def _measure(description: dict[str, Any]) -> dict[str, float]:
     torch.set_num_threads(1)
     # The time does not depend on the weights, but auto-detecting the conventions of a user's module requires them.
     weights = configured_weights(description["weights"])
-    if weights.source is not Source.FILE:
-        weights = Weights(Source.INITIAL)
+    if weights.source is not WeightsKind.FILE:
+        weights = Weights(WeightsKind.INITIAL)
     network = accelerate(load(planned_spec(description, weights), "cpu"))
     left, right = torch.rand(2, 1, 3, *STEP_SIZE)
     prediction = _seconds(lambda: network.predict(left, right))

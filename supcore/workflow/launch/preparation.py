@@ -24,7 +24,7 @@ from supcore.workflow.launch._required_inputs import Fetching, kind_of
 from supcore.workflow.launch._timing import timed
 from supcore.workflow.planning.duration import Duration
 from supcore.workflow.planning.planned_studies import PlannedStudies
-from supcore.workflow.snakemake_internals import LOGGER, Invocation, PlannedJob, refusal
+from supcore.workflow.snakemake_internals import LOGGER, Invocation, PlannedJob, workflow_error
 
 
 class Preparation:
@@ -86,7 +86,7 @@ class Preparation:
             self._keep_earlier_results()
             self._planner.protect(jobs)
         except SupError as error:
-            raise refusal(error) from None
+            raise workflow_error(error) from None
         if self._call.only_touches:
             return
 
@@ -108,7 +108,7 @@ class Preparation:
         jobs = self._call.jobs()
         unreadable = self._fetching.unreadable_files(jobs)
         if unreadable:
-            raise refusal(unreadable)
+            raise workflow_error(unreadable)
         self._tell_of_idle_gpus()
         if not self._call.only_touches:
             self._refuse_missing_frames(jobs, of_fetched=False)
@@ -120,7 +120,7 @@ class Preparation:
         """Stop if a dataset lacks pairs. With ``--keep-going``, only warn."""
         for problem in self._fetching.missing_frames(jobs, of_fetched=of_fetched):
             if not self._call.keeps_going:
-                raise refusal(problem)
+                raise workflow_error(problem)
             LOGGER.warning(f"Warning: jobs will fail: {problem}")
 
     def _check_selection(self, jobs: Sequence[PlannedJob]) -> None:
@@ -128,7 +128,7 @@ class Preparation:
         optimized = {job.wildcards["source"] for job in jobs if kind_of(job) == "optimized SUP"}
         for source, problem in selection_conflicts(self._plan).items():
             if source in optimized:
-                raise refusal(problem.as_error())
+                raise workflow_error(problem.as_error())
 
     def _check_gpu(self, jobs: Sequence[PlannedJob]) -> None:
         """Stop if local jobs need a GPU that is not usable. In a dry run or with ``--keep-going``, only warn."""
@@ -142,7 +142,7 @@ class Preparation:
         elif self._call.keeps_going:
             LOGGER.warning(f"Warning: jobs will fail: {problem}")
         else:
-            raise refusal(problem)
+            raise workflow_error(problem)
 
     # ---- files that are not rule outputs ----
 

@@ -1,6 +1,6 @@
 """Derive from a configuration which files a run generates. The rules query this package for inputs and params.
 
-Start with ``plan``. It obtains the list of SUPs from ``sources``, and the training settings from ``recipes``.
+Start with ``plan``. It obtains the list of SUPs from ``sup_sources``, and the training settings from ``recipes``.
 
 - ``planned_studies``, ``paper``, ``benchmark``, ``pictures`` and ``overlap`` each plan one type of result.
 - ``_students`` and ``stand_ins`` identify the distilled networks.

@@ -22,7 +22,7 @@ from supcore.evaluation.sup_names import SupName, epsilon_text
 from supcore.networks._spec.architecture import Architecture
 from supcore.networks._spec.known_files import recognize_by_hash
 from supcore.networks._spec.resolution import resolve
-from supcore.networks._spec.weights import Releases, configured_weights
+from supcore.networks._spec.weights import LazyRegistry, configured_weights
 from supcore.utils.files.package_files import SHIPPED, resolve_path
 from supcore.workflow.planning.configured_files import _declared_contents, _saved_options, file_content, onnx_content
 from supcore.workflow.planning.recipes import SECTIONS, origins, start_of
@@ -317,8 +317,8 @@ class Plan:
         return recipe
 
     @cached_property
-    def _releases(self) -> Releases:
-        return Releases(self.config.get("weights_registry"))
+    def _releases(self) -> LazyRegistry:
+        return LazyRegistry(self.config.get("weights_registry"))
 
     @cached_property
     def registry(self) -> Registry:

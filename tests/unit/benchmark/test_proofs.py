@@ -6,7 +6,7 @@ import torch
 from PIL import Image
 
 from supcore import StereoPerturbation
-from supcore.benchmark.pool import POOL, Entry, shipped_entries
+from supcore.benchmark.pool import POOL, PoolEntry, shipped_entries
 from supcore.errors import SupError
 from supcore.perturbation.compact import Wave, packed
 from tests.unit.cli.command import STREETS, supcore
@@ -18,7 +18,7 @@ WAVES = [Wave(0.11, 0.07, 0.6, color=1), Wave(-0.05, 0.13, 0.2)]
 
 def compact(name, pattern):
     tensors, header = packed(pattern)
-    return Entry(name, POOL, tensors, HEADER | header)
+    return PoolEntry(name, POOL, tensors, HEADER | header)
 
 
 def signs(*size):
@@ -27,7 +27,7 @@ def signs(*size):
 
 def of_pool(name, *size):
     left, right = signs(*size) / 2
-    return Entry(name, POOL, {"left": left, "right": right}, HEADER)
+    return PoolEntry(name, POOL, {"left": left, "right": right}, HEADER)
 
 
 @pytest.fixture(scope="module")

@@ -11,7 +11,7 @@ import yaml
 from docs.extensions import benchmark_tables
 from examples.semi_global_matching import SemiGlobalMatching, SemiGlobalMatchingOptions
 from supcore.benchmark import attacks, benchmark, checks, pool
-from supcore.benchmark.pairs import IMAGE_SIZE, MAX_DISPARITY, SPLITS, STREETS, affordable, divided
+from supcore.benchmark.pairs import IMAGE_SIZE, MAX_DISPARITY, SPLITS, STREETS, divided, scale_by_image_size
 from supcore.benchmark.runner import VERSION
 from supcore.compat import benchmark_2
 from supcore.compat.benchmark_2 import summed_up
@@ -39,7 +39,7 @@ def little_effort(monkeypatch):
 
 
 @pytest.mark.parametrize("defense", [defenses.Bits, defenses.InNumPy])
-def test_the_verdict_on_a_hidden_gradient_is_a_warning(little_effort, toy_network, defense):
+def test_the_result_of_a_hidden_gradient_is_a_warning(little_effort, toy_network, defense):
     defended = defense()
     defended.network = toy_network
     verdict = benchmark(defended, held_out((96, 192)), effort=0.002)  # whose disparities are in the middle of its range
@@ -106,8 +106,8 @@ def numbers(pairs):
 
 
 def test_large_images_get_a_quarter_of_the_effort():
-    assert [affordable(count, numbered_pairs(1, (96, 192))) for count in (2, 120)] == [2, 120]
-    assert [affordable(count, numbered_pairs(1, (256, 640))) for count in (2, 120)] == [1, 30]
+    assert [scale_by_image_size(count, numbered_pairs(1, (96, 192))) for count in (2, 120)] == [2, 120]
+    assert [scale_by_image_size(count, numbered_pairs(1, (256, 640))) for count in (2, 120)] == [1, 30]
 
 
 def test_the_universal_perturbations_have_many_periods():
@@ -132,7 +132,7 @@ def test_perturbations_are_made_on_one_half_of_the_pairs_and_measured_on_the_oth
         divided(["a"])
 
 
-def test_the_stored_verdicts_are_of_this_version():
+def test_the_stored_results_are_of_this_version():
     stored = json.loads((SHIPPED / "resources/benchmark_verdicts.json").read_text())
     assert {row["conditions"]["benchmark"] for row in stored} == {VERSION}
     assert len(stored) == 6

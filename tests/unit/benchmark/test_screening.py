@@ -10,7 +10,7 @@ import pytest
 import torch
 
 from supcore import StereoPerturbation
-from supcore.attack.screening import Scenes
+from supcore.attack.screening import SearchContext
 from supcore.attack.stripe.screening_search import race_stripes
 from supcore.attack.sup.seen_pairs import searched_pairs_header
 from supcore.benchmark import attacks, benchmark, fold_attacks, open_data, pool
@@ -307,26 +307,26 @@ class Graded(Locked):
 
 
 @pytest.mark.parametrize("seed", [0, 1])
-def test_the_race_finds_a_color_and_a_period_beyond_its_starts(seed):
+def test_the_screening_finds_a_color_and_a_period_beyond_its_starts(seed):
     def share(change):
         across = (change[0].sign().diff(dim=1) != 0).float().mean() / 2
         return (1 if change[0, 0, 0] * change[1, 0, 0] < 0 else 0.8) * torch.exp(-(6.5 * across).log().abs())
 
-    best, *_ = race_stripes(Scenes(Graded(share), [flat_pair(10)], 0.02), 1, np.random.default_rng(seed))
+    best, *_ = race_stripes(SearchContext(Graded(share), [flat_pair(10)], 0.02), 1, np.random.default_rng(seed))
     assert 1 / best.across == pytest.approx(6.5, rel=0.08)
     assert best.color in (1, 3)
 
 
-def test_sums_of_stripes_have_one_apparent_disparity_which_the_race_improves():
+def test_sums_of_stripes_have_one_apparent_disparity_which_the_screening_improves():
     class Correlating(Graded):
         def estimate(self, left, right, **options):  # wrong as far as the views agree at 9 px
             self.share = lambda change: (left[..., 9:] == right[..., :-9]).float().mean()
             return super().estimate(left, right)
 
-    scenes = Scenes(Correlating(None), [flat_pair(10)], 0.02)
-    best, *_ = race_textures(scenes, [Wave(0, 0.1, 0.7)], 1, np.random.default_rng(0))
+    context = SearchContext(Correlating(None), [flat_pair(10)], 0.02)
+    best, *_ = race_textures(context, [Wave(0, 0.1, 0.7)], 1, np.random.default_rng(0))
     assert len({wave.across for wave in best}) == 3
-    assert scenes.error(sum_of_waves(best, scenes.size, 0.02), (0,)) > 95
+    assert context.error(sum_of_waves(best, context.size, 0.02), (0,)) > 95
 
 
 def test_further_steps_that_weaken_the_leader_do_not_replace_it():
@@ -338,8 +338,8 @@ def test_further_steps_that_weaken_the_leader_do_not_replace_it():
         return shares[-1]
 
     CALLS.clear()
-    scenes = Scenes(Graded(share), [flat_pair(10)], 0.02)
-    first, last = race_gradients(scenes, [Wave(0.1, 1 / 64, 0.5)], 0.05, np.random.default_rng(0))
+    context = SearchContext(Graded(share), [flat_pair(10)], 0.02)
+    first, last = race_gradients(context, [Wave(0.1, 1 / 64, 0.5)], 0.05, np.random.default_rng(0))
     assert not first.equal(last)
     assert last[0].sign().equal(CALLS[-1].sign())
 

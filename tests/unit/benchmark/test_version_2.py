@@ -12,7 +12,7 @@ import torch
 
 from supcore.benchmark import attacks, benchmark
 from supcore.benchmark.pairs import divided
-from supcore.benchmark.progress import Progress, Work
+from supcore.benchmark.progress import PassCost, Progress
 from supcore.compat import benchmark_2
 from supcore.data.dataset import stack_pairs
 from supcore.metrics import d1_error
@@ -154,7 +154,7 @@ def test_the_result_of_every_attack_is_measured_on_all_pairs_alike(recorded):
     assert [nearest(recorded.calls[name][-1])[0] for name in STAGES[4:]] == [12, 13, 14, 15, 16]
 
 
-def test_the_verdict_has_the_errors_of_the_predictions(recorded):
+def test_the_result_has_the_errors_of_the_predictions(recorded):
     verdict = json.loads(json.dumps(recorded.verdict))
     clean, noise, *errors = (float(recorded.errors(call).mean()) for call in recorded.calls[MEASURING])
     expected = {"clean": clean, "noise": noise, "worst": max(errors), "transfer": sum(errors[:5]) / 5}
@@ -196,7 +196,7 @@ def test_a_seed_changes_the_stripes_behind_the_fixed_list(pairs, monkeypatch):
     monkeypatch.setattr(benchmark_2, "STRIPE_TILES", [attacks.TILE])
     last_patterns = []
     for seed in (0, 1):
-        benchmark_2.sups_of_stripes(Recorder().eval(), pairs.attacked[:1], True, attacks.Run(seed))
+        benchmark_2.sups_of_stripes(Recorder().eval(), pairs.attacked[:1], True, attacks.RunState(seed))
         last_patterns.append(torch.cat([call.views for call in CALLS[-3:]]))
     assert not torch.equal(*last_patterns)
 
@@ -257,8 +257,8 @@ def test_the_expected_work_is_the_work_that_is_done(recorded, pairs):
 def test_a_log_gets_the_time_left_by_the_speed_so_far():
     lines, times = [], iter([0, 10, 40, 50])
     progress = Progress(lines.append, clock=lambda: next(times))
-    progress.done = Work(predictions=100)
-    progress.begin(Work(predictions=200, gradients=100), of_one=Work(1, 2))
+    progress.done = PassCost(predictions=100)
+    progress.begin(PassCost(predictions=200, gradients=100), of_one=PassCost(1, 2))
     progress.advance(predictions=10)
     progress.advance(gradients=5)
     progress.advance(gradients=5, finished="a stage")

@@ -31,7 +31,7 @@ def test_the_warning_about_a_hidden_gradient_is_printed(tmp_path):
     assert verdict["target"] == DEFENSE
 
 
-def test_the_verdicts_on_several_networks_are_written_as_a_list(tmp_path):
+def test_the_results_of_several_networks_are_written_as_a_list(tmp_path):
     file = tmp_path / "verdicts.json"
     matcher = "examples.semi_global_matching:SemiGlobalMatching"
     networks = ("--network", matcher, "--network", matcher, "--option", "max_disparity=32")

@@ -16,7 +16,7 @@ from supcore import load_pretrained, read_pair
 from supcore.benchmark import attacks, open_data
 from supcore.benchmark._full_resolution import whole_scene_errors
 from supcore.benchmark.pairs import BenchmarkPairs
-from supcore.benchmark.pool import Entry
+from supcore.benchmark.pool import PoolEntry
 from supcore.data import StereoSample, read_disparity
 from supcore.data.indexing import index_pairs
 from supcore.metrics import d1_error
@@ -127,7 +127,7 @@ def test_each_whole_scene_faces_the_winner_of_its_fold_and_a_size_that_fails_is_
     samples = [StereoSample(**row) for row in index_pairs("eth3d", cache / "eth3d", occlusions="noc").rows]
     pairs = BenchmarkPairs("eth3d", (), (), folds=[[1], [0]], tested_samples=samples)
     tiles = 0.02 * torch.randn(2, 2, 3, 24, 24, generator=torch.Generator().manual_seed(0)).sign()
-    winners = [Entry("", "pool", {"left": left, "right": right}, {"epsilon": 0.02}) for left, right in tiles]
+    winners = [PoolEntry("", "pool", {"left": left, "right": right}, {"epsilon": 0.02}) for left, right in tiles]
     network = load_pretrained(MATCHER, max_disparity=48)
     expected = []
     for sample, of_fold in zip(samples, tiles.flip(0), strict=True):

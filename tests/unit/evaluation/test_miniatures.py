@@ -2,7 +2,7 @@
 
 import pytest
 
-from supcore.evaluation.display_names import label, print_miniatures, published_label
+from supcore.evaluation.display_names import display_name, print_miniatures, published_label
 from supcore.evaluation.miniatures import find_miniature, stored_miniature
 from supcore.networks import NETWORKS, build_network
 from supcore.networks.layers.blocks import DeformableConvolution
@@ -27,7 +27,7 @@ from tests.configurations import REPOSITORY, changed, merged, planned
 )
 def test_a_name_has_the_deformable_convolutions_that_the_network_has(name, options, printed):
     print_miniatures({name: {"architecture": name, "options": options}})
-    assert label(name) == printed
+    assert display_name(name) == printed
     layers = [layer for layer in build_network(name, **options).modules() if isinstance(layer, DeformableConvolution)]
     assert find_miniature(name, options).deformable[0] == len(layers)
 
@@ -56,12 +56,18 @@ def test_every_option_makes_another_network_unless_it_runs_the_same_weights(name
 
 def test_sources_fine_tuned_networks_and_designs_are_named_like_their_networks():
     print_miniatures(miniatures(planned(merged(["config/config.yaml", "config/overlays/demo/studies.yaml"]))))
-    assert [label("psmnet_clip"), label("psmnet_finetuned")] == ["mini PSMNet clip", "mini PSMNet finetuned"]
+    assert [display_name("psmnet_clip"), display_name("psmnet_finetuned")] == [
+        "mini PSMNet clip",
+        "mini PSMNet finetuned",
+    ]
     assert published_label("psmnet_deform25") == "PSMNet +25 DC"
 
     print_miniatures(miniatures(planned(merged(["config/robust_design.yaml"]))))
-    assert [label("psmnet_deform6"), label("psmnet_deform6_seed1")] == ["mini PSMNet +2 DC", "mini PSMNet +2 DC seed1"]
-    assert label("aanet") == "AANet"
+    assert [display_name("psmnet_deform6"), display_name("psmnet_deform6_seed1")] == [
+        "mini PSMNet +2 DC",
+        "mini PSMNet +2 DC seed1",
+    ]
+    assert display_name("aanet") == "AANet"
     assert miniatures(planned(merged(["config/paper.yaml"]))) == {}
 
 
@@ -73,7 +79,7 @@ def test_no_published_number_stands_beside_a_miniature_on_a_data_set_of_the_pape
     assert "a narrow version of PSMNet" in reason
 
 
-def test_a_leaderboard_of_stored_verdicts_names_miniatures_by_their_options():
+def test_a_leaderboard_of_stored_results_names_miniatures_by_their_options():
     rows = rank([row | {"worst_seed": None} for row in read_json(REPOSITORY / "resources/benchmark_verdicts.json")])
     note = "is a miniature of PSMNet +25 DC, with 5 deformable convolutions instead of 25"
     assert f"psmnet_deform25 {note}" in to_text(rows)

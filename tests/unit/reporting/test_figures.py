@@ -43,8 +43,8 @@ def test_a_network_has_one_color_in_all_figures_and_a_sup_for_several_is_named_a
     assert series_looks(["aanet", "SUP from PSMNet"])["aanet"] == series_looks(["SUP from AANet"])["SUP from AANet"]
     ensembles = {"left": ["mine", "aanet"], "right": ["mine", "aanet"], "all": ["mine", "aanet", "psmnet"]}
     display_names.print_run({"aanet": ["aanet"], "mine": ["mine"], **ensembles})
-    assert display_names.label("all") == "mine + AANet + PSMNet"
-    assert display_names.label("left") == "mine + AANet (left)"
+    assert display_names.display_name("all") == "mine + AANet + PSMNet"
+    assert display_names.display_name("left") == "mine + AANet (left)"
     shown = [series_looks(names) for names in (["mine"], ["tile16", "SUP from mine", "aanet"])]
     assert shown[0]["mine"] == shown[1]["SUP from mine"]
     assert len({look["color"] for look in shown[1].values()}) == 3

@@ -55,7 +55,7 @@ def test_a_clearly_beaten_own_sup_is_named_in_the_warnings_and_in_both_prints(ow
 def test_the_remedy_is_not_what_has_been_tried():
     errors = table(("psmnet", "psmnet", 10), ("psmnet", "lines", 30), ("psmnet", "psmnet", 5, 0.01))
     assert make_study("transfer", {}).failed_attacks(errors) == [
-        f"the white-box attack on PSMNet has failed: on {display_names.label(errors['dataset'][0])} at "
+        f"the white-box attack on PSMNet has failed: on {display_names.display_name(errors['dataset'][0])} at "
         "epsilon 0.02, D1 is 10.0 % under the white-box SUP, but 30.0 % under lines; set sups.step_rule: multistart"
     ]
     assert "increase sups.steps" in make_study("transfer", {"multistarts": ["psmnet"]}).failed_attacks(errors)[0]
@@ -138,4 +138,4 @@ def test_a_fixed_pattern_counts_for_the_worst_error_but_is_no_transferred_sup():
 def test_the_distilled_robust_design_is_printed_by_its_full_name():
     names = ["design_distilled", "design_distilled_0", "robust design (distilled)"]
     printed = ["robust design (distilled)", "robust design (distilled) 0", "robust design (distilled)"]
-    assert list(map(display_names.label, names)) == printed
+    assert list(map(display_names.display_name, names)) == printed

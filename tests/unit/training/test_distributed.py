@@ -17,8 +17,8 @@ from supcore.errors import SupError
 from supcore.training import train_stereo
 from supcore.training.distributed import run_processes
 from supcore.utils.files import checked_writes, write_text
-from supcore.utils.validation.plausibility import Doubt, noting_doubts
-from supcore.utils.validation.plausibility import report as report_doubts
+from supcore.utils.validation.plausibility import FailedCheck, noting_doubts
+from supcore.utils.validation.plausibility import report_failed_checks as report_doubts
 from tests.conftest import wait_until
 
 pytestmark = pytest.mark.slow
@@ -60,7 +60,7 @@ def meet_for_ever(network, report):
 def write_twice(network, path, newer, report):
     """Work whose second process has a doubt and writes a file, and writes it again as soon as there is a newer one."""
     if dist.get_rank() == 1:
-        report_doubts(Doubt("truth.png: seems to be a depth", is_strong=True))
+        report_doubts(FailedCheck("truth.png: seems to be a depth", is_strong=True))
         write_text(path, "first")
     dist.barrier()
     report("first")
@@ -118,14 +118,14 @@ def test_a_killed_parent_leaves_no_process_behind():
 def test_the_parent_s_checks_apply_to_writes_of_the_processes(tmp_path):
     """A newer process of the same job has begun, say: its checkpoint stays, and the error arrives as it is."""
     newer = tmp_path / "newer"
-    with checked_writes(MayWrite(newer)), noting_doubts(despite_doubts=True) as doubts:
+    with checked_writes(MayWrite(newer)), noting_doubts(despite_doubts=True) as failed_checks:
         processes = started(write_twice, tmp_path / "checkpoint", newer)
         assert next(processes) == ("first",)
         newer.touch()
         with pytest.raises(SupError, match=r"^another one writes now$"):
             next(processes)
     assert (tmp_path / "checkpoint").read_text() == "first"
-    assert doubts == ["truth.png: seems to be a depth"]
+    assert failed_checks == ["truth.png: seems to be a depth"]
 
 
 def test_little_shared_memory_is_enough():

@@ -4,7 +4,7 @@ import pytest
 import torch
 
 from supcore.attack.options import _SCENE_BUDGETS, SCENE_PREDICTIONS
-from supcore.attack.screening import Scenes
+from supcore.attack.screening import SearchContext
 from supcore.attack.stripe.resumable_search import search_scene_stripes
 from supcore.data.dataset import StereoDataset
 from supcore.data.image_io import write_image
@@ -54,7 +54,7 @@ def test_each_row_of_the_views_matches_at_its_disparity_plus_the_offset():
 
 
 def test_the_profile_is_the_prediction_of_each_row_and_not_the_ground_truth(make_pairs):
-    assert Scenes(Credulous(ROAD), make_pairs(2), 0.02).profile() == ROAD.tolist()
+    assert SearchContext(Credulous(ROAD), make_pairs(2), 0.02).profile() == ROAD.tolist()
 
 
 @pytest.mark.parametrize(("weakness", "follows_scene"), [(ROAD, True), (torch.zeros(SIZE[0]), False)])

@@ -14,7 +14,7 @@ from supcore.errors import SupError
 from supcore.evaluation import evaluate_pairs
 from supcore.networks import save_weights
 from supcore.networks._snapshot import Snapshot
-from supcore.networks.autodetect.conventions import Feeding, Reading
+from supcore.networks.autodetect.conventions import InputConvention, OutputConvention
 from supcore.networks.custom.module_probe import ProbedCode
 from supcore.utils.files.tensors import read_tensors
 
@@ -138,4 +138,4 @@ def test_the_padding_unit_is_the_smallest_at_which_no_map_is_stretched(stretches
         return 20 + 10 * F.interpolate(coarse, scale_factor=16)[..., :height, :width]
 
     code = ProbedCode("coarse", estimate, torch.device("cpu"))
-    assert code.padding_unit(Feeding("inputs", "0..1"), Reading(0, 0, False, False, 1.0)) == unit
+    assert code.padding_unit(InputConvention("inputs", "0..1"), OutputConvention(0, 0, False, False, 1.0)) == unit

@@ -6,7 +6,7 @@ import pytest
 import torch
 from torch import nn
 
-from supcore.benchmark.progress import Progress, Work, _counting_passes
+from supcore.benchmark.progress import PassCost, Progress, _counting_passes
 from supcore.networks.acceleration import accelerate
 from tests.unit.networks.custom.plain import as_users_module
 
@@ -49,4 +49,4 @@ def test_the_benchmark_does_not_count_the_comparison_of_kernels(views):
     with _counting_passes(network, progress):
         network.predict(*views, is_search=True)
         network(*views.requires_grad_())
-    assert progress.done == Work(predictions=2, gradients=2)
+    assert progress.done == PassCost(predictions=2, gradients=2)

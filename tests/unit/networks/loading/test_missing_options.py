@@ -9,7 +9,7 @@ from supcore.cli.main import main
 from supcore.networks import build_network, load_pretrained, load_weights, save_weights
 from supcore.networks._spec.architecture import Architecture
 from supcore.networks._spec.known_files import recognize, recognize_onnx
-from supcore.networks._spec.weights import Releases
+from supcore.networks._spec.weights import LazyRegistry
 from supcore.networks.architectures.psmnet import PSMNet
 from supcore.networks.options import PSMNetOptions
 from supcore.utils.files import sha256, write_json
@@ -134,7 +134,7 @@ def test_a_published_name_counts_only_if_the_hash_is_unknown(registry, network, 
 
 @pytest.fixture(scope="module")
 def registry():
-    return Releases().registry
+    return LazyRegistry().registry
 
 
 def test_a_released_onnx_file_is_recognized_under_any_name(tmp_path):
@@ -142,6 +142,6 @@ def test_a_released_onnx_file_is_recognized_under_any_name(tmp_path):
         (tmp_path / f"{name}.onnx").write_text(name)
     entry = {"path": "released.onnx", "sha256": sha256(tmp_path / "copy.onnx")}
     write_json(tmp_path / "weights.yaml", {"weights": {"net.onnx": {"theirs": entry}}})
-    registry = Releases(tmp_path / "weights.yaml").registry
+    registry = LazyRegistry(tmp_path / "weights.yaml").registry
     assert recognize_onnx(tmp_path / "copy.onnx", registry).entry.label == "net.onnx/theirs"
     assert recognize_onnx(tmp_path / "other.onnx", registry) is None

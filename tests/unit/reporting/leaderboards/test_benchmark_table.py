@@ -35,7 +35,7 @@ def test_networks_with_a_warning_or_without_gradients_stand_below_the_others():
     assert table["white-box"].tolist() == ["30.0", "30.0", "30.0", "–"]
 
 
-def test_only_stored_verdicts_from_the_same_test_are_printed_for_comparison():
+def test_only_stored_results_from_the_same_test_are_printed_for_comparison():
     rows = stored_rows({"conditions": {"benchmark": VERSION, "pairs": "synthetic_driving"}})
     table = printed([], rows)
     assert set(table["network"]) >= {"PSMNet", "PSMNet +5 DC", "AANet", "RAFT-Stereo"}

@@ -322,7 +322,7 @@ def verdict(tmp_path):
     return tmp_path / "verdict.json"
 
 
-def test_verdicts_are_ranked_like_leaderboards(verdict, tmp_path):
+def test_benchmark_results_are_ranked_like_leaderboards(verdict, tmp_path):
     shown = supcore("leaderboard", STORED, verdict, "-o", tmp_path / "board.csv")
     assert "mine:Defense: no gradient: …" in shown
     written = pd.read_csv(tmp_path / "board.csv")

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from supcore.utils._cache.hashing import Contents
+from supcore.utils._cache.hashing import HashCache
 from supcore.utils._cache.kind import Kind
 from supcore.utils._cache.record import hashes_by_path
 from supcore.utils._cache.result import Result
@@ -20,13 +20,13 @@ def _figures(tmp_path, monkeypatch):
 
 def described(networks):
     result = Result(Kind(), "draw", {}, {"networks": networks}, {}, {"figures": list(networks)})
-    contents = Contents()
+    contents = HashCache()
     return result, replace(result.present(contents), outputs=result.output_hashes(contents))
 
 
 def altered(recorded, networks):
     result, present = described(networks)
-    return [change.words[0] for change in result.changes(recorded, present, Contents()) if change.is_damage]
+    return [change.words[0] for change in result.changes(recorded, present, HashCache()) if change.is_damage]
 
 
 @pytest.mark.parametrize("networks", ["axbc", "xabc", "ac", "bc", "cab", "xab"])

@@ -18,7 +18,7 @@ class Converted(Kind):
 
 
 class Costly(Kind):
-    def shelf(self, first):
+    def archive_location(self, first):
         return Path("results/replaced"), Path("results/replaced", first.stem)
 
 

@@ -71,7 +71,7 @@ def test_a_job_prints_the_names_of_the_configuration(tmp_path, monkeypatch):
         config=settings,
     )
     with job(snakemake):
-        assert display_names.label("psmnet") == "Ours"
+        assert display_names.display_name("psmnet") == "Ours"
 
 
 @pytest.mark.parametrize("variable", ["SUPCORE_FOLLOWED", "SUPCORE_SHOWN_WARNINGS"])
