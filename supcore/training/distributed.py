@@ -32,8 +32,7 @@ from torch.nn.parallel import DistributedDataParallel
 from supcore.errors import SupError
 from supcore.utils.files import checked_writes, checks_of_writes
 from supcore.utils.runtime.device import fix_arithmetic
-from supcore.utils.validation.plausibility import FailedCheck, are_doubts_overruled, noting_doubts
-from supcore.utils.validation.plausibility import report_failed_checks as report_doubts
+from supcore.utils.validation.plausibility import FailedCheck, are_doubts_overruled, noting_doubts, report_failed_checks
 
 
 @dataclass(frozen=True)
@@ -126,7 +125,7 @@ def run_processes(
                 if isinstance(report, SupError):
                     raise report
                 if isinstance(report, FailedCheck):
-                    report_doubts(report)
+                    report_failed_checks(report)
                 else:
                     yield report
         finally:

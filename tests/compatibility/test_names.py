@@ -89,7 +89,9 @@ def test_names_that_have_moved_are_todays_and_say_so(earlier):
     module, _, name = earlier.rpartition(".")
     today = MOVED[module][name]
     importlib.import_module(module).__dict__.pop(name, None)  # as if this were its first use
-    with pytest.warns(DeprecationWarning, match=f"^{earlier}( is now {today}$|: Now )"):
+    # A module that has moved several times cannot know by which of its paths it was imported.
+    paths = [module, *(path for path, new in MOVED_MODULES.items() if new == MOVED_MODULES.get(module, module))]
+    with pytest.warns(DeprecationWarning, match=f"^({'|'.join(paths)}).{name}( is now {today}$|: Now )"):
         found = getattr(importlib.import_module(module), name)
     assert found is pkgutil.resolve_name(today)
     with warnings.catch_warnings(action="error"):

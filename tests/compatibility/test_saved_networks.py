@@ -1,6 +1,7 @@
 """Networks that ``torch.save(network)`` of an earlier release has saved whole."""
 
 import pickle
+import sys
 from supcore.utils.validation.plausibility import FailedCheck
 import pytest
 import torch
@@ -51,9 +52,10 @@ def test_what_a_user_has_changed_stays_and_the_optimizer_goes_on(tmp_path, monke
 
 @pytest.mark.skipif(torch.__version__ < "2.6", reason="this PyTorch cannot allow a class by another path")
 def test_a_class_that_the_user_allows_is_allowed_by_its_earlier_path_and_no_other(tmp_path, monkeypatch):
+    earlier_class = type("Doubt", (FailedCheck,), {"__module__": "supcore.doubts"})
     with monkeypatch.context() as earlier:
-        earlier.setattr(FailedCheck, "__module__", "supcore.doubts")
-        torch.save(FailedCheck("saved"), tmp_path / "earlier.pt")
+        earlier.setitem(vars(sys.modules[FailedCheck.__module__]), "Doubt", earlier_class)
+        torch.save(earlier_class("saved"), tmp_path / "earlier.pt")
     with torch.serialization.safe_globals([FailedCheck]):
         assert torch.load(tmp_path / "earlier.pt", weights_only=True) == FailedCheck("saved")
     with pytest.raises(pickle.UnpicklingError, match=r"supcore\.doubts\.Doubt"):

@@ -19,7 +19,7 @@ from supcore.networks import load_pretrained
 from supcore.perturbation import StereoPerturbation
 from supcore.reporting.statistics.summary import read_records
 from supcore.reporting.sharing import card
-from supcore.reporting.leaderboards.ranking import merged_leaderboard
+from supcore.leaderboard.ranking import merged_leaderboard
 from supcore.workflow.launch.sup_copies import keep_finished_sups
 from tests.unit.cli.command import run
 from tests.workflow.conftest import Workspace
