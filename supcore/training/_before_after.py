@@ -115,6 +115,7 @@ class DefenseResult:
         for share, errors in sorted(self.blends.items()):
             name = f"{share:g} (result)" if share == self.original_share else f"{share:g}"
             lines.append(f"  {name:46}{errors.clean:6.1f} %{errors.attacked:8.1f} %")
+        lines.append("The result has priority in the attacks, so the other attacked errors may be too low.")
         return "\n".join(lines)
 
 

@@ -14,11 +14,10 @@ import torch.distributed as dist
 
 from supcore.data.dataset import StereoDataset, StereoPair
 from supcore.errors import SupError
-from supcore.training import train_stereo
+from supcore.training import AlternatingFinetuning, train_stereo
 from supcore.training.distributed import run_processes
 from supcore.utils.files import checked_writes, write_text
-from supcore.utils.validation.plausibility import FailedCheck, noting_doubts
-from supcore.utils.validation.plausibility import report_failed_checks as report_doubts
+from supcore.utils.validation.plausibility import FailedCheck, noting_doubts, report_failed_checks
 from tests.conftest import wait_until
 
 pytestmark = pytest.mark.slow
@@ -60,7 +59,7 @@ def meet_for_ever(network, report):
 def write_twice(network, path, newer, report):
     """Work whose second process has a doubt and writes a file, and writes it again as soon as there is a newer one."""
     if dist.get_rank() == 1:
-        report_doubts(FailedCheck("truth.png: seems to be a depth", is_strong=True))
+        report_failed_checks(FailedCheck("truth.png: seems to be a depth", is_strong=True))
         write_text(path, "first")
     dist.barrier()
     report("first")
@@ -186,3 +185,20 @@ def test_a_killed_run_resumes_with_equal_bytes(train, two_processes, kill_after,
     resumed, history = train(tmp_path / "job.pt", processes=2, **TWO_STEPS)
     assert history == two_processes[1]
     assert all(map(torch.equal, resumed.state_dict().values(), two_processes[0].state_dict().values()))
+
+
+def test_alternating_attacks_give_the_result_of_one_process(make_small_network, pairs, passes, tmp_path):
+    """Every process runs the attack before the second step, so that their pools agree."""
+    results = []
+    for processes in (1, 2):
+        network = make_small_network()
+        options = passes(epochs=None, steps=3, freeze_batch_norm_from=0, learning_rate=1e-5, processes=processes)
+        extension = AlternatingFinetuning(probability=1.0, attacks=1)
+        with noting_doubts(despite_doubts=True):
+            history = train_stereo(
+                network, pairs, options, checkpoint=tmp_path / f"{processes}.pt", extension=extension
+            )
+        results.append((network.state_dict(), [row["loss"] for row in history]))
+    (expected, expected_losses), (actual, losses) = results
+    assert losses == pytest.approx(expected_losses, rel=1e-4)
+    torch.testing.assert_close(actual, expected, **TOLERANCE)
