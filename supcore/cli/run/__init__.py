@@ -287,23 +287,29 @@ def config_file(name: str | Path) -> str:
 
 
 def _files_with_content(names: Sequence[str | Path]) -> list[str]:
-    """Return the paths of the non-empty configurations (Snakemake rejects empty files), or else the demo's path."""
+    """Return the paths of the configurations that contain settings, or else the demo's path. Warn about the others."""
     from supcore.utils.files.package_files import shipped_file
     from supcore.utils.files.yaml_files import read_yaml
 
     files = []
+    empty = []  # Snakemake rejects these files
     for file in map(config_file, names):
         with suppress(OSError, ValueError):  # `check_config_files` reports the problem
-            if file.endswith((".yaml", ".yml")) and read_yaml(file) is None:
+            if file.endswith((".yaml", ".yml", ".json")) and read_yaml(file) in (None, {}):
+                empty.append(file)
                 continue
         files.append(file)
+    consequence = "the file is ignored" if files else "the demo's configuration is used instead"
+    for file in empty:
+        click.echo(f"warning: {file}: contains no setting, so {consequence}; add your settings to it", err=True)
     return files or [str(shipped_file("config/config.yaml"))]
 
 
 def default_config() -> str:
     """Return the configuration to use without ``--configfile``: ``config/config.yaml``, or else the demo's.
 
-    Other projects use the same file name, so the file is used only if it contains the key ``sups``.
+    Other projects use the same file name, so the file is used only if it contains ``sups``, or else both
+    ``networks`` and ``evaluation``.
     """
     from supcore.utils.files.package_files import shipped_file
     from supcore.utils.files.yaml_files import read_yaml
@@ -315,7 +321,7 @@ def default_config() -> str:
             raise SupError(
                 f"{OWN_CONFIG}: {error}; correct the file, or specify another one with --configfile"
             ) from error
-        if isinstance(content, dict) and "sups" in content:
+        if isinstance(content, dict) and ("sups" in content or {"networks", "evaluation"} <= content.keys()):
             return str(OWN_CONFIG)
         click.echo(
             f"{OWN_CONFIG} is not a supcore configuration (it has no 'sups' key); using the demo instead", err=True

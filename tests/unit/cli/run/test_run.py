@@ -136,10 +136,20 @@ def test_without_the_packages_of_the_workflow_one_line_says_what_to_install(monk
     assert refused("run") == "Error: supcore run needs snakemake: pip install 'supcore[workflow]'"
 
 
-@pytest.mark.parametrize("content", ["", "# sups: {steps: 12}\n"])
-def test_an_empty_configuration_changes_nothing(content, tmp_path):
+@pytest.mark.parametrize("content", ["", "# sups: {steps: 12}\n", "{}"])
+def test_an_empty_configuration_gets_a_warning_and_changes_nothing(content, tmp_path):
     (tmp_path / "mine.yaml").write_text(content)
-    assert supcore("plan", "config.yaml", tmp_path / "mine.yaml") == supcore("plan", tmp_path / "mine.yaml")
+    as_overlay, alone = run("plan", "config.yaml", tmp_path / "mine.yaml"), run("plan", tmp_path / "mine.yaml")
+    assert (as_overlay.exit_code, as_overlay.stdout) == (0, alone.stdout)
+    assert "mine.yaml: contains no setting, so the file is ignored" in as_overlay.stderr
+    assert "mine.yaml: contains no setting, so the demo's configuration is used" in alone.stderr
+
+
+def test_the_default_configuration_needs_no_sups(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    Path("config").mkdir()
+    Path("config/config.yaml").write_text("networks: {}\nevaluation: {}\n")
+    assert default_config() == "config/config.yaml"
 
 
 @pytest.mark.promise
