@@ -1,5 +1,7 @@
 """Search for the stripe pattern that increases the error of one or more networks most, without gradients."""
 
+from pathlib import Path
+
 import pandas as pd
 
 from supcore.attack.options import _SCENE_BUDGETS, STRIPE_ROUNDS
@@ -45,6 +47,7 @@ with job(snakemake) as running:
     search_seed = derived_seed(params.settings["seed"], "stripes", source, size, epsilon, seed)
     crop_size = params.attack.get("crop_size")
     identity = job_identity(snakemake)
+    is_fresh = not Path(params.checkpoint).exists()
     if predictions == "quick":
         indices = evenly_spaced(range(len(pairs)), 1 + len(STRIPE_ROUNDS))
         search = PlainStripeSearch(networks, sup, pairs, indices, search_seed, crop_size)
@@ -54,7 +57,9 @@ with job(snakemake) as running:
         finish_sup(sup, {"pattern": pattern, "predictions": trials}, (pairs, indices))
         history = [{"step": trials, "d1_clean": error}]
     elif predictions in _SCENE_BUDGETS:
-        progress = StepProgress(_SCENE_BUDGETS[predictions], name, running.log.info, unit="prediction")
+        progress = StepProgress(
+            _SCENE_BUDGETS[predictions], name, running.log.info, unit="prediction", is_fresh=is_fresh
+        )
         sup, found = search_scene_stripes(
             networks,
             pairs,
@@ -68,7 +73,7 @@ with job(snakemake) as running:
         history = [{"step": found["predictions"], "search_error": found["scene_stripes"]["search_error"]}]
     else:
         indices = searched_pairs(len(pairs))
-        progress = StepProgress(predictions, name, running.log.info, interval=len(indices))
+        progress = StepProgress(predictions, name, running.log.info, interval=len(indices), is_fresh=is_fresh)
         finished_search = search_stripes(
             networks,
             sup,

@@ -351,8 +351,9 @@ def attack_by_stripes(
 
     searched = [pairs.samples[index] for index in searched_pairs(len(pairs))]
     log_line(f"Searching for stripes with {predictions} predictions on {pluralize(len(searched), 'pair')}")
-    progress = StepProgress(predictions, "stripes", log_line, interval=len(searched), seconds=10)
     checkpoint = unfinished_work(output)
+    is_fresh = not checkpoint.exists()
+    progress = StepProgress(predictions, "stripes", log_line, interval=len(searched), seconds=10, is_fresh=is_fresh)
     models = model if isinstance(model, Sequence) else [model]
     with continuable(checkpoint):
         search = search_stripes(

@@ -48,6 +48,8 @@ class StepProgress:
         seconds: the minimum time between two log lines, unless a line has a note.
         clock: a function that returns the current time in seconds.
         unit: the name of a step in messages.
+        is_fresh: whether the job is known to start at step 0. Otherwise, a first call that reports more than
+            ``interval`` steps means that the job has resumed.
     """
 
     def __init__(
@@ -60,7 +62,9 @@ class StepProgress:
         seconds: float = 60,
         clock: Callable[[], float] = time.monotonic,
         unit: str = "step",
+        is_fresh: bool = False,
     ) -> None:
+        self._is_fresh = is_fresh
         self._total = total
         self._unit = unit
         self._log = log
@@ -82,7 +86,7 @@ class StepProgress:
             self._first_report = (step, self._clock())
             # The last call covers fewer steps if the interval does not divide the total.
             recent_steps = (step - 1) % self._interval + 1 if step == self._total else self._interval
-            self._earlier_steps = max(step - recent_steps, 0)
+            self._earlier_steps = 0 if self._is_fresh else max(step - recent_steps, 0)
             if self._earlier_steps > 0:
                 self._log(f"resuming from step {self._earlier_steps}")
             # Reset the bar, so that its rate is also measured from this call on.

@@ -248,6 +248,10 @@ def test_resuming_is_logged_once_and_does_not_count_for_the_rate():
     ]
 
 
+def test_a_fresh_job_may_report_any_number_of_steps_first():
+    assert lines([(1.0, 24, "a")], 300, is_fresh=True)[0].startswith("step 24 of 300")
+
+
 def test_a_job_that_reports_every_250_steps_is_not_taken_for_a_resumed_one():
     assert lines([(50.0, 250, "a"), (100.0, 500, "b")], 500, interval=250) == [
         "step 250 of 500 (5.00 steps/s, 00:50 left): a",
