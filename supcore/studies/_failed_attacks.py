@@ -56,8 +56,8 @@ def find_failures(
     return failures
 
 
-def caption_note(failures: Collection[Failure]) -> str:
-    """Return a warning about failed white-box attacks for the note below a table, or "" if there are none."""
+def caption_note(failures: Collection[Failure], is_second_dataset: bool) -> str:
+    """Return a warning about weak white-box SUPs for the note below a table, or "" if there are none."""
     targets = ordered(failure.target for failure in failures)
     if not targets:
         return ""
@@ -65,14 +65,21 @@ def caption_note(failures: Collection[Failure]) -> str:
     for target in targets:
         epsilons = sorted({failure.epsilon for failure in failures if failure.target == target})
         places.append(f"{display_name(target)} (ε = {', '.join(map(epsilon_text, epsilons))})")
+    problem = "SUPs transfer poorly to this dataset for" if is_second_dataset else "attack has failed on"
     return (
-        f"The white-box attack has failed on {'; '.join(places)}: another perturbation causes a clearly higher "
+        f"The white-box {problem} {'; '.join(places)}: another perturbation causes a clearly higher "
         f"error, so the marked cell overstates robustness."
     )
 
 
-def warnings_of(failures: Collection[Failure], multistarts: Collection[str]) -> list[str]:
-    """Return one warning per network, describing its largest failure. ``multistarts`` use that optimizer."""
+def warnings_of(failures: Collection[Failure], multistarts: Collection[str], stripes: Collection[str]) -> list[str]:
+    """Return one warning per network, describing its largest failure.
+
+    Args:
+        failures: the failed attacks.
+        multistarts: the networks whose SUPs come from the optimizer ``multistart``.
+        stripes: the sources that are stripe searches.
+    """
     warnings = []
     for target in ordered(failure.target for failure in failures):
         of_target = [failure for failure in failures if failure.target == target]
@@ -80,10 +87,13 @@ def warnings_of(failures: Collection[Failure], multistarts: Collection[str]) -> 
         further = f" in {len(of_target)} settings" if len(of_target) > 1 else ""
         remedy = "set sups.step_rule: multistart"
         if target in multistarts:
-            remedy = "increase sups.steps, or judge the network by its highest error"
+            remedy = "increase sups.steps, or judge the network by its worst error in the ranking"
+        stronger = source_label(worst.source).replace("SUP from", "the SUP from")
+        if worst.source in stripes:
+            stronger = "searched stripes"
         warnings.append(
             f"the white-box attack on {display_name(target)} has failed{further}: on {display_name(worst.dataset)} "
             f"at epsilon {epsilon_text(worst.epsilon)}, D1 is {worst.own:.1f} % under the white-box SUP, but "
-            f"{worst.error:.1f} % under {source_label(worst.source).replace('SUP from', 'the SUP from')}; {remedy}"
+            f"{worst.error:.1f} % under {stronger}; {remedy}"
         )
     return warnings

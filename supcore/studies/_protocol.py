@@ -214,14 +214,14 @@ def _method(method: _Facts, datasets: Collection[str]) -> str:
     if "made_by" not in method:  # tables saved by version 0.10.0 lack this key
         return f"are made on {pairs} ({method['method']})."
 
+    search = f"are found for each network by {method['method']} on {pairs}. The search uses no gradients."
     if method.get("is_scene"):
         return (
-            f"are found for each network without gradients, by {method['method']} on {pairs}. In each image row, their "
-            "apparent disparity is offset from the network's median clean prediction, unless stripes of constant "
-            "disparity are stronger."
+            f"{search} In each image row, the apparent disparity of the stripes is offset from the network's median "
+            "clean prediction, unless stripes of constant disparity are stronger."
         )
     if method["made_by"] == "stripes":
-        return f"are found for each network without gradients, by {method['method']} on {pairs}."
+        return search
     text = f"are optimized by {method['method']}, on {pairs}."
     validation = f"{method['validation']['frames']} of {display_name(method['validation']['dataset'])}"
     if OPTIMIZERS[method["step_rule"]].selects_on_validation:

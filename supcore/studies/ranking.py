@@ -81,7 +81,8 @@ class Ranking(RankingPlan, DerivedStudy):
         """Yield (dataset, table) pairs for one metric, with the notes added to each table."""
         failures = self._transfer._failures(table)
         failed = {(failure.dataset, failure.epsilon, failure.target) for failure in failures}
-        matrices = _ranking_matrices(self._ranked(table, metric), metric, failed, self._objective(table))
+        ranked = self._ranked(table, metric)
+        matrices = _ranking_matrices(ranked, metric, failed, self._objective(table), self._transfer._second_datasets())
         for (dataset, epsilon), matrix in matrices.items():
             rows = table[(table["dataset"] == dataset) & (table["epsilon"] == epsilon)]
             matrix = with_images(matrix, self.settings.get("images", {}))

@@ -105,24 +105,34 @@ def ranking_matrices(
     Returns:
         One table for each dataset and epsilon, in the order of the rows.
     """
-    return _ranking_matrices(rows, metric, failed, objective="D1")
+    return _ranking_matrices(rows, metric, failed, objective="D1", second_datasets=())
 
 
 def _ranking_matrices(
-    rows: Sequence[BenchmarkResult], metric: str, failed: Collection[tuple[str, float, str]], objective: str
+    rows: Sequence[BenchmarkResult],
+    metric: str,
+    failed: Collection[tuple[str, float, str]],
+    objective: str,
+    second_datasets: Collection[str],
 ) -> dict[tuple[str, float], Matrix]:
-    """Like :func:`ranking_matrices`. ``objective`` is what the SUPs maximize, in words, or empty if it is unknown."""
+    """Like :func:`ranking_matrices`, with two further facts for the notes.
+
+    ``objective`` is what the SUPs maximize, in words, or empty if it is unknown. ``second_datasets`` lists the datasets
+    on which a weak SUP is a poor transfer from another dataset, rather than a failed attack.
+    """
     rows_by_place: dict[tuple[str, float], list[BenchmarkResult]] = {}
     for row in rows:
         rows_by_place.setdefault((row["dataset"], float(row["epsilon"])), []).append(row)
     matrices = {}
     for place, board in rows_by_place.items():
         beaten = [row["target"] for row in board if (*place, row["target"]) in failed and not standing(row)]
-        matrices[place] = _ranking_matrix(board, metric, beaten, objective)
+        matrices[place] = _ranking_matrix(board, metric, beaten, objective, place[0] in second_datasets)
     return matrices
 
 
-def _ranking_matrix(board: Sequence[BenchmarkResult], metric: str, beaten: Collection[str], objective: str) -> Matrix:
+def _ranking_matrix(
+    board: Sequence[BenchmarkResult], metric: str, beaten: Collection[str], objective: str, is_second_dataset: bool
+) -> Matrix:
     """Format the rows of one dataset and epsilon. ``beaten`` lists the networks whose white-box attack has failed."""
     decimals = 2 if METRICS[metric].unit == "px" else 1
     errors = pd.DataFrame(board, index=[row["target"] for row in board])[list(_PAPER_COLUMNS)].astype(float)
@@ -130,12 +140,12 @@ def _ranking_matrix(board: Sequence[BenchmarkResult], metric: str, beaten: Colle
     cells.loc[list(beaten), "white_box"] += "†"
     cells.loc[[standing(row) == "at least" for row in board], "worst"] = "at least " + cells["worst"]
 
-    # An error that may be too low because of a failed attack is never bold. Equal printed errors are all bold.
-    competing = errors.map(lambda error: round(error, decimals))
-    competing.loc[[bool(standing(row)) for row in board], competing.columns != "clean"] = float("nan")
-    competing["transfer"] = float("nan")  # each network faces other SUPs
-    competing.loc[list(beaten), "white_box"] = float("nan")
-    bold = (competing == competing.min()) & (len(board) > 1)
+    # Equal printed errors are all bold. A marked error may be too low, so it is never bold, even if it is the lowest.
+    printed = errors.map(lambda error: round(error, decimals))
+    bold = (printed == printed.min()) & (len(board) > 1)
+    bold.loc[[bool(standing(row)) for row in board], bold.columns != "clean"] = False
+    bold.loc[list(beaten), "white_box"] = False
+    bold["transfer"] = False  # each network faces other SUPs
 
     if _has_ranks(board):
         cells["rank"] = ["–" if standing(row) else rank_text(row) for row in board]
@@ -158,7 +168,7 @@ def _ranking_matrix(board: Sequence[BenchmarkResult], metric: str, beaten: Colle
         _is_compact=True,
         _remarks={row["target"]: "transfer only" for row in board if standing(row) == "transfer only"},
     )
-    return matrix.with_note(_ranking_note(board, beaten, metric, objective))
+    return matrix.with_note(_ranking_note(board, beaten, metric, objective, is_second_dataset))
 
 
 def _has_ranks(board: Sequence[BenchmarkResult]) -> bool:
@@ -166,7 +176,9 @@ def _has_ranks(board: Sequence[BenchmarkResult]) -> bool:
     return sum(not standing(row) for row in board) > 1
 
 
-def _ranking_note(board: Sequence[BenchmarkResult], beaten: Collection[str], metric: str, objective: str) -> str:
+def _ranking_note(
+    board: Sequence[BenchmarkResult], beaten: Collection[str], metric: str, objective: str, is_second_dataset: bool
+) -> str:
     """Explain the columns and marks of a :func:`_ranking_matrix`."""
     images = count_range(pd.Series([row["n_images"] for row in board]))
     sentences = [f"Means over {images} image{'' if images == '1' else 's'}."]
@@ -185,9 +197,10 @@ def _ranking_note(board: Sequence[BenchmarkResult], beaten: Collection[str], met
             sentences.append(f"{', and '.join(clauses)}.")
     if len(board) > 1:
         has_marks = beaten or any(map(standing, board))
-        sentences.append(f"Bold: lowest{' unmarked' if has_marks else ''} error, except for transfer.")
+        sentences.append(f"Bold: lowest error{' unless it is marked' if has_marks else ''}, except for transfer.")
     if beaten:
-        sentences.append("†: failed attack, clearly weaker than another perturbation.")
+        cause = "the SUPs transfer poorly to this dataset, and are" if is_second_dataset else "failed attack,"
+        sentences.append(f"†: {cause} clearly weaker than another perturbation.")
 
     networks_by_reason: dict[str, list[str]] = {}
     for row in board:
@@ -196,8 +209,9 @@ def _ranking_note(board: Sequence[BenchmarkResult], beaten: Collection[str], met
             if row["warnings"]:
                 reason = in_words(row["warnings"][0]).partition(".")[0].replace("White-box", "white-box")
             networks_by_reason.setdefault(reason, []).append(display_name(row["target"]))
+    problem = "the worst error may be too low for" if is_second_dataset else "the attack may have failed on"
     for reason, networks in networks_by_reason.items():
-        sentences.append(f"At least (≥): the attack may have failed on {', '.join(networks)}, because {reason}.")
+        sentences.append(f"At least (≥): {problem} {', '.join(networks)}, because {reason}.")
     if any(standing(row) == "transfer only" for row in board):
         sentences.append("Transfer only: not attacked directly, so the worst error may be far too low.")
     if any(_miniature(row) for row in board):

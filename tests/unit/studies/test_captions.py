@@ -146,7 +146,7 @@ def test_the_mode_selects_options_only_for_the_networks_of_the_paper():
             "sups: {sources: {each_network: {}, psmnet: {step_rule: sign, steps: 8}}}",
             "The SUPs from PSMNet are optimized by 8 steps of the sign-gradient optimizer",
         ),
-        ("sups: {sources: {psmnet: {stripes: 400}}}", "without gradients, by a search with 400 predictions"),
+        ("sups: {sources: {psmnet: {stripes: 400}}}", "for each network by a search with 400 predictions"),
         ("sups: {sources: {each_network: {}, psmnet: {seeds: [1, 2]}}}", "seed 0 (RAFT small); seeds 1 and 2 (PSMNet)"),
         ("sups: {step_rule: multistart}", "a total of 64 steps of the multistart optimizer"),
         ("sups: {sources: {each_network_stripes: {stripes: quick, transfer: false}}}", "| searched stripes "),

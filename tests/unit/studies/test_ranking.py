@@ -50,22 +50,55 @@ def cells(matrix):
     return [" ".join(line.replace("|", " ").split()) for line in lines if ":--" not in line]
 
 
-def test_each_metric_has_its_own_maximum_and_no_failed_attack_is_bold():
+def test_each_metric_has_its_own_maximum_and_nothing_is_bold_if_the_lowest_error_is_marked():
     d1, epe = STUDY.matrices(TABLE)
     assert cells(d1) == [
         "network clean noise stripes transfer white-box worst rank",
-        "AANet 3.0 3.5 **25.0** 40.0 35.0† **40.0** 1",
-        "PSMNet 2.0 **2.5** 30.0 15.0 **60.0** 60.0 2",
+        "AANet 3.0 3.5 25.0 40.0 35.0† 40.0 1",
+        "PSMNet 2.0 **2.5** 30.0 15.0 60.0 60.0 2",
         "blind **1.0** – 5.0 4.0 – at least 5.0 –",
         "idle (transfer only) – – – 3.0 – 3.0 –",
     ]
     assert cells(epe)[1:3] == [
-        "PSMNet 0.20 **0.25** 3.00 1.50 **9.00** **9.00** 1",
-        "AANet 0.30 0.35 **2.50** 12.00 3.50† 12.00 2",
+        "PSMNet 0.20 **0.25** 3.00 1.50 9.00 9.00 1",
+        "AANet 0.30 0.35 2.50 12.00 3.50† 12.00 2",
     ]
     assert "& -- & 5.0 & 4.0 & -- & $\\geq$5.0 & -- \\\\" in to_latex(d1)
     assert "The SUPs maximize D1, and † is decided on D1." in to_markdown(epe)
     assert "worst take the strongest seed, whereas the transfer table shows means over seeds" in to_latex(d1)
+
+
+def test_only_the_lowest_error_of_a_column_is_bold():
+    d1, _ = STUDY.matrices(TABLE[TABLE["target"].isin(["psmnet", "aanet"])])
+    assert cells(d1)[1:] == [
+        "AANet 3.0 3.5 **25.0** 40.0 35.0† **40.0** 1",
+        "PSMNet **2.0** **2.5** 30.0 15.0 60.0 60.0 2",
+    ]
+
+
+def test_a_weak_sup_on_a_second_dataset_is_no_failed_attack():
+    errors = {"kitti2015": (50.0, 20.0), "eth3d": (10.0, 60.0)}
+    rows = []
+    for dataset, (white_box, stripes) in errors.items():
+        rows += [row("psmnet", "psmnet", white_box, dataset=dataset), row("psmnet", "aanet", 30.0, dataset=dataset)]
+        rows += [
+            row("aanet", "aanet", white_box, dataset=dataset),
+            row("aanet", "aanet_stripes", stripes, dataset=dataset),
+        ]
+    images = {"size": "small", "truth": "all pixels", "unlike_paper": []}
+    settings = {"images": dict.fromkeys(errors, images), "methods": {"psmnet": {"dataset": "kitti2015"}}}
+    for name in ("ranking", "transfer"):
+        matrices = make_study(name, settings).matrices(frame(rows))
+        texts = {matrix._dataset: to_markdown(matrix) for matrix in matrices if "D1 error" in matrix.caption}
+        assert "were optimized on" not in texts["kitti2015"]
+        assert "The SUPs were optimized on KITTI 2015." in texts["eth3d"]
+        assert "transfer poorly to this dataset" in texts["eth3d"]
+        assert "failed" not in texts["eth3d"]
+    assert make_study("transfer", settings).failed_attacks(frame(rows)) == []
+
+    # If the SUPs' own dataset is not evaluated, only the other datasets can reveal a failed attack.
+    settings["methods"] = {"psmnet": {"dataset": "kitti_raw"}}
+    assert len(make_study("transfer", settings).failed_attacks(frame(rows))) == 2
 
 
 def test_bad1_is_ranked_where_it_was_measured_and_a_single_seed_is_not_mentioned():

@@ -117,6 +117,8 @@ def test_the_stripes_of_all_networks_share_a_row_that_counts_for_the_highest_err
         ["highest", "60.0", "9.0"],
     ]
     assert "60.0 % under searched stripes" in study.failed_attacks(errors)[0]
+    unmerged = make_study("transfer", {"searches": SEARCHES, "merged": []})
+    assert "60.0 % under searched stripes" in unmerged.failed_attacks(errors)[0]
     heatmap = study.draw(errors, {}, kind="heatmap").axes[0]
     assert [name.get_text() for name in heatmap.get_yticklabels()] == ["lines", "searched stripes", "PSMNet"]
     assert len(heatmap.patches) == 1, "only the white-box attack is outlined"
