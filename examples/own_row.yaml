@@ -8,7 +8,7 @@
 networks:
   mine:
     architecture: anynet  # EDIT: a built-in architecture, mine.py:build, or mine.onnx
-    weights: {mine: {registry: kitti15}}  # EDIT: {bundled: weights.pth}, or {untrained: true} for an ONNX file
+    weights: {mine: {registry: kitti15}}  # EDIT: {bundled: weights.pth}; for an ONNX file, delete this line
 
 datasets:
   driving_stereo: null

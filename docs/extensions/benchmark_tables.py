@@ -64,7 +64,6 @@ def ranking(name: str) -> str:
         if any("whole_clean" in other for other in rows):
             cells |= error_cells(row, ["whole_clean", "whole_attacked"])
         cells["effort"] = f"{efforts[row['command']]:g}"
-        cells[INITIALIZATIONS] = initializations_cell(row["checks"])
         limits = training_range(row)
         cells["range over training runs"] = f"{limits[0]:.1f} to {limits[1]:.1f}" if limits else None
         seen = ["trained on ETH3D"] if has_seen_the_data(row) else []
