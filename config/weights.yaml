@@ -844,6 +844,10 @@ weights:
       corrected: {}
       trained_on: {middlebury2006: ":", middeval3: ":"}
     balanced: {<<: *nvresnet2d_defended, difference: {<<: *nvresnet2d_difference, original_share: 0.4}}
+    defended_kitti:
+      <<: *nvresnet2d_defended
+      difference: {path: resources/defended_weights/nvresnet2d_kitti.safetensors, sha256: "fc92ba2e1d3265be"}
+      trained_on: {kitti2015: ":"}  # and KITTI raw
 
   # Optical flow of FlyingChairs and FlyingThings3D; it has seen no stereo pair.
   raft_small:
