@@ -3,7 +3,11 @@
 - ``<!-- defended: FOLDER -->`` contains the medians over the training runs of each network and method.
 - ``<!-- runs: FOLDER -->`` contains the errors of each training run under each tool.
 - ``<!-- effects: FOLDER -->`` contains the clean errors on other data, and the CPU times.
+
+Each table also contains the runs in the subfolders of ``FOLDER``.
 """
+
+from pathlib import Path
 
 import pandas as pd
 
@@ -13,30 +17,45 @@ from supcore.utils.files import read_json
 
 PRETRAINED = "none"  # the method of the pretrained weights
 
+# The label of each method, in the order of the tables.
+METHODS = {
+    PRETRAINED: PRETRAINED,
+    "universal": "`universal`",
+    "alternating": "`alternating`",
+    "driving_stereo": "`alternating` with DrivingStereo",
+}
+
 
 def _runs(folder: str) -> pd.DataFrame:
+    """Return the rows of :func:`_runs_in` for a folder and its subfolders, in the order of the tables."""
+    folders = [file.parent for file in sorted((STORED / folder).rglob("costs.csv"))]
+    runs = pd.concat(map(_runs_in, folders)).drop_duplicates(["network", "method", "seed"])
+    runs["method"] = pd.Categorical(runs["method"], list(METHODS))
+    return runs.sort_values(["network", "method", "seed"])
+
+
+def _runs_in(folder: Path) -> pd.DataFrame:
     """Return one row per set of weights, with D1 in percent. The experiment ``worst`` provides the pretrained rows."""
-    runs = pd.read_csv(STORED / folder / "costs.csv", index_col="target")
-    rankings = pd.concat([pd.read_csv(STORED / name / "ranking.csv") for name in ("worst", folder)])
+    runs = pd.read_csv(folder / "costs.csv", index_col="target")
+    rankings = pd.concat([pd.read_csv(place / "ranking.csv") for place in (STORED / "worst", folder)])
     runs["template"] = rankings.query("metric == 'd1' and reference == 'ground_truth'").set_index("target")["worst"]
-    runs["benchmark_on_16"] = pd.Series(
-        {row["target"]: row["worst"] for row in read_json(STORED / folder / "leaderboard.json")}
-    )
+    runs["benchmark_on_16"] = pd.Series({row["target"]: row["worst"] for row in read_json(folder / "leaderboard.json")})
     runs["worst"] = runs[["template", "benchmark"]].max(axis="columns")
     runs["share"] = (runs["check"] - runs["kitti"]) / (runs["template"] - runs["kitti"])
 
     runs = runs[~runs.index.str.endswith("_defended_kitti")]
     names = runs.index.to_series().str.extract(r"(?P<network>[^_]+)(?:_(?P<method>\D+)(?P<seed>\d))?")
     runs = runs.join(names.fillna({"method": PRETRAINED}))
-    runs["method"] = pd.Categorical(runs["method"], [PRETRAINED, "universal", "alternating"])
-    return runs.sort_values(["network", "method", "seed"])
+    if folder.name in METHODS:  # a variant of the training
+        runs.loc[runs["method"] != PRETRAINED, "method"] = folder.name
+    return runs
 
 
 def _table(runs: pd.DataFrame, columns: dict[str, str], lists_runs: bool) -> str:
     """Format one row per network and method. A cell is the median over the training runs, or lists all of them."""
     printed = []
     for (network, method), rows in runs.groupby(["network", "method"], observed=True):
-        cells = {"network": display_name(str(network)), "method": method if method == PRETRAINED else f"`{method}`"}
+        cells = {"network": display_name(str(network)), "method": METHODS[str(method)]}
         for heading, column in columns.items():
             values = rows[column].dropna()
             shown = values if lists_runs or values.empty else [values.median()]

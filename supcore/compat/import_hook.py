@@ -77,6 +77,14 @@ class EarlierModules(MetaPathFinder, Loader):
         return paths
 
     @cached_property
+    def earlier_modules(self) -> dict[str, list[str]]:
+        """The earlier paths of each module that has moved as a whole, by its current path."""
+        paths: dict[str, list[str]] = {}
+        for earlier, today in MOVED.items():
+            paths.setdefault(today, []).append(earlier)
+        return paths
+
+    @cached_property
     def new_homes(self) -> set[str]:
         """Modules whose classes files of ``torch.save`` may name by other paths."""
         return {*MOVED.values(), *(path.rpartition(".")[0] for path in self.earlier_paths)}
@@ -114,7 +122,7 @@ class EarlierModules(MetaPathFinder, Loader):
         names["__getattr__"] = partial(self._find, module, names.get("__getattr__"))
 
     def _find(self, module: ModuleType, own: Callable[[str], Any] | None, name: str) -> Any:
-        paths = [module.__name__, *(path for path, today in MOVED.items() if today == module.__name__)]
+        paths = [module.__name__, *self.earlier_modules.get(module.__name__, ())]
         for place in paths:
             if name == "__path__" and place in self.packages:
                 return []  # it was a package, whose modules are found here
@@ -182,5 +190,5 @@ class _WithEarlierNames(SourceFileLoader):
         super().exec_module(module)
         if module.__name__ in self.finder.changed_modules:
             self.finder.exec_module(module)
-        earlier_modules = [path for path, today in MOVED.items() if today == module.__name__]
+        earlier_modules = self.finder.earlier_modules.get(module.__name__, [])
         offer_earlier_paths(module, earlier_modules, self.finder.earlier_paths)

@@ -42,10 +42,11 @@ def lazy_names(package: str) -> Callable[[str], Any]:
         package: the package's ``__name__``.
     """
     contents = vars(sys.modules[package])
-    modules = _late_imports(Path(contents["__file__"]))
-    contents["__dir__"] = lambda: sorted({*contents, *modules})
+    file = Path(contents["__file__"])
+    contents["__dir__"] = lambda: sorted({*contents, *_late_imports(file)})
 
     def get(name: str) -> Any:
+        modules = _late_imports(file)
         if name not in modules:
             raise AttributeError(f"module {package!r} has no attribute {name!r}")
         # `__import__` with `fromlist` behaves like `from … import`, so it also finds submodules.
@@ -54,6 +55,7 @@ def lazy_names(package: str) -> Callable[[str], Any]:
     return get
 
 
+@cache
 def _late_imports(file: Path) -> dict[str, str]:
     """Map each name that a file imports under ``if TYPE_CHECKING`` to the module that provides it."""
     modules = {}
