@@ -30,13 +30,14 @@ from supcore.data._given_pairs import given_pairs
 from supcore.data.dataset import StereoPair
 from supcore.data.indexing import index_pairs
 from supcore.data.manifest import StereoSample, read_manifest
-from supcore.networks.loading.pretrained import weights_by_network
 from supcore.perturbation import StereoPerturbation
 from supcore.training import validate
 from supcore.training._attacks import attack_target
 from supcore.training._before_after import DefenseCheck
 from supcore.training._check_budget import check_efforts
-from supcore.utils.files import read_json
+from supcore.utils.files import read_json, sha256
+from supcore.utils.files.package_files import SHIPPED
+from supcore.utils.files.tensors import read_tensors
 from supcore.utils.files.yaml_files import read_yaml
 
 SIZE = (256, 640)
@@ -83,6 +84,12 @@ def closing_check(original, tuned, training, checked, steps):
     return check, efforts
 
 
+def is_included(architecture, weights):
+    """Whether the included weights of a network were packed from this file."""
+    packed = SHIPPED / f"resources/defended_weights/{architecture}_kitti.safetensors"
+    return packed.exists() and read_tensors(packed, only_header=True)[1]["before_rounding"] == sha256(weights)
+
+
 def measure(experiment, driving_root):
     plan = plan_of(*RUNS[experiment])
     results = Path("results/experiments", experiment)
@@ -101,7 +108,7 @@ def measure(experiment, driving_root):
         (proof,) = read_json(folder / "row.json")["proofs"]
         sup = StereoPerturbation.load(folder / "proofs" / proof["file"], image_size=SIZE)
         row["benchmark"] = validate(attack_target(tuned), test_frames, perturbation=sup)["d1"]
-        if name.endswith("_alternating0") and INCLUDED in weights_by_network()[architecture]:
+        if is_included(architecture, results / f"weights/{name}/tuned.safetensors"):
             included = load_pretrained(architecture, INCLUDED)
             rows[f"{architecture}_{INCLUDED}"] = clean_errors(included, sets)
             rows[f"{architecture}_{INCLUDED}"]["benchmark"] = validate(included, test_frames, perturbation=sup)["d1"]
