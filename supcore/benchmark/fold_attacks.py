@@ -138,8 +138,8 @@ class FoldAttacks:
         # The second stage is initialized with the stripes, which also remain candidates themselves.
         count = scale_by_effort(SECOND_FINALISTS, effort.finalists)
         if effort.gradients:
-            screening = partial(race_gradients, context, waves, effort.gradients, self._generator("gradients"))
-            refined = [self._found(WHITE_BOX, tiles) for tiles in self._once("gradients", screening)[:count]]
+            search = partial(race_gradients, context, waves, effort.gradients, self._generator("gradients"))
+            refined = [self._found(WHITE_BOX, tiles) for tiles in self._once("gradients", search)[:count]]
         else:
             search = partial(race_textures, context, waves, effort.stripes, self._generator("textures"))
             sums = self._once("sums of stripes", search)[:count]

@@ -31,7 +31,7 @@ class RunState:
         batches: the batch size for passes through the network.
 
     Examples:
-        >>> run = Run()
+        >>> run = RunState()
         >>> run.once("an attack", lambda: 1), run.once("an attack", lambda: 2)
         (1, 1)
     """

@@ -24,7 +24,7 @@ _DATASETS = {
 # The row order of CSV files, which differs from the registry's order in that these three networks come last.
 _LAST = ("raft_small", "nvresnet2d", "nvtiny")
 _BUILT_IN = [*(name for name in NETWORKS if name not in _LAST), *_LAST]
-# The networks in the paper's order, then newer networks, then datasets. `label` derives the names of variants.
+# The networks in the paper's order, then newer networks, then datasets. `display_name` derives the names of variants.
 _NAMES = {
     **{name: Architecture(name).label or name for name in _BUILT_IN},
     "hitnet": "HITNet",

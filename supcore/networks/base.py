@@ -21,7 +21,8 @@ from supcore.utils.runtime.device import at_least_float32
 from supcore.utils.validation.inputs import IMAGENET_MEAN as IMAGENET_MEAN
 from supcore.utils.validation.inputs import PairCheck
 
-# Defaults of the integer and boolean attributes that `stated` reads. Any other attribute is a (height, width) pair.
+# Defaults of the integer and boolean attributes that `declared_attribute` reads. Any other attribute is a (height,
+# width) pair.
 _NUMBERS = {"smallest_image_side": 1, "padding_remainder": 0, "is_quantized": False}
 IMAGENET_STD = (0.229, 0.224, 0.225)
 Precision = Literal["float32", "bfloat16", "auto"]

@@ -22,11 +22,11 @@ include: "{repository}/Snakefile"
 def print_fingerprints():
     import hashlib, json
     jobs = {{}}
-    for step in set(PLANNER._run.steps.values()):
-        result = step.result
+    for node in set(PLANNER._run.nodes.values()):
+        result = node.result
         if not any(version.startswith(("tables", "figures")) for version in result.params.get("versions", ())):
             inputs = {{name: len(paths) for name, paths in result.inputs.items()}}
-            jobs.setdefault(result.rule, []).append(json.dumps([result.name, step.recipe, inputs], sort_keys=True))
+            jobs.setdefault(result.rule, []).append(json.dumps([result.name, node.recipe, inputs], sort_keys=True))
     for rule, texts in jobs.items():
         print("\\nfingerprints", rule, len(texts), hashlib.sha256(str(sorted(texts)).encode()).hexdigest()[:16])
 

@@ -40,7 +40,7 @@ class Unreadable:
 
 
 def is_placeholder(value: Any) -> bool:
-    """Return whether a value is a placeholder for an unknown pickled object; see ``files/_placeholders.py``."""
+    """Return whether a value is a placeholder for an unknown pickled object; see ``utils/files/_placeholders.py``."""
     return hasattr(type(value), "is_placeholder")
 
 

@@ -1,6 +1,6 @@
 """Store archived copies of replaced results and checkpoints.
 
-A :class:`Archive` is the archive of one result or checkpoint: files or folders whose names share a prefix and end with
+An :class:`Archive` is the store of one result or checkpoint: files or folders whose names share a prefix and end with
 a hash. Files are archived as hard links where possible, which requires neither copying nor additional disk space.
 """
 

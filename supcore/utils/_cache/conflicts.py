@@ -23,7 +23,7 @@ class OwnRecords:
     Args:
         node: the job that produces the result, after the result was compared with its provenance record.
         written: the result's provenance record, or None if it has none.
-        contents: the cache of file hashes.
+        hash_cache: the cache of file hashes.
     """
 
     def __init__(self, node: JobNode, written: Record | None, hash_cache: HashCache) -> None:

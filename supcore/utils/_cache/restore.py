@@ -235,7 +235,7 @@ class ResultArchive:
         kind = self._result.kind
         own_folder = self._own_folder()
         needless = []
-        archive = []
+        replaced = []
         displaced = []
         for copy in self:
             is_another = copy.folder != own_folder and self._result.name not in copy.absent
@@ -244,8 +244,8 @@ class ResultArchive:
             elif not (kind.copies and is_another and kind.took_work(copy.record_file)):
                 needless.append(copy.folder)
             elif kind.is_made_by_job(copy.record_file):
-                archive.append(copy.folder)
-        discard(needless + archive[kind.copies :] + displaced[MOST_REPLACED:])
+                replaced.append(copy.folder)
+        discard(needless + replaced[kind.copies :] + displaced[MOST_REPLACED:])
         with suppress(OSError):  # stop at the first non-empty folder
             for folder in self._archive.stem.parents:
                 if self.folder != Path(self._result.name).parent and folder.is_relative_to(self.folder):

@@ -52,7 +52,7 @@ class Run:
         self.nodes |= dict.fromkeys(job.outputs, node)
         return node
 
-    def decide(self, new_steps: Iterable[JobNode], others: Iterable[Job]) -> None:
+    def decide(self, new_nodes: Iterable[JobNode], others: Iterable[Job]) -> None:
         """Check new nodes for staleness, in order, and set ``unfinished`` to the nodes that must run.
 
         ``others`` are the jobs without a fingerprint that will also run.
@@ -60,7 +60,7 @@ class Run:
         Raises:
             CopyError: a current copy of a result cannot be restored.
         """
-        for node in new_steps:
+        for node in new_nodes:
             try:
                 self.checker.check(node)
             except CopyError:

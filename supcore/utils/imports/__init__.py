@@ -134,7 +134,7 @@ def code_of(path: str) -> str:
     """
     module, _, attribute = path.partition(":")
     top, *below = module.split(".")
-    if top == "supcore":  # changes to the library's own code are tracked in running/stage_versions.py
+    if top == "supcore":  # changes to the library's own code are tracked in utils/runtime/stage_versions.py
         return module
     root = _place_of(top)
     source = _file(root.joinpath(*below))

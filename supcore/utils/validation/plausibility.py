@@ -88,7 +88,7 @@ def noting_doubts(despite_doubts: bool = False, warn: Callable[[str], object] | 
 
     Examples:
         >>> with noting_doubts(despite_doubts=True, warn=print) as doubts:
-        ...     report(Doubt("truth.png: seems to be a depth", is_strong=True))
+        ...     report_failed_checks(FailedCheck("truth.png: seems to be a depth", is_strong=True))
         truth.png: seems to be a depth
         >>> len(doubts)
         1

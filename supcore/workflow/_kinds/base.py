@@ -31,19 +31,19 @@ from supcore.utils.runtime.fingerprint import fingerprint_of
 class StereoKind(Kind):
     """The base result type for the workflow's rules, and for rules that a user adds."""
 
-    def describe(self, result: Result, contents: HashCache) -> tuple[dict[str, Any], dict[str, Any]]:
-        settings, selection = super().describe(result, contents)
+    def describe(self, result: Result, hash_cache: HashCache) -> tuple[dict[str, Any], dict[str, Any]]:
+        settings, selection = super().describe(result, hash_cache)
         return fingerprint_of(settings), selection
 
     @adapted_by("_fingerprints.read_earlier_record")
-    def read(self, result: Result, contents: HashCache, file: Path | None = None) -> Record | None:
-        return super().read(result, contents, file)
+    def read(self, result: Result, hash_cache: HashCache, file: Path | None = None) -> Record | None:
+        return super().read(result, hash_cache, file)
 
     @adapted_by("_fingerprints.offer_earlier_download")
     def further_copies(
-        self, result: Result, present: Record, copies: list[Copy], contents: HashCache, *, can_run: bool
+        self, result: Result, present: Record, copies: list[Copy], hash_cache: HashCache, *, can_run: bool
     ) -> Iterator[Copy]:
-        return super().further_copies(result, present, copies, contents, can_run=can_run)
+        return super().further_copies(result, present, copies, hash_cache, can_run=can_run)
 
     def opened(self, result: Result) -> dict[str, str]:
         """Return the hashes of the files that the networks' code has read, keyed by relocatable paths."""
@@ -101,7 +101,7 @@ def _code_folders(result: Result) -> Iterator[tuple[str, Path]]:
             yield f"<network {number}>/", source.absolute().parent
 
 
-def read_weights(file: Path, original: str, contents: HashCache) -> str:
+def read_weights(file: Path, original: str, hash_cache: HashCache) -> str:
     """Hash a weights file, ignoring the path of the user's code or ONNX file in its header."""
     return file_hash(file, _weights_hash)
 
@@ -120,7 +120,7 @@ def _weights_hash(file: Path) -> str:
     return sha256(file)
 
 
-def read_predictions(file: Path, original: str, contents: HashCache) -> str:
+def read_predictions(file: Path, original: str, hash_cache: HashCache) -> str:
     """Hash clean predictions. Recomputed predictions, which may be rounded differently, keep the original hash."""
     digest = file_hash(file)
     with suppress(OSError, ValueError, KeyError, TypeError):

@@ -57,7 +57,7 @@ class ErrorsBySup(StereoKind):
                 write_cell(file, cell)
 
     def further_copies(
-        self, result: Result, present: Record, copies: list[Copy], contents: HashCache, *, can_run: bool
+        self, result: Result, present: Record, copies: list[Copy], hash_cache: HashCache, *, can_run: bool
     ) -> Iterator[Copy]:
         """Yield the stored tables that agree with the user's metrics, and then a table assembled from cached cells.
 
@@ -70,7 +70,7 @@ class ErrorsBySup(StereoKind):
         tables = {}
         opened = self.opened(result)
         for copy in reversed(copies):
-            record = copy.whole_record(result, present, contents)
+            record = copy.whole_record(result, present, hash_cache)
             if record is not None:
                 cells = cells_in(copy.places[result.name], record.stored_form())
                 (stored if copy.is_foreign else own).update(cells)

@@ -32,22 +32,22 @@ Rows = list[dict[str, str]]
 class ListedPairs(StereoKind):
     """The manifest of a dataset on disk, fingerprinted by its pairs instead of ``entry`` and ``layout_options``."""
 
-    def describe(self, result: Result, contents: HashCache) -> tuple[dict[str, Any], dict[str, Any]]:
+    def describe(self, result: Result, hash_cache: HashCache) -> tuple[dict[str, Any], dict[str, Any]]:
         settings = result.params | {"wildcards": result.wildcards}
         selection = selection_of(settings.pop("entry"), settings.pop("layout_options"), result.wildcards["split"])
         try:
-            rows = _listed_rows(result, contents)
+            rows = _listed_rows(result, hash_cache)
         except SupError:
             # The job that writes the manifest reports this error later.
             settings["pairs"] = UNLISTED
         else:
-            settings["pairs"] = None if rows is None else _pairs_hash(_samples_in(rows), result.name, contents)
+            settings["pairs"] = None if rows is None else _pairs_hash(_samples_in(rows), result.name, hash_cache)
         return fingerprint_of(settings), selection
 
-    def output_hashes(self, result: Result, places: Files, contents: HashCache) -> Hashes:
+    def output_hashes(self, result: Result, places: Files, hash_cache: HashCache) -> Hashes:
         if not _has_data(result):  # the cached image hashes may belong to another copy of the dataset
             return {"manifest": [None]}
-        return super().output_hashes(result, places, contents)
+        return super().output_hashes(result, places, hash_cache)
 
     def reworded(self, result: Result, change: Change) -> Change:
         if change.setting != self.source:
@@ -58,28 +58,28 @@ class ListedPairs(StereoKind):
         place = f"Dataset {result.wildcards['dataset']} is missing from {result.params['entry']['root']}"
         return f"{place}; using the recorded hashes of its pairs to check whether its results are up to date"
 
-    def settle(self, result: Result, contents: HashCache) -> None:
+    def settle(self, result: Result, hash_cache: HashCache) -> None:
         if Path(result.name).is_file():
-            _follow(result.name, _listed_rows(result, contents), contents)
+            _follow(result.name, _listed_rows(result, hash_cache), hash_cache)
 
 
 class WrittenPairs(StereoKind):
     """The result type of a job that writes a folder of ``images`` and a ``manifest``, whose hash covers the images."""
 
-    def output_hashes(self, result: Result, places: Files, contents: HashCache) -> Hashes:
+    def output_hashes(self, result: Result, places: Files, hash_cache: HashCache) -> Hashes:
         (folder,) = places["images"]
         count = f"{len(names_in(folder))} files" if Path(folder).is_dir() else None
-        pairs = contents.of(places["manifest"][0], result.name)
+        pairs = hash_cache.of(places["manifest"][0], result.name)
         if pairs is None and count and Path(result.name).exists():
             pairs = "lists other images"
         return {"manifest": [pairs], "images": [count]}
 
-    def settle(self, result: Result, contents: HashCache) -> None:
+    def settle(self, result: Result, hash_cache: HashCache) -> None:
         """Update the image paths in the manifest if the results folder has moved."""
         folder = Path(result.outputs["images"][0])
         if not Path(result.name).is_file() or not folder.is_dir():
             return
-        samples = _samples(result.name, contents)
+        samples = _samples(result.name, hash_cache)
         if Path(samples[0].left).is_relative_to(folder):
             return
         # The last three path components are data/<dataset>/<split>.
@@ -90,7 +90,7 @@ class WrittenPairs(StereoKind):
             for column in row.keys() & set(FILES):
                 row[column] = str(folder / row[column].rpartition(f"{ending}/")[2])
             rows.append(row)
-        _follow(result.name, rows, contents)
+        _follow(result.name, rows, hash_cache)
 
 
 def selection_of(entry: Mapping[str, Any], layout_options: Mapping[str, Any], split: str) -> dict[str, Any]:
@@ -101,15 +101,15 @@ def selection_of(entry: Mapping[str, Any], layout_options: Mapping[str, Any], sp
     return fingerprint_of(keys | {"crop": entry.get("fit") == "crop", "exclude": bool(entry.get("exclude"))})
 
 
-def read_pairs(file: Path, original: str, contents: HashCache) -> str | None:
+def read_pairs(file: Path, original: str, hash_cache: HashCache) -> str | None:
     """Hash the pairs in a manifest; None if a missing file has no cached hash. A damaged manifest is hashed as is."""
     with suppress(SupError):
-        return _pairs_hash(_samples(str(file), contents), original, contents)
+        return _pairs_hash(_samples(str(file), hash_cache), original, hash_cache)
     return file_hash(file)
 
 
-def _samples(manifest: str, contents: HashCache) -> list[StereoSample]:
-    return contents.once(manifest, lambda: read_manifest(manifest))
+def _samples(manifest: str, hash_cache: HashCache) -> list[StereoSample]:
+    return hash_cache.once(manifest, lambda: read_manifest(manifest))
 
 
 def _samples_in(rows: Rows) -> list[StereoSample]:
@@ -122,7 +122,7 @@ def _has_data(result: Result) -> bool:
     return is_readable_folder(root) and any(root.iterdir())
 
 
-def _listed_rows(result: Result, contents: HashCache) -> Rows | None:
+def _listed_rows(result: Result, hash_cache: HashCache) -> Rows | None:
     """Return the manifest rows that the job would write, or None if the dataset is missing.
 
     Raises:
@@ -131,10 +131,10 @@ def _listed_rows(result: Result, contents: HashCache) -> Rows | None:
     if not _has_data(result):
         return None
     arguments = (result.params["entry"], result.wildcards["split"], result.params["layout_options"])
-    return contents.once(("rows", result.name), lambda: listed_pairs(*arguments).rows)
+    return hash_cache.once(("rows", result.name), lambda: listed_pairs(*arguments).rows)
 
 
-def _pairs_hash(samples: list[StereoSample], manifest: str, contents: HashCache) -> str | None:
+def _pairs_hash(samples: list[StereoSample], manifest: str, hash_cache: HashCache) -> str | None:
     """Hash the contents of stereo pairs. Only files that have changed since they were last hashed are read."""
 
     def find() -> str | None:
@@ -142,7 +142,7 @@ def _pairs_hash(samples: list[StereoSample], manifest: str, contents: HashCache)
         before: Known = {**beside_manifest, **(recall(manifest) or {})}
         known = dict(before)
         digest = listed_digest(samples, known)
-        if contents.may_write and known != beside_manifest:
+        if hash_cache.may_write and known != beside_manifest:
             with suppress(SupError):  # shared results may be read-only
                 remember_contents(manifest, known)
                 before = known
@@ -151,14 +151,14 @@ def _pairs_hash(samples: list[StereoSample], manifest: str, contents: HashCache)
             note(manifest, known)
         return digest
 
-    return contents.once(tuple(samples), find)
+    return hash_cache.once(tuple(samples), find)
 
 
-def _follow(manifest: str, rows: Rows | None, contents: HashCache) -> None:
+def _follow(manifest: str, rows: Rows | None, hash_cache: HashCache) -> None:
     """Write the current image paths to a manifest, preserving its timestamp so that Snakemake reruns no job."""
-    if rows is None or _samples(manifest, contents) == _samples_in(rows):
+    if rows is None or _samples(manifest, hash_cache) == _samples_in(rows):
         return
     status = Path(manifest).stat()
     write_manifest(manifest, rows)
     os.utime(manifest, ns=(status.st_atime_ns, status.st_mtime_ns))
-    contents.forget(manifest)
+    hash_cache.forget(manifest)

@@ -63,8 +63,8 @@ class Weights(_Work):
         folder = first.parents[2] / "replaced_weights"
         return folder, folder / first.parent.name / first.stem
 
-    def read(self, result: Result, contents: HashCache, file: Path | None = None) -> Record | None:
-        record = super().read(result, contents, file)
+    def read(self, result: Result, hash_cache: HashCache, file: Path | None = None) -> Record | None:
+        record = super().read(result, hash_cache, file)
         if record is not None and needs_conversion(result, record, file or result.record_file):
             record.settings[VERIFIED] = False
         return record

@@ -69,20 +69,20 @@ class Planner:
     def _decide(self, jobs: Sequence[PlannedJob], others: Sequence[PlannedJob]) -> dict[PlannedJob, bool]:
         """Decide which jobs must run; see :meth:`~supcore.workflow.snakemake_internals.Invocation.steer`."""
         run = self._run
-        new_steps = []
+        new_nodes = []
         for job in jobs:
             node = self._node(job)
             if node is None or node.job.inputs != job.inputs:
-                new_steps.append(run.add(job, _result_of(job.rule_name, job.wildcards, *job.named_lists())))
+                new_nodes.append(run.add(job, _result_of(job.rule_name, job.wildcards, *job.named_lists())))
         if self._call.options.deletes_outputs:
-            while new_steps:
-                run.forget(new_steps.pop(0))
+            while new_nodes:
+                run.forget(new_nodes.pop(0))
         try:
-            run.decide(new_steps, others)
+            run.decide(new_nodes, others)
         except SupError as error:
             raise workflow_error(error) from None
-        self._tell_of_taken(new_steps)
-        for node in new_steps:
+        self._tell_of_taken(new_nodes)
+        for node in new_nodes:
             warning = None if node.changes else unverified_warning(node.result, is_last=self._call.makes_results)
             if warning:
                 LOGGER.warning(f"Warning: {warning}")
