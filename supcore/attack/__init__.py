@@ -2,8 +2,8 @@
 
 ``sup/`` contains the paper's universal attack, ``stripe/`` a gradient-free universal attack, and ``image_specific/``
 the attacks that perturb each pair separately. Start reading at ``sup/universal.py``. These packages share the modules
-``options``, ``attacked_networks``, ``batches``, ``crops`` and ``search_utils``. ``screening`` compares many candidate
-perturbations on a few pairs.
+``options``, ``attacked_networks``, ``batch_size``, ``crops`` and ``search_utils``. ``screening`` compares many
+candidate perturbations on a few pairs.
 """
 
 from typing import TYPE_CHECKING

@@ -12,8 +12,8 @@ from supcore.errors import NoGradientError, NotFiniteError, SupError
 from supcore.networks import StereoNetwork, StereoOutput, masked_smooth_l1
 from supcore.networks._spec.architecture import Architecture
 from supcore.networks._spec.bare_modules import check_network
+from supcore.networks.eval_mode import evaluation_mode
 from supcore.networks.fast.saved_tensors import MemorySavingBackward
-from supcore.networks.modes import evaluation_mode
 
 logger = logging.getLogger(__name__)
 

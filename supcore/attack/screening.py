@@ -11,7 +11,7 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from supcore.attack.batches import Batches
+from supcore.attack.batch_size import Batches
 from supcore.attack.options import SEARCHED_PAIRS
 from supcore.attack.search_utils import evenly_spaced, seeded_prediction
 from supcore.data.dataset import StereoPair

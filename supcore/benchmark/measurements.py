@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 import pandas as pd
 
-from supcore.attack.batches import Batches
+from supcore.attack.batch_size import Batches
 from supcore.attack.search_utils import evenly_spaced
 from supcore.benchmark import attacks
 from supcore.benchmark.attacks import EPSILON, TILE

@@ -8,7 +8,7 @@ from typing import Any, TypeVar, cast
 import torch
 from torch import Tensor
 
-from supcore.attack.batches import Batches
+from supcore.attack.batch_size import Batches
 from supcore.benchmark.progress import PassCost, Progress
 from supcore.errors import SupError
 from supcore.utils.runtime.resume import load_checkpoint, save_checkpoint

@@ -13,7 +13,7 @@ import torch
 from torch.utils.data import Dataset
 
 from supcore.attack.attacked_networks import frozen
-from supcore.attack.batches import Batches
+from supcore.attack.batch_size import Batches
 from supcore.benchmark import checks
 from supcore.benchmark._full_resolution import whole_scene_errors
 from supcore.benchmark.attacks import EPSILON

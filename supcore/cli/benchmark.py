@@ -15,6 +15,7 @@ import click
 from supcore.cli.common.benchmark_pairs import check_benchmark_pairs, in_one_size
 from supcore.cli.common.chosen_pairs import take_pair_options
 from supcore.cli.common.doubts import doubts_option
+from supcore.cli.common.encoding import terminal_width
 from supcore.cli.common.options import (
     FileToRead,
     chosen_network,
@@ -30,9 +31,8 @@ from supcore.cli.common.options import (
     truth_options,
     unfinished_work,
 )
-from supcore.cli.common.row_commands import add_commands, training_command
+from supcore.cli.common.reproduction_commands import add_commands, training_command
 from supcore.cli.common.streams import is_streaming, log_line, pluralize, say_written
-from supcore.cli.common.terminal import terminal_width
 from supcore.errors import SupError
 from supcore.networks._spec.architecture import Architecture
 

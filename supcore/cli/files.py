@@ -9,6 +9,7 @@ import click
 
 from supcore import __version__
 from supcore.cli.common.doubts import doubts_option
+from supcore.cli.common.encoding import terminal_width
 from supcore.cli.common.options import (
     PATH,
     FileToRead,
@@ -19,7 +20,6 @@ from supcore.cli.common.options import (
     value_range_option,
 )
 from supcore.cli.common.streams import log_line, pluralize, say_written
-from supcore.cli.common.terminal import terminal_width
 from supcore.errors import SupError
 from supcore.utils.files import write_text
 from supcore.utils.files.package_files import shipped_file

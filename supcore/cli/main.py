@@ -6,8 +6,8 @@ import click
 
 from supcore.cli.attack import attack
 from supcore.cli.benchmark import benchmark
+from supcore.cli.common.encoding import print_any_letter
 from supcore.cli.common.options import examples, warn_of_repeated_options
-from supcore.cli.common.terminal import print_any_letter
 from supcore.cli.defend import defend
 from supcore.cli.evaluate import evaluate
 from supcore.cli.files import apply, cut, export_card, init, leaderboard
@@ -17,7 +17,7 @@ from supcore.cli.show import show
 from supcore.cli.table import print_tables
 from supcore.errors import SupError, lack_of_memory
 from supcore.networks._spec.advice import entered_by
-from supcore.utils._process.terminal import prepare_process
+from supcore.utils._process.terminal_isolation import prepare_process
 from supcore.utils.imports import EXTRA
 
 _OF_REPORTS = ("matplotlib", "seaborn", "jinja2", "tabulate")  # optional packages that only reports need

@@ -16,7 +16,7 @@ from supcore.utils._cache.restore import Copy
 from supcore.utils._cache.result import Result
 from supcore.utils.files import read_json, sha256, write_json
 from supcore.utils.files.package_files import resolve_path
-from supcore.utils.imports.own_sources import own_sources
+from supcore.utils.imports.source_files import own_sources
 from supcore.utils.runtime.fingerprint import fingerprint_of
 from supcore.utils.runtime.provenance import read_provenance
 from supcore.workflow._kinds.base import networks_of

@@ -4,7 +4,7 @@ import torch
 from torch import Tensor
 
 from supcore.networks.base import StereoNetwork
-from supcore.networks.modes import evaluation_mode
+from supcore.networks.eval_mode import evaluation_mode
 from supcore.networks.output_checks import is_of_library, network_name
 from supcore.utils.runtime.device import forked_random_state
 from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks

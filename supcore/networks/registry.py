@@ -11,7 +11,7 @@ from typing import Any, get_type_hints
 
 from supcore.errors import SupError, known_names
 from supcore.utils.imports import is_import_path
-from supcore.utils.imports.own_sources import located
+from supcore.utils.imports.source_files import located
 from supcore.utils.validation.options import _as_annotated, check_options
 
 

@@ -17,7 +17,7 @@ from supcore.attack.search_utils import evenly_spaced
 from supcore.attack.stripe._scene_search import WIDE_SEARCHES, strongest_stripes
 from supcore.data._given_pairs import cropped_pair
 from supcore.data.dataset import StereoDataset
-from supcore.evaluation._guessing_check import MOST_LAGGING, following, following_tilt
+from supcore.evaluation._shifted_view_check import MOST_LAGGING, following, following_tilt
 from supcore.evaluation.disparity_range import range_remedy
 from supcore.networks import StereoNetwork
 from supcore.networks._spec.advice import option_text

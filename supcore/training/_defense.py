@@ -26,7 +26,7 @@ from supcore.networks._spec.bare_modules import check_network
 from supcore.networks._spec.metadata import origin_of, record_origin
 from supcore.networks.base import declared_attribute, folded_error
 from supcore.networks.determinism import doubt_repetition
-from supcore.networks.loading.differences import origin_header
+from supcore.networks.loading.weight_differences import origin_header
 from supcore.networks.output_checks import network_name
 from supcore.training._before_after import DefenseCheck, DefenseResult
 from supcore.training._check_budget import check_efforts

@@ -27,7 +27,7 @@ from pathlib import Path
 from typing import Any
 
 from supcore.compat.adapters import earlier_members
-from supcore.utils._process.terminal import prepare_process
+from supcore.utils._process.terminal_isolation import prepare_process
 from supcore.workflow._cluster.cpus import cpus_with_memory
 from supcore.workflow._cluster.partitions import Partitions, lists_gpus
 from supcore.workflow._cluster.resources import Site

@@ -7,7 +7,7 @@ import pytest
 import torch
 
 from supcore.attack import PER_IMAGE_ATTACKS, PerImageAttack, make_sup
-from supcore.attack.batches import Batches
+from supcore.attack.batch_size import Batches
 from supcore.attack.options import SupOptions
 from supcore.attack.stripe.resumable_search import search_stripes
 from supcore.attack.sup.optimization import optimize_sup

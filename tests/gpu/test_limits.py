@@ -13,7 +13,7 @@ from torch.utils._python_dispatch import TorchDispatchMode
 from torch.utils._pytree import tree_leaves
 from torch.utils.checkpoint import checkpoint
 
-from supcore.attack.batches import ON_GPU, Batches
+from supcore.attack.batch_size import ON_GPU, Batches
 from supcore.benchmark.open_data import IMAGE_SIZE
 from supcore.networks import NETWORKS, StereoNetwork, build_network
 from supcore.networks._gpu_limits import SamplingInParts

@@ -15,7 +15,7 @@ from supcore import load_pretrained
 from supcore.attack.sup.seen_pairs import tuning_hashes
 from supcore.utils._cache.hashing import HashCache
 from supcore.utils.files.tensors import read_tensors
-from tests.unit.networks.test_differences import by_name, write_difference
+from tests.unit.networks.loading.test_weight_differences import by_name, write_difference
 from tests.workflow.conftest import REPOSITORY
 from tests.workflow.project import MODULE, SUP, TABLE, Project, jobs, optimized, replace_quietly
 

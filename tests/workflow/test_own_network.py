@@ -12,7 +12,7 @@ import yaml
 from PIL import Image
 
 from examples.foreign_network import BlockMatcher
-from supcore.cli.common.row_commands import training_command
+from supcore.cli.common.reproduction_commands import training_command
 from supcore.utils.files.tensors import read_tensors
 from tests.workflow.conftest import FINETUNING, REPOSITORY, SMOKE, TRAINING, Workspace
 

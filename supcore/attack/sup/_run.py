@@ -18,7 +18,7 @@ from supcore.attack.sup.validation import SupValidator
 from supcore.data.dataset import StereoDataset, load_batches
 from supcore.errors import NotFiniteError, SupError
 from supcore.networks import StereoNetwork
-from supcore.networks.modes import evaluation_mode
+from supcore.networks.eval_mode import evaluation_mode
 from supcore.perturbation import StereoPerturbation
 from supcore.utils.runtime.resume import network_identity
 from supcore.utils.runtime.seeding import numpy_generator, torch_generator

@@ -16,7 +16,7 @@ from supcore.attack.sup.optimization_state import Row
 from supcore.data._given_pairs import Read, chosen_pairs, given_pairs
 from supcore.data.dataset import StereoDataset
 from supcore.networks import StereoNetwork
-from supcore.networks.modes import evaluation_mode
+from supcore.networks.eval_mode import evaluation_mode
 from supcore.perturbation import StereoPerturbation
 from supcore.utils._numbers import to_builtin
 from supcore.utils._process.default_device import cpu_as_default

@@ -1,6 +1,7 @@
 """``supcore defend``: make a network robust by fine-tuning it on perturbed pairs.
 
-The command calls :func:`supcore.defend`. With ``--finished``, ``_mixing`` blends fine-tuned and original weights.
+The command calls :func:`supcore.defend`. With ``--finished``, ``_blend_weights`` blends fine-tuned and original
+weights.
 """
 
 from collections.abc import Iterator
@@ -28,7 +29,7 @@ from supcore.cli.common.options import (
     truth_options,
     unfinished_work,
 )
-from supcore.cli.common.row_commands import COMMAND, benchmark_command, command_without_output, mixing_command
+from supcore.cli.common.reproduction_commands import COMMAND, benchmark_command, command_without_output, mixing_command
 from supcore.cli.common.streams import is_streaming, log_line, say_written
 from supcore.errors import SupError, lack_of_memory, sanitized
 from supcore.networks._spec.architecture import Architecture
@@ -208,7 +209,7 @@ def defend(output: Path, **given: Any) -> None:
 
 def _mix(finished: str, share: float, output: Path, given: dict[str, Any]) -> None:
     """Validate the options passed with ``--finished``, and write the blended weights."""
-    from supcore.cli.defend._mixing import write_mix
+    from supcore.cli.defend._blend_weights import write_mix
 
     if not _is_given("original_share"):
         raise click.UsageError("--finished requires the fraction of the original weights; add --original-share")

@@ -16,8 +16,8 @@ from typing import Any
 
 import click
 
+from supcore.cli.common.encoding import RUN_LOGGER, keep_lines_whole, let_jobs_print_any_letter
 from supcore.cli.common.options import continuable, examples
-from supcore.cli.common.terminal import RUN_LOGGER, keep_lines_whole, let_jobs_print_any_letter
 from supcore.errors import SupError
 from supcore.utils.imports import require_workflow
 
@@ -388,7 +388,7 @@ def plan(configs: tuple[str, ...]) -> None:
     from supcore.utils.files.yaml_files import read_yaml
     from supcore.workflow.config.configuration import read_plan
     from supcore.workflow.config.schema import check_config_files
-    from supcore.workflow.launch.listing import rows_of
+    from supcore.workflow.launch.plan_tables import rows_of
 
     if not configs:
         # A config.yaml in the working directory takes precedence over the default configuration.

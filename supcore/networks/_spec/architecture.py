@@ -6,7 +6,7 @@ from typing import Any
 
 from supcore.networks import registry
 from supcore.utils.imports import is_import_path
-from supcore.utils.imports.own_sources import planned_code
+from supcore.utils.imports.source_files import planned_code
 from supcore.utils.runtime.provenance import versions
 from supcore.utils.runtime.stage_versions import VERSIONS
 

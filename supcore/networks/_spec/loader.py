@@ -26,8 +26,8 @@ from supcore.networks.custom.builders import check_conventions
 from supcore.networks.custom.environment import building_device, building_on
 from supcore.networks.loading.building import build_network
 from supcore.networks.loading.checkpoints import _load_as_built
-from supcore.networks.loading.differences import add_difference
 from supcore.networks.loading.distilled import obtain_weights
+from supcore.networks.loading.weight_differences import add_difference
 from supcore.utils.files.tensors import existing
 from supcore.utils.imports import make_own_code_importable
 from supcore.utils.validation.plausibility import report_failed_checks

@@ -14,7 +14,7 @@ from supcore.networks._snapshot import Snapshot
 from supcore.networks.custom._load_order import _has_own_modes
 from supcore.networks.custom._wrappers import on_this_rank
 from supcore.networks.custom.module_network import ModuleNetwork
-from supcore.networks.modes import evaluation_mode
+from supcore.networks.eval_mode import evaluation_mode
 
 
 class SharedModule(ModuleNetwork):

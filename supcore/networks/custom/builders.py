@@ -26,9 +26,9 @@ from supcore.networks.custom.repositories import Repository
 from supcore.networks.registry import checked_classes, find_network, make_options, network_of_classes
 from supcore.utils._numbers import to_builtin
 from supcore.utils._process.torch_settings import restoring_torch_settings
+from supcore.utils.imports.code_hash import files_of_layers, own_code_hash
 from supcore.utils.imports.opened_files import noting_opened_files, opened_files
-from supcore.utils.imports.own_code import files_of_layers, own_code_hash
-from supcore.utils.imports.own_sources import located, own_sources
+from supcore.utils.imports.source_files import located, own_sources
 from supcore.utils.validation.options import _as_annotated, check_options
 
 _OR = "and no other module class or function; specify one"

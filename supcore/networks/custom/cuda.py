@@ -25,7 +25,7 @@ from torch import Tensor
 from torch.overrides import TorchFunctionMode
 
 from supcore.networks.custom._device_copies import as_with_gpu
-from supcore.utils.imports.own_sources import is_installed
+from supcore.utils.imports.source_files import is_installed
 
 _DEVICE: ContextVar[torch.device | None] = ContextVar("device of a user's code", default=None)
 _NAMES_THE_MODULE = re.compile(rb"\.cuda\.|torch\.cuda|import .*\bcuda\b")

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, fields
 from typing import Any
 
 from supcore.networks.options import ONLY_IF_SET, OnnxValues
-from supcore.utils.imports.own_sources import own_sources, source_of
+from supcore.utils.imports.source_files import own_sources, source_of
 
 
 @dataclass(frozen=True)

@@ -18,8 +18,8 @@ from supcore.networks.base import StereoNetwork, StereoOutput
 from supcore.networks.custom.cuda import AsOnGpu
 from supcore.networks.custom.declared_options import MODULE_OPTIONS, ModuleOptions
 from supcore.networks.custom.module_probe import INPUTS, UNITS, ProbedCode, tensors_in
+from supcore.networks.eval_mode import evaluation_mode
 from supcore.networks.layers.losses import masked_smooth_l1
-from supcore.networks.modes import evaluation_mode
 from supcore.networks.options import OnnxNetworkOptions
 from supcore.networks.output_checks import network_name
 from supcore.networks.registry import is_same_network

@@ -19,7 +19,7 @@ from supcore.networks.autodetect.probing import MOST_ERROR, RIVAL, SAME_OUTPUT, 
 from supcore.networks.backward import operations
 from supcore.networks.base import StereoNetwork, declared_attribute
 from supcore.networks.custom.environment import place_of
-from supcore.networks.modes import evaluation_mode
+from supcore.networks.eval_mode import evaluation_mode
 from supcore.networks.output_checks import network_name
 from supcore.networks.third_party import ThirdPartyState
 from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks

@@ -14,7 +14,7 @@ from types import ModuleType
 from typing import Any, ClassVar, TypeVar
 
 from supcore.errors import SupError
-from supcore.utils.imports.own_sources import is_installed, located
+from supcore.utils.imports.source_files import is_installed, located
 
 Result = TypeVar("Result")
 

@@ -2,9 +2,9 @@
 
 ``building`` builds a network, ``state_dicts`` finds the weights in a file, and ``checkpoints`` loads and saves them.
 ``pretrained`` provides ``load_pretrained``, which combines these steps through ``supcore.networks._spec``.
-``differences`` and ``distilled`` unpack the weights that are included in the package.
+``weight_differences`` and ``distilled`` unpack the weights that are included in the package.
 
 Private helpers search the content of a file (``_checkpoint_search``), check its entries (``_entries``), convert their
 types (``_dtypes``), pass them to the hooks of ``load_state_dict`` (``_load_hooks``), verify the result of every
-load (``_verification``) and store the entries that are not tensors (``_plain_entries``).
+load (``_verification``) and store the entries that are not tensors (``_non_tensor_entries``).
 """

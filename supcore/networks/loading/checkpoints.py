@@ -24,11 +24,11 @@ from supcore.networks.loading._dtypes import BATCH_COUNTER, cast, check_finite, 
 from supcore.networks.loading._entries import Unreadable, has_shape, is_extra_state, memory_of
 from supcore.networks.loading._learned_ranges import note_learned_range
 from supcore.networks.loading._load_hooks import has_load_hooks, hook_attempts, with_metadata
-from supcore.networks.loading._plain_entries import header_for
+from supcore.networks.loading._non_tensor_entries import header_for
 from supcore.networks.loading._verification import Attempt, Initial, Outcome, holds, load_first
-from supcore.networks.loading.differences import BASE
 from supcore.networks.loading.state_dicts import _read_saved_state, _SavedState, _without_data_parallel
 from supcore.networks.loading.state_dicts import read_state_dict as read_state_dict
+from supcore.networks.loading.weight_differences import BASE
 from supcore.networks.registry import is_own
 from supcore.networks.third_party import ThirdPartyState
 from supcore.utils.files.tensors import is_safetensors, read_tensors, write_tensors

@@ -21,7 +21,7 @@ from supcore.networks.loading._entries import (
     is_placeholder,
     is_tensor,
 )
-from supcore.networks.loading._plain_entries import entries_in
+from supcore.networks.loading._non_tensor_entries import entries_in
 from supcore.utils.files.tensorrt_weights import is_tensorrt_weights, read_tensorrt_weights
 from supcore.utils.files.tensors import _read_unchecked_tensors, _read_unchecked_torch, is_safetensors
 from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks

@@ -2,7 +2,7 @@
 
 ``_base`` contains the base class. ``sup_finetuning`` implements the paper's method, and ``stripe_finetuning`` trains
 against random ``stripes``. Two methods need no ground truth (``_self_labeled``), and train on crops with a shifted
-right view (``_moved_crops``):
+right view (``_shifted_crops``):
 
 - ``_alternating``, the default of ``supcore defend``, pauses to attack the network, and collects the results in a
   ``_pool``.

@@ -22,9 +22,9 @@ from supcore.networks import StereoNetwork, StereoOutput
 from supcore.training._attacks import attack_target, tall_sup, window
 from supcore.training._methods import ALTERNATING, ATTACK_STEPS, STRIPE_EFFORT, attack_count
 from supcore.training.distributed import Shard
-from supcore.training.finetuning._moved_crops import moved_crop
 from supcore.training.finetuning._pool import Choice, Pool
 from supcore.training.finetuning._self_labeled import SelfLabeledFinetuning, wrong_shares
+from supcore.training.finetuning._shifted_crops import moved_crop
 from supcore.training.options import TrainingOptions
 from supcore.utils.runtime.seeding import derived_seed, numpy_generator
 

@@ -18,8 +18,8 @@ from supcore.perturbation.compact import Wave
 from supcore.training.batches import Batch
 from supcore.training.distributed import Shard
 from supcore.training.finetuning._adversaries import Adversary, StripeAdversary
-from supcore.training.finetuning._moved_crops import moved_crop
 from supcore.training.finetuning._self_labeled import SelfLabeledFinetuning, wrong_shares
+from supcore.training.finetuning._shifted_crops import moved_crop
 from supcore.training.options import TrainingOptions
 from supcore.utils.runtime.seeding import numpy_generator
 

@@ -15,7 +15,7 @@ Terms:
 Modules, in reading order:
 
 - ``result``, ``kind`` and ``record`` describe a result, its type, and its provenance record.
-- ``hashing`` hashes files, and ``changes`` describes how two fingerprints differ.
+- ``hashing`` hashes files, and ``stale_reasons`` describes how two fingerprints differ.
 - ``graph`` holds the dependency graph, with one ``JobNode`` per job.
 - ``staleness`` checks each node for staleness, and restores a current copy if there is one.
 - ``archive`` stores the previous versions of a result, and ``restore`` finds a matching copy among them.

@@ -9,10 +9,10 @@ from collections.abc import Iterator
 from functools import cached_property
 from itertools import chain
 
-from supcore.utils._cache.changes import Change
 from supcore.utils._cache.graph import SETTING, JobNode
 from supcore.utils._cache.hashing import HashCache
 from supcore.utils._cache.record import Record, hashes_by_path, read_record
+from supcore.utils._cache.stale_reasons import Change
 
 _UNKNOWN_HASH = "not the stored one"
 

@@ -15,11 +15,11 @@ from itertools import chain
 from pathlib import Path
 from typing import Protocol
 
-from supcore.utils._cache.changes import Change
 from supcore.utils._cache.hashing import HashCache, digest_of
 from supcore.utils._cache.record import Record, hashes_by_path
 from supcore.utils._cache.restore import Copy
 from supcore.utils._cache.result import UNLISTED, Result
+from supcore.utils._cache.stale_reasons import Change
 
 # The key in `Record.origins` for a hash of user files that comes from a setting instead of from an input path.
 SETTING = "<setting>"

@@ -14,13 +14,13 @@ from pathlib import Path
 from typing import Any
 
 from supcore.errors import SupError
-from supcore.utils._cache.changes import Change
 from supcore.utils._cache.hashing import HashCache
 from supcore.utils._cache.kind import Kind
 from supcore.utils._cache.messages import Order, hand_in, order_of
 from supcore.utils._cache.record import Record
 from supcore.utils._cache.restore import DISPLACED_NOTE, Copy, ResultArchive, in_place, offers
 from supcore.utils._cache.result import Result
+from supcore.utils._cache.stale_reasons import Change
 from supcore.utils.files import checked_writes, write_json
 
 logger = logging.getLogger(__name__)

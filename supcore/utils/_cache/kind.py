@@ -12,9 +12,9 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from supcore.utils._cache.changes import Change
 from supcore.utils._cache.hashing import HashCache, Reader
 from supcore.utils._cache.record import Files, Hashes, Record, read_record
+from supcore.utils._cache.stale_reasons import Change
 
 if TYPE_CHECKING:
     from supcore.utils._cache.restore import Copy

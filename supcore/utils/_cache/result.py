@@ -12,10 +12,10 @@ from itertools import chain
 from pathlib import Path
 from typing import Any
 
-from supcore.utils._cache.changes import Change, changed_settings
 from supcore.utils._cache.hashing import HashCache
 from supcore.utils._cache.kind import Kind
 from supcore.utils._cache.record import Files, Hashes, Record
+from supcore.utils._cache.stale_reasons import Change, changed_settings
 from supcore.utils.files import read_json, write_json
 
 # Params that specify where a job reads and stores files. All others affect its result, checkpoints and cached values.

@@ -11,12 +11,12 @@ from pathlib import Path
 from uuid import uuid4
 
 from supcore.errors import SupError
-from supcore.utils._cache.changes import Change
 from supcore.utils._cache.graph import Job, JobNode, nodes_to_run
 from supcore.utils._cache.messages import Order, give_order, receipt_of
 from supcore.utils._cache.record import hashes_by_path
 from supcore.utils._cache.restore import Copy, CopyError, ResultArchive, StoredRuns, in_stored_runs
 from supcore.utils._cache.result import Result
+from supcore.utils._cache.stale_reasons import Change
 from supcore.utils._cache.staleness import Mode, StalenessChecker
 
 

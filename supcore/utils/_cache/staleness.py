@@ -16,12 +16,12 @@ from pathlib import Path
 from typing import Protocol
 
 from supcore.errors import SupError
-from supcore.utils._cache.changes import Change
 from supcore.utils._cache.conflicts import OwnRecords
 from supcore.utils._cache.graph import JobNode
 from supcore.utils._cache.hashing import HashCache
 from supcore.utils._cache.record import Record, hashes_by_path
 from supcore.utils._cache.restore import DISPLACED_NOTE, Copy, CopyError, ResultArchive, offers
+from supcore.utils._cache.stale_reasons import Change
 
 # This value is stored in provenance records and compared with them, so it must not change. Users see _NO_RECORD.
 _UNKNOWN = "no record tells what it was made from"

@@ -1,7 +1,7 @@
 """Check for optional packages, import names lazily, and import user code by its path, ``package.module:Name``.
 
-Editing user code makes results stale. ``own_sources`` finds the user's source files without running them, for planning
-a workflow, and ``own_code`` finds the source files of an instantiated network.
+Editing user code makes results stale. ``source_files`` finds the user's source files without running them, for planning
+a workflow, and ``code_hash`` finds the source files of an instantiated network.
 """
 
 import ast

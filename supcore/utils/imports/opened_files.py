@@ -18,7 +18,7 @@ from typing import Any
 
 from supcore.utils.files import sha256
 from supcore.utils.files.package_files import SHIPPED
-from supcore.utils.imports.own_sources import is_installed, own_sources
+from supcore.utils.imports.source_files import is_installed, own_sources
 
 # Maps a loader function's name to the name of its path argument, for safetensors, TorchScript and ONNX Runtime.
 _LOADERS = {"load_file": "filename", "load": "f", "__init__": "path_or_bytes"}

@@ -28,7 +28,7 @@ from supcore.utils._cache.archive import MOST_REPLACED, Archive, discard, link_o
 from supcore.utils._cache.hashing import digest_of
 from supcore.utils.files import atomic_path
 from supcore.utils.files.tensors import first_line, read_torch, refuse_zip_bomb
-from supcore.utils.imports.own_code import own_code_hash
+from supcore.utils.imports.code_hash import own_code_hash
 from supcore.utils.runtime.fingerprint import differences, fingerprint_of
 from supcore.utils.runtime.stage_versions import VERSIONS
 

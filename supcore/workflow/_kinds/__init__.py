@@ -5,7 +5,7 @@
 - ``sups_and_weights``: SUPs and weights, which are expensive to compute and are therefore archived when they are
   replaced.
 - ``unverified_weights``: finds the converted weights from version 0.10.0 that must be converted again.
-- ``cells``: evaluation results, which are cached separately for each perturbation.
+- ``evaluations``: evaluation results, which are cached separately for each perturbation.
 
 ``fingerprints/kinds.py`` creates the named kinds from these classes.
 """

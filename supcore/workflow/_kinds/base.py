@@ -16,15 +16,15 @@ from typing import Any
 from supcore.compat.adapters import adapted_by
 from supcore.networks._spec.architecture import Architecture
 from supcore.networks._spec.header import read_entries
-from supcore.utils._cache.changes import Change
 from supcore.utils._cache.hashing import HashCache, digest_of, file_hash
 from supcore.utils._cache.kind import Kind
 from supcore.utils._cache.record import Record, read_record
 from supcore.utils._cache.restore import Copy
 from supcore.utils._cache.result import Result
+from supcore.utils._cache.stale_reasons import Change
 from supcore.utils.files import read_json, sha256
 from supcore.utils.imports.opened_files import opened_files
-from supcore.utils.imports.own_sources import source_of
+from supcore.utils.imports.source_files import source_of
 from supcore.utils.runtime.fingerprint import fingerprint_of
 
 

@@ -17,10 +17,10 @@ from supcore.data.file_hashes import Known, known_contents, listed_digest, remem
 from supcore.data.manifest import FILES, StereoSample, read_manifest, write_manifest
 from supcore.data.pairing import is_readable_folder
 from supcore.errors import SupError
-from supcore.utils._cache.changes import Change
 from supcore.utils._cache.hashing import HashCache, file_hash, names_in, note, note_file, recall
 from supcore.utils._cache.record import Files, Hashes
 from supcore.utils._cache.result import UNLISTED, Result
+from supcore.utils._cache.stale_reasons import Change
 from supcore.utils.files.package_files import resolve_path
 from supcore.utils.runtime.fingerprint import fingerprint_of
 from supcore.workflow._kinds.base import StereoKind

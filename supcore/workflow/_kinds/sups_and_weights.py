@@ -10,10 +10,10 @@ from pathlib import Path
 
 from supcore.networks._spec.weights import VERIFIED
 from supcore.utils._cache.archive import MOST_REPLACED
-from supcore.utils._cache.changes import Change
 from supcore.utils._cache.hashing import HashCache
 from supcore.utils._cache.record import Record
 from supcore.utils._cache.result import Result
+from supcore.utils._cache.stale_reasons import Change
 from supcore.utils.files import read_json
 from supcore.workflow._kinds.base import StereoKind, networks_of
 from supcore.workflow._kinds.unverified_weights import has_load_hooks, may_pad_too_little, needs_conversion

@@ -17,7 +17,7 @@ from supcore.utils._cache.hashing import note, recall
 from supcore.utils._cache.record import Record, read_record
 from supcore.utils._cache.result import Result
 from supcore.utils.files import read_json
-from supcore.utils.imports.own_sources import own_sources
+from supcore.utils.imports.source_files import own_sources
 from supcore.workflow._kinds.base import networks_of
 
 _AFFECTED_VERSIONS = ("0.10.", "0.11.0.dev")

@@ -10,7 +10,7 @@ from typing import Any
 
 from supcore.utils.files.package_files import SHIPPED, portable_path
 from supcore.utils.files.yaml_files import read_yaml
-from supcore.workflow.config.removals import Keys
+from supcore.workflow.config.null_entries import Keys
 from supcore.workflow.planning.plan import Plan
 from supcore.workflow.planning.sup_sources import EACH_NETWORK, GRADIENT_KEYS, OWN_KEYS, STEP_SIZE_KEYS
 

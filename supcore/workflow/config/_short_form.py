@@ -14,7 +14,7 @@ from supcore.data.download.registry import HubSource
 from supcore.errors import SupError
 from supcore.networks._spec.architecture import Architecture
 from supcore.networks._spec.weights import DEMO, DEMO_FOLDER, LazyRegistry, WeightsKind, named_weights
-from supcore.workflow.config.removals import Removed
+from supcore.workflow.config.null_entries import Removed
 from supcore.workflow.planning.sup_sources import EACH_NETWORK, source_networks
 
 _READING_KEYS = ("key", "prefix")

@@ -23,7 +23,7 @@ from supcore.utils.files.yaml_files import blank_keys, check_size, read_yaml
 from supcore.utils.imports import is_import_path
 from supcore.utils.validation.schema_violations import SchemaValidator, first_violation
 from supcore.workflow.config._short_form import expand_networks
-from supcore.workflow.config.removals import Keys, Removed, remove_dependents, remove_networks_without_weights
+from supcore.workflow.config.null_entries import Keys, Removed, remove_dependents, remove_networks_without_weights
 from supcore.workflow.config.typed_values import read_as_yaml
 
 # Sections in which an overlay can remove an entry by leaving its value blank. Other optional keys require `null`.
@@ -77,7 +77,7 @@ def complete_config(
     """Complete ``config`` in place: check all keys, fill in their defaults, and expand the short form of networks.
 
     Optional keys and entries that are null are removed, together with the entries that depend on them; see
-    :mod:`supcore.workflow.config.removals`.
+    :mod:`supcore.workflow.config.null_entries`.
 
     Args:
         config: the merged YAML configuration.

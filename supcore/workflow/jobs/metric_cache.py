@@ -1,7 +1,7 @@
 """Cache the metrics under each perturbation between runs, so that only new SUPs are evaluated.
 
 :class:`KeptRecords` is the interface through which the rule ``evaluate_perturbed`` reads and writes *cells*. A cell
-holds the per-image metrics of one network on one dataset under one perturbation; see ``_kinds/cells.py``.
+holds the per-image metrics of one network on one dataset under one perturbation; see ``_kinds/evaluations.py``.
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -18,7 +18,7 @@ from supcore.utils._cache.archive import Archive
 from supcore.utils._cache.compute_once import keep
 from supcore.utils._cache.hashing import note, recall
 from supcore.utils.files import sha256
-from supcore.workflow._kinds.cells import (
+from supcore.workflow._kinds.evaluations import (
     Cell,
     cell_name,
     cells_in,

@@ -7,6 +7,6 @@ Start with ``preparation``, which the Snakefile calls.
 - ``_job_order`` schedules clean evaluations before SUPs.
 - ``_timing`` measures a network's speed for the run-time estimate.
 - ``_console`` prints the progress of running jobs.
-- ``command_line`` inspects Snakemake's arguments, and ``listing`` builds the tables of ``supcore plan``.
+- ``command_line`` inspects Snakemake's arguments, and ``plan_tables`` builds the tables of ``supcore plan``.
 - ``own_files`` and ``released_run`` implement targets of the Makefile.
 """

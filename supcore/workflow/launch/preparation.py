@@ -15,7 +15,7 @@ from supcore.errors import SupError
 from supcore.networks._spec.resolution import configured_spec, examined
 from supcore.workflow._checks.gpu import gpu_problem
 from supcore.workflow._checks.selection_leakage import selection_conflicts
-from supcore.workflow._kinds.cells import FORGOTTEN
+from supcore.workflow._kinds.evaluations import FORGOTTEN
 from supcore.workflow.fingerprints.planner import Planner
 from supcore.workflow.jobs.gpu_slots import count_gpus, has_gpu
 from supcore.workflow.launch._console import JobConsole

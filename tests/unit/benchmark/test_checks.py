@@ -9,7 +9,7 @@ from examples.defense import Rounded
 from supcore.benchmark import checks
 from supcore.compat import benchmark_2
 from supcore.data import StereoDataset, find_pairs
-from supcore.evaluation._guessing_check import following_tilt
+from supcore.evaluation._shifted_view_check import following_tilt
 from supcore.utils.files import read_json
 from tests.configurations import REPOSITORY
 from tests.unit.attack.streets import streets

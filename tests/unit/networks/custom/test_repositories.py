@@ -16,7 +16,7 @@ from supcore.evaluation.own_pairs import evaluate_pairs
 from supcore.networks import save_weights
 from supcore.networks.custom.builders import check_conventions
 from supcore.networks.loading.building import check_network_options
-from supcore.utils.imports.own_sources import planned_code
+from supcore.utils.imports.source_files import planned_code
 from supcore.utils.runtime.resume import load_checkpoint, network_identity, save_checkpoint
 from supcore.utils.validation.plausibility import noting_doubts
 from tests.configurations import REPOSITORY

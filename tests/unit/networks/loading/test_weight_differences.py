@@ -11,7 +11,7 @@ from supcore import load_pretrained
 from supcore.attack.sup.seen_pairs import tuning_hashes
 from supcore.errors import SupError
 from supcore.networks import build_network, save_weights
-from supcore.networks.loading.differences import save_difference
+from supcore.networks.loading.weight_differences import save_difference
 from supcore.utils.files import read_json, sha256
 from supcore.workflow.planning.paper import claimed_run
 from tests.configurations import REPOSITORY, merged, planned

@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from supcore.cli.common.terminal import RUN_LOGGER, keep_lines_whole, print_any_letter
+from supcore.cli.common.encoding import RUN_LOGGER, keep_lines_whole, print_any_letter
 from tests.workflow.conftest import forked_snakemake
 
 PATH = "data/" + "recordings_of_the_second_camera/" * 8 + "right/1.log"

@@ -7,11 +7,11 @@ from torch import Tensor
 
 from supcore.attack.sup.seen_pairs import tuning_header
 from supcore.cli.common.options import chosen_network
-from supcore.cli.common.row_commands import COMMAND, command_without_output
+from supcore.cli.common.reproduction_commands import COMMAND, command_without_output
 from supcore.errors import SupError
 from supcore.networks import save_weights
 from supcore.networks._spec.metadata import origin_of
-from supcore.networks.loading.differences import origin_header
+from supcore.networks.loading.weight_differences import origin_header
 from supcore.training.finetuning import mixed_weights
 from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 

@@ -8,7 +8,7 @@ from typing import cast
 from torch import nn
 
 from supcore.utils.imports import _imported, is_import_path
-from supcore.utils.imports.own_sources import digest, is_installed, own_sources
+from supcore.utils.imports.source_files import digest, is_installed, own_sources
 
 
 def own_code_hash(network: nn.Module) -> str | None:
