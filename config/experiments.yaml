@@ -37,7 +37,7 @@ defense_kitti/nvresnet2d:
   makes: [tables/transfer.csv, tables/ranking.csv, tables/overlap.csv, leaderboard.json]
 
 defense_kitti/driving_stereo:
-  about: The default method on AnyNet, with additional pairs from another camera; not stored
+  about: The default method on AnyNet, with additional pairs from another camera
   data: KITTI raw and 2015, DrivingStereo
   time: 40 minutes
   files: [../examples/compare.yaml, overlays/compare/measured.yaml, overlays/frames/kitti_raw.yaml, overlays/compare/defense_kitti.yaml, overlays/compare/defense_kitti_driving.yaml]
