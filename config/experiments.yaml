@@ -30,7 +30,7 @@ defense_kitti:
   makes: [tables/transfer.csv, tables/ranking.csv, tables/overlap.csv, leaderboard.json]
 
 defense_kitti/nvresnet2d:
-  about: The default method on ResNet-18 2D, attacked in the same way; not stored
+  about: The default method on ResNet-18 2D, attacked in the same way
   data: KITTI raw and 2015
   time: 3 hours
   files: [../examples/compare.yaml, overlays/compare/measured.yaml, overlays/frames/kitti_raw.yaml, overlays/compare/defense_kitti.yaml, overlays/compare/defense_kitti_nvresnet2d.yaml]
