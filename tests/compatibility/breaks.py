@@ -21,6 +21,8 @@ RELEASES = (
     "b26a94f2", "9171a4e5", "151dff67", "c262f344", "2f5e5715", "3eb7f320", "48a7688a", "a6bd1145",
 )  # fmt: skip
 MOVED = run_path(str(REPOSITORY / "supcore/compat/moved.py"))["MOVED"]
+NAMES = run_path(str(REPOSITORY / "supcore/compat/names.py"))["NAMES"]
+RENAMED = {(old.rpartition(".")[2], new.rpartition(".")[2]) for old, new in NAMES.items()}
 
 
 def todays_package():
@@ -35,9 +37,9 @@ def todays_package():
 
 def todays_path(path):
     """The path of something after its module has moved."""
-    for old, new in MOVED.items():
+    for old in sorted(MOVED, key=len, reverse=True):  # a module and its package may have moved to different places
         if f"{path}.".startswith(f"{old}."):
-            return new + path.removeprefix(old)
+            return MOVED[old] + path.removeprefix(old)
     return path
 
 
@@ -100,6 +102,8 @@ def is_false_alarm(breakage):
     if breakage.kind is griffe.BreakageKind.CLASS_REMOVED_BASE:  # griffe compares only the direct bases
         ancestors = {ancestor.path for ancestor in breakage.obj.mro()}
         return all(todays_path(base.canonical_path) in ancestors for base in breakage.old_value)
+    if breakage.kind is griffe.BreakageKind.PARAMETER_CHANGED_DEFAULT:  # the same object, under its new name
+        return (str(breakage.old_value.default), str(breakage.new_value.default)) in RENAMED
     if breakage.kind is griffe.BreakageKind.PARAMETER_REMOVED:
         return breakage.old_value.name.startswith("_")  # a private argument
     return breakage.obj.path.endswith(".__getattr__")  # the names that it gave are found
