@@ -141,8 +141,8 @@ class FoldAttacks:
             search = partial(race_gradients, context, waves, effort.gradients, self._generator("gradients"))
             refined = [self._found(WHITE_BOX, tiles) for tiles in self._once("gradients", search)[:count]]
         else:
-            search = partial(race_textures, context, waves, effort.stripes, self._generator("textures"))
-            sums = self._once("sums of stripes", search)[:count]
+            search_sums = partial(race_textures, context, waves, effort.stripes, self._generator("textures"))
+            sums = self._once("sums of stripes", search_sums)[:count]
             refined = [self._found(STRIPES, list(map(Wave._make, parts))) for parts in sums]
         (self.favorite,) = self._strongest("comparison of both", context, [finalists[0], refined[0]], [(JUDGED, 1)])
         finalists += refined
