@@ -56,13 +56,13 @@ def test_tables_of_results_are_those_of_the_stored_ones(page):
     assert result_tables.written(text) == text
 
 
-def test_the_map_for_contributors_has_every_package_and_no_other():
+def test_the_map_for_contributors_has_every_top_level_entry_and_no_other():
     text = (REPOSITORY / "CONTRIBUTING.md").read_text(encoding="utf-8")
-    shown = []
-    for indent, name in re.findall(r"^(  |    )(\w+)/ ", text, re.MULTILINE):
-        shown.append(f"{shown[-1].partition('/')[0]}/{name}" if len(indent) == 4 else name)
+    shown = re.findall(r"^\| `(\w+/|\w+\.py)` \|", text, re.MULTILINE)
     library = REPOSITORY / "supcore"
-    assert sorted(shown) == sorted(str(file.parent.relative_to(library)) for file in library.glob("*/**/__init__.py"))
+    packages = [f"{file.parent.name}/" for file in library.glob("*/__init__.py")]
+    modules = [file.name for file in library.glob("*.py") if not file.name.startswith("__")]
+    assert sorted(shown) == sorted(packages + modules)
 
 
 def test_the_weights_in_readme_load_by_name():
