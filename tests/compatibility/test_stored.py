@@ -30,7 +30,7 @@ SUP, WEIGHTS = f"{SUPS.format('own')}/sup", "results/weights/own/{}.safetensors"
 EVALUATION, TRANSFER = "results/evaluations/things/own/trained", "results/tables/transfer.csv"
 WITH_A_FILE_PER_SOURCE = ["2a12016", "f9c89cd", "f40571a"]
 BEFORE_FINGERPRINTS = ["45200deb", "124fd536", "6019e7b7", "088b2c62", "b26a94f2", "9171a4e5"]
-RECENT = ["0.10.0", "0.11.0", "0.12.0"]
+RECENT = ["0.10.0", "0.11.0", "0.12.0", "0.13.0"]
 UNFINISHED_LOGS = ["train_sup/unfinished/trained/tile16_eps0.02_seed0.log", "train_stereo/own/unfinished.log"]
 
 
@@ -180,6 +180,17 @@ def test_converted_weights_keep_an_entry_outside_the_state_dict(release, tmp_pat
     assert not Workspace(tmp_path).plan(converted, config=["stored.yaml", "converted.yaml"]).rules
     network = load_pretrained("loader.py:Gained", converted)
     assert [buffer.item() for name, buffer in network.named_buffers() if name.endswith("gain")] == [4]
+
+
+@pytest.mark.workflow
+@pytest.mark.parametrize("release", in_ci("0.13.0"), indirect=True)
+def test_an_alternating_training_and_a_wide_search_resume(release, tmp_path):
+    """The training was killed after its first attack, so the remaining steps need the stored pool."""
+    files = [WEIGHTS.format("robust"), "results/sups/wide/trained/full_eps0.02/seed0/sup.safetensors"]
+    said = Workspace(tmp_path).make(*files, config=["stored.yaml", "alternating.yaml", "wide.yaml"])
+    assert finished_jobs(said) == {"finetune_stereo": 1, "search_stripes": 1}
+    assert "starting over" not in said
+    assert "resuming from step 6" in Path("logs/finetune_stereo/own/robust.log").read_text()
 
 
 @pytest.mark.workflow
