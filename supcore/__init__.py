@@ -38,7 +38,7 @@ if hasattr(getattr(sys.modules.get("__main__"), "snakemake", None), "rule"):
     gc.set_threshold(200_000)
 
 # Keep this version equal to the one in pyproject.toml. Package metadata is unavailable with `--sdm conda`.
-__version__ = "0.13.0"
+__version__ = "0.14.0.dev0"
 
 __getattr__ = lazy_names(__name__)
 

@@ -19,6 +19,7 @@ REPOSITORY = HERE.parents[1]
 RELEASES = (
     "f40571a", "45200deb", "124fd536", "6019e7b7", "088b2c62",
     "b26a94f2", "9171a4e5", "151dff67", "c262f344", "2f5e5715", "3eb7f320", "48a7688a", "a6bd1145",
+    "dc5a0b25",
 )  # fmt: skip
 MOVED = run_path(str(REPOSITORY / "supcore/compat/moved.py"))["MOVED"]
 NAMES = run_path(str(REPOSITORY / "supcore/compat/names.py"))["NAMES"]
