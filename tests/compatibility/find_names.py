@@ -51,6 +51,12 @@ def released_names():
     return names
 
 
+def imported_names():
+    """Map the public names that a released module imported, and has since lost, to their defining paths."""
+    lines = (line for file in HERE.glob("*/imports.txt") for line in file.read_text(encoding="utf-8").splitlines())
+    return dict(line.split() for line in lines)
+
+
 class Package:
     """Today's names, from the syntax trees."""
 
@@ -146,6 +152,10 @@ def table():
                 gone[module][name] = next((GONE[part] for part in above if part in GONE), instead)
             elif not has_stayed and found != earlier:
                 moved[module][name] = found
+    for earlier, definition in imported_names().items():
+        module, _, name = earlier.rpartition(".")
+        home, _, defined_name = definition.rpartition(".")
+        moved[module][name] = moved.get(home, {}).get(defined_name, in_moved_module(definition))
     return {"moved": moved, "gone": gone}
 
 

@@ -16,7 +16,7 @@ from supcore.compat.import_hook import EarlierModules
 from supcore.compat.moved import MOVED as MOVED_MODULES
 from supcore.compat.names import NAMES
 from supcore.training import Piecewise
-from tests.compatibility.find_names import HERE, PACKAGE, TABLE, Package, released_names, table
+from tests.compatibility.find_names import HERE, PACKAGE, TABLE, Package, imported_names, released_names, table
 from tests.compatibility.public_names import members
 
 FINDER = EarlierModules()
@@ -48,6 +48,13 @@ def test_names_can_be_imported_or_the_error_says_what_to_write():
                     refused[module, name] = str(error)
     gone = {(module, name): instead for module, names in GONE.items() for name, instead in names.items()}
     assert refused == {key: f"{'.'.join(key)} is gone; now use {instead}" for key, instead in gone.items()}
+
+
+def test_a_module_still_provides_the_names_that_it_imported():
+    imported = imported_names()
+    assert "supcore.benchmark.run.Doubt" in imported
+    for earlier, definition in imported.items():
+        assert pkgutil.resolve_name(earlier) is pkgutil.resolve_name(definition), earlier
 
 
 def test_an_earlier_module_hides_nothing_of_today():
