@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING
 import pandas as pd
 
 from supcore import reporting
-from supcore.compat.adapters import renamed_arguments
 from supcore.evaluation.columns import CLEAN, GRID, NOISE
 from supcore.evaluation.intervals import student_margin
 from supcore.evaluation.sup_names import epsilon_text
@@ -83,7 +82,6 @@ class RobustDesign(RobustDesignPlan, DerivedStudy):
         return reporting.bars.grouped_bars(panels, ("attack", attacks), ("design", designs), rings=rings)
 
 
-@renamed_arguments(table="transfer")
 def by_network(
     transfer: pd.DataFrame, designs: Mapping[str, Sequence[str]], control: str | None = None
 ) -> pd.DataFrame:
