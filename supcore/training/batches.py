@@ -5,7 +5,6 @@ import torch
 from torch import Tensor
 from torch.utils.data import Dataset
 
-from supcore.compat.calls import earlier_call
 from supcore.data.augmentation import augment, shrink_and_pad
 from supcore.data.dataset import StereoPair
 from supcore.errors import SupError
@@ -18,7 +17,6 @@ AugmentedPair = tuple[Tensor, Tensor, Tensor]  # like Batch, but without the bat
 LEAST_TRUTH = 1e-6  # px; replaces a valid disparity of 0, because the losses treat 0 as missing
 
 
-@earlier_call("draw_batch_of_share", ("share",))
 def draw_batch(pairs: Dataset[StereoPair], options: TrainingOptions, step: int, shard: Shard = SINGLE_PROCESS) -> Batch:
     """Draw and augment the pairs of one step.
 

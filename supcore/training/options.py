@@ -9,7 +9,6 @@ from typing import Any, Literal
 import torch
 from torch.optim.lr_scheduler import LambdaLR, LRScheduler, OneCycleLR
 
-from supcore.compat.adapters import renamed_arguments
 from supcore.data.augmentation import AugmentationOptions
 from supcore.errors import SupError
 
@@ -20,7 +19,6 @@ class OneCycle:
 
     learning_rate: float
 
-    @renamed_arguments(optimiser="optimizer")
     def scheduler(self, optimizer: torch.optim.Optimizer, steps: int, unit: int) -> LRScheduler:
         """Create the learning rate scheduler for ``steps`` steps. ``unit`` is unused."""
         warm_up = max(0.1, 2 / max(steps, 3))
@@ -55,7 +53,6 @@ class Piecewise:
         """The initial learning rate."""
         return self.learning_rates[0]
 
-    @renamed_arguments(optimiser="optimizer")
     def scheduler(self, optimizer: torch.optim.Optimizer, steps: int, unit: int) -> LRScheduler:
         """Create the learning rate scheduler. ``unit`` is the number of steps per epoch."""
         for group in optimizer.param_groups:
