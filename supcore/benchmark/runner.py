@@ -35,7 +35,6 @@ from supcore.benchmark.run_state import RunState
 from supcore.benchmark.universal import UniversalAttacks
 from supcore.benchmark.version import PROTOCOLS
 from supcore.benchmark.version import VERSION as VERSION
-from supcore.compat.benchmark_2 import Version2
 from supcore.data._given_pairs import GivenPairs, doubt_truth, given_pairs
 from supcore.data.dataset import StereoPair, stack_pairs
 from supcore.errors import NotFiniteError, SupError
@@ -94,7 +93,7 @@ def benchmark(
         checkpoint: a file that stores every finished attack, so that an interrupted call can resume and produce the
             same result. It is ignored if the network, the pairs or the seed differ. Delete it afterwards.
         log: called with lines about the expected time and the progress. A terminal shows a progress bar instead.
-        protocol: the protocol version, 3 or 2. The following arguments require version 3.
+        protocol: the protocol version that you expect. Any other than 3, which this release runs, is refused.
         effort: a factor that scales the number of passes of the universal attacks.
         pool: additional perturbations to try, as files or folders.
         proofs: a folder in which to save the strongest perturbations.
@@ -162,12 +161,8 @@ def benchmark(
         # Reseed only now, so that the preceding checks do not depend on the user's seed.
         if seed != 0:
             seed_everything(run.seed_of(0), network.device)
-        attacks: UniversalAttacks | Version2
-        if protocol == 2:
-            attacks = Version2(network, chosen, has_gradient, run)
-        else:
-            origin = {"network": origin_name(result), "weights_hash": result["weights_hash"]}
-            attacks = UniversalAttacks(network, chosen, has_gradient, run, effort, given, origin)
+        origin = {"network": origin_name(result), "weights_hash": result["weights_hash"]}
+        attacks = UniversalAttacks(network, chosen, has_gradient, run, effort, given, origin)
         if checkpoint is not None:
             job = _job(network, identity, chosen, seed, protocol) | attacks.job()
             # A network may read files that the checkpoint does not track. Most changes to such files alter the result
@@ -181,10 +176,10 @@ def benchmark(
             progress("universal attacks")
             result |= attacks.universal(numbers)
             progress("per-image attacks")
-            by_pair = _per_image(network, chosen, numbers, is_random, run, may_go_on=protocol != 2)
+            by_pair = _per_image(network, chosen, numbers, is_random, run)
             result["per_image"] = float(by_pair.mean())
             result |= attacks.beside_per_image(dict(zip(by_pair.index, by_pair, strict=True)))
-        if isinstance(attacks, UniversalAttacks) and chosen.identity == OPEN_DATA:
+        if chosen.identity == OPEN_DATA:
             progress("whole scenes")
             result |= whole_scene_errors(network, chosen, attacks._winners(), log)
 
@@ -229,8 +224,6 @@ def _check_settings(protocol: int, effort: float, pool: Sequence[str | Path]) ->
         raise SupError(f"effort {effort}: must be a number above 0; the default is 1")
     if isinstance(pool, str | Path):
         raise SupError(f"pool {pool}: must be a list of files or folders; put it in brackets")
-    if protocol == 2 and (pool or effort != 1):
-        raise SupError("protocol 2: does not support the pool and effort options; remove them, or choose protocol 3")
 
 
 def _description(network: StereoNetwork, identity: dict[str, Any], name: str, weights: str | None) -> Verdict:
@@ -269,7 +262,6 @@ def _per_image(
     numbers: dict[str, float],
     is_random: bool,
     run: RunState,
-    may_go_on: bool,
 ) -> "pd.Series[float]":
     """Return each pair's D1 in percent under the stronger per-image attack, and add check values to ``numbers``."""
     has_gradient = numbers.get("largest_gradient", 0.0) > 0
@@ -282,7 +274,7 @@ def _per_image(
         numbers["lead_of_gradients"] = float(errors[APGD].mean() - errors[STRIPES].mean())
         numbers["per_image"] = float(errors.max(axis=1).mean())
         # Retry with more steps: they help against a robust network, but not against a masked gradient.
-        if may_go_on and checks.has_stalled(numbers):
+        if checks.has_stalled(numbers):
             with suppress(NotFiniteError):
                 errors["longer"] = errors_under_longer_attack(network, pairs.tested, is_random, run)
                 numbers["lead_of_longer_attack"] = float(errors["longer"].mean() - errors[STRIPES].mean())

@@ -4,7 +4,7 @@
 # reference_results/benchmark/, under the name that `stored_table` returns.
 VERSION = "supcore benchmark 3"
 # The versions that can be run, by their numbers.
-PROTOCOLS = {2: "supcore benchmark 2", 3: VERSION}
+PROTOCOLS = {3: VERSION}
 
 
 def stored_table(version: str) -> str:

@@ -26,7 +26,6 @@ from supcore.cli.common.options import (
     unfinished_work,
 )
 from supcore.cli.common.streams import log_line, pluralize, say_written
-from supcore.compat.attacks import continued_options, rule_of_alpha_option
 
 if TYPE_CHECKING:  # these modules import PyTorch, which would slow down --help
     from supcore.data.dataset import StereoDataset
@@ -36,7 +35,6 @@ if TYPE_CHECKING:  # these modules import PyTorch, which would slow down --help
 
 # The default number of network predictions in a stripe search.
 STRIPE_PREDICTIONS = 400
-TWO_STAGE_STEPS = OPTIMIZERS["two_stage"].command_steps
 _DEFAULT_STEPS = OPTIMIZERS["spectral"].command_steps
 _OTHER_STEPS = [
     f"with --step-rule {name}, {optimizer.command_steps}"
@@ -223,9 +221,8 @@ def attack(
         return
 
     # All other networks are attacked with gradients. The default optimizer, `spectral`, has no step size.
-    has_default_rule = step_rule is None and alpha is None
     if step_rule is None and alpha is not None:
-        step_rule = rule_of_alpha_option()
+        step_rule = "sign"
     if step_rule is not None and step_rule not in RULES_WITHOUT_ALPHA:
         alpha = alpha or epsilon / 5
     options = SupOptions(
@@ -240,8 +237,6 @@ def attack(
         crop_size=crop_size,
         second_start=second_start,
     )
-    if has_default_rule:
-        options = continued_options(options, sup, unfinished_work(output))
     attack_by_gradients(models, sup, pairs, options, output, header)
 
 

@@ -135,7 +135,6 @@ def benchmark(
     from supcore.benchmark import benchmark as verdict_on
     from supcore.benchmark.open_data import open_folds, trained_on
     from supcore.benchmark.pairs import IMAGE_SIZE, divided, image_size_of, street_scenes
-    from supcore.compat.benchmark_2 import open_pairs
     from supcore.evaluation.predictions import judge_matcher
     from supcore.networks.base import declared_attribute
     from supcore.utils.files import check_output, write_json
@@ -148,7 +147,7 @@ def benchmark(
             "--trained-on: applies only to the public leaderboard; add --open-data, or remove --trained-on."
         )
     proofs = None
-    if output and protocol != 2 and not is_streaming():
+    if output and not is_streaming():
         proofs = output.parent / _PROOFS
         check_output(proofs / "sup.safetensors")
 
@@ -167,8 +166,7 @@ def benchmark(
         given = in_one_size(named, network_arguments)
         own_pairs = None if given is None else divided(given, named.dataset or "own pairs")
         if open_data:
-            read_pairs = open_pairs if protocol == 2 else open_folds
-            own_pairs = read_pairs(network_arguments["cache"], named.root)
+            own_pairs = open_folds(network_arguments["cache"], named.root)
     height, width = image_size_of(own_pairs.tested) if own_pairs else IMAGE_SIZE
     for (network, _), model in zip(tested, models, strict=True):
         smallest_side = declared_attribute(model, "smallest_image_side")
@@ -186,7 +184,7 @@ def benchmark(
     test = partial(verdict_on, seed=seed, protocol=protocol, effort=effort, pool=pool, proofs=proofs)
     checkpoints = _checkpoints(output, len(models), protocol)
     if protocol != 2 and any(map(os.path.isfile, _checkpoints(output, len(models), protocol=2))):
-        log_line("An unfinished run of benchmark version 2 was found and is kept; use --protocol 2 to resume it.")
+        log_line("An unfinished run of benchmark version 2 was found and is kept; supcore 0.13.0 can finish it.")
     results = []
     for (network, weights), model, doubts, checkpoint in zip(
         tested, models, doubts_of_models, checkpoints, strict=True
@@ -219,7 +217,7 @@ def benchmark(
     attacked = f"{len(pairs.attacked)} others"
     if open_data:
         measured = f"{len(pairs.tested)} scenes of ETH3D"
-        attacked = f"{len(pairs.attacked)} of MiddEval3" if protocol == 2 else "the other fold"
+        attacked = "the other fold"
     if given is not None:
         measured = f"{len(pairs.tested)} of {len(given)} pairs"
     if output:

@@ -10,7 +10,6 @@ from supcore.attack.attacked_networks import as_networks, frozen, gradients_of, 
 from supcore.attack.crops import RandomCrops, usable_crop_size
 from supcore.attack.options import OPTIMIZERS, Goal, StepRule, step_settings
 from supcore.attack.sup.step_rules import STEP_RULES, Rule, divide_by_l1_norm
-from supcore.compat.adapters import adapted_by
 from supcore.errors import SupError
 from supcore.metrics import valid_pixels
 from supcore.networks import StereoNetwork
@@ -88,7 +87,6 @@ class UniversalAttack:
 
     crop_size: tuple[int, int] | None = None
 
-    @adapted_by("attacks.make_earlier_attack")
     def __init__(
         self,
         network: StereoNetwork | Sequence[StereoNetwork],

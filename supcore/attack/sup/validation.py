@@ -7,7 +7,6 @@ import pandas as pd
 import torch
 
 from supcore.attack.options import Goal
-from supcore.compat.adapters import earlier_members
 from supcore.data.dataset import StereoDataset
 from supcore.evaluation.conditions import Condition, universal
 from supcore.evaluation.per_image_errors import evaluate
@@ -27,7 +26,6 @@ ERRORS = {
 TARGET_SUCCESS = {"target_success": ("goal", "success")}
 
 
-@earlier_members("members.EarlierValidator", "clean device")
 class SupValidator:
     """Measures the errors of the attacked networks on held-out pairs, against clean predictions and ground truth.
 

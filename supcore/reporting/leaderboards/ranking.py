@@ -6,7 +6,6 @@ from typing import Any
 
 import pandas as pd
 
-from supcore.compat.calls import earlier_call, names_families
 from supcore.evaluation.columns import CLEAN, NOISE
 from supcore.evaluation.intervals import without_few_images
 from supcore.evaluation.sup_names import epsilon_text
@@ -29,7 +28,6 @@ ERRORS = {key: HEADINGS[key] for key in ("clean", "noise", "white_box", "waves",
 LEAST_ABOVE_NOISE = 0.5
 
 
-@earlier_call("leaderboard", ("families", "published"), names_families)
 def leaderboard(
     table: pd.DataFrame,
     attacked: Attacked | None = None,

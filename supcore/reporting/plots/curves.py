@@ -10,7 +10,6 @@ from matplotlib.figure import Figure
 from matplotlib.lines import Line2D
 from matplotlib.ticker import LogFormatter, MaxNLocator
 
-from supcore.compat.calls import earlier_call
 from supcore.evaluation.columns import CLEAN
 from supcore.evaluation.display_names import display_name, ordered, source_label
 from supcore.evaluation.metric_registry import metric_label
@@ -89,7 +88,6 @@ def error_against_epsilon(
     return line_panels(panels, map(source_label, sources), title, metric=metric)
 
 
-@earlier_call("line_panels_with_looks", ("looks", "x_label"))
 def line_panels(
     panels: Mapping[str, Mapping[str, pd.DataFrame]],
     entries: Iterable[str],

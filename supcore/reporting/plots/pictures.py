@@ -12,7 +12,6 @@ from matplotlib.figure import Figure
 from numpy.typing import ArrayLike, NDArray
 from torch import Tensor
 
-from supcore.compat.calls import earlier_call, has_right_view
 from supcore.evaluation.predictions import check_positive
 from supcore.evaluation.sup_names import epsilon_text
 from supcore.metrics import d1_error
@@ -138,7 +137,6 @@ def attack_picture(network: StereoNetwork, sup: StereoPerturbation, left: Tensor
     return figure
 
 
-@earlier_call("qualitative_panel", ("left", "right", "sup_left_tiled", "max_disparity"), has_right_view)
 @styled
 def qualitative_panel(
     photograph: ArrayLike,

@@ -6,7 +6,6 @@ from typing import Any
 
 import pandas as pd
 
-from supcore.compat.calls import earlier_call
 from supcore.errors import SupError
 from supcore.evaluation.columns import CLEAN, NOISE
 from supcore.evaluation.display_names import display_name, ordered, size_key
@@ -255,7 +254,6 @@ class Scene:
         return f"{name}, D1 {self.clean:.1f}{space}% clean, {attacked} attacked"
 
 
-@earlier_call("chosen_scenes_of_one_source", ("size", "epsilon", "seed"))
 def chosen_scenes(clean: pd.DataFrame, attacked: pd.DataFrame, sup: Mapping[str, Any]) -> dict[str, Scene]:
     """Select the images with the median D1 (the lower median) and with the largest D1 under one perturbation.
 
