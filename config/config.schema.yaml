@@ -788,7 +788,7 @@ properties:
         if: {not: {required: [alternating]}}
         then: {properties: {probability: {default: 0.5}}}
 
-  studies:  # each study defines its keys in its module in supcore/studies/plans
+  studies:  # each study defines its keys in its module in supcore/studies
     description: >-
       Additional experiments. Each study writes a table `results/tables/<study>.csv`. Set an entry to `null` to remove
       the study.

@@ -123,8 +123,8 @@ rule study_table:
         versions=versions("tables"),
         own_code=lambda wc: STUDIES.own_code(wc.study),
         names=list(PLAN.names.items()),  # a list, so that the network order is fingerprinted
-        evaluation=PLANS["transfer"]._evaluation(PLAN),
-        caveat=PLANS["transfer"]._caveat(PLAN),
+        evaluation=Transfer._evaluation(PLAN),
+        caveat=Transfer._caveat(PLAN),
         other_weights=lambda wc: other_weights(PLAN),
         miniatures=MINIATURES,
         sequences=sequence_datasets(PLAN),

@@ -6,7 +6,7 @@ from supcore.reporting.reproduction.contrasts import COLUMNS, design_contrasts, 
 from supcore.reporting.reproduction.image_errors import usable
 from supcore.reporting.statistics.summary import write_csv
 from supcore.reporting.tabular.stored_tables import read_records
-from supcore.studies._reports.corruptions import CorruptionsReport
+from supcore.studies.corruptions import Corruptions
 from supcore.utils.files import read_json
 from supcore.workflow.jobs.job import job
 from supcore.workflow.jobs.tables import read_image_errors
@@ -23,7 +23,7 @@ with job(snakemake):
     # Compare pairs of network designs.
     if params.contrasts["designs"]:
         transfer = usable(read_records(files.transfer))
-        corruptions = usable(read_records(files.corruptions, CorruptionsReport.labels)) if files.corruptions else None
+        corruptions = usable(read_records(files.corruptions, Corruptions.labels)) if files.corruptions else None
         errors = design_records(transfer, corruptions, [read_json(file) for file in files.rows])
         independent = errors[~errors["dataset"].isin(sequences)]
         rows += design_contrasts(independent, params.contrasts["designs"], params.contrasts["architectures"])

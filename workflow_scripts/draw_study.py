@@ -2,7 +2,7 @@
 
 from supcore.evaluation.display_names import print_run
 from supcore.reporting.plots.style import save_figure
-from supcore.studies._reports import make_report
+from supcore.studies import make_study
 from supcore.workflow.jobs.job import job
 from supcore.workflow.jobs.tables import published_numbers, read_table, read_tables
 
@@ -12,7 +12,7 @@ with job(snakemake) as running:
     print_run(params.names)
 
     # Collect the rows to plot: the study's table, plus related rows from other tables and from the paper.
-    study = make_report(*params.study)
+    study = make_study(*params.study)
     table = read_table(study, snakemake.input.table)
     other_tables = read_tables(snakemake)
     rows = study.shown(table, other_tables, published_numbers(snakemake))

@@ -13,8 +13,8 @@ from supcore.reporting.statistics.summary import read_table
 from supcore.reporting.tabular.printed_tables import Matrix
 from supcore.reporting.tabular.selection import chosen_scenes
 from supcore.reporting.tabular.stored_tables import read_csv, read_records
-from supcore.studies._reports import make_report
-from supcore.studies._reports.recorded import settings_of_table
+from supcore.studies import make_study
+from supcore.studies.protocol.recorded import settings_of_table
 from supcore.studies.ranking import Ranking
 from supcore.studies.transfer import Transfer
 from supcore.utils.files import write_text
@@ -63,7 +63,7 @@ with job(snakemake):
     # If a study includes rig faults, show the tolerances of the networks without a perturbation.
     tolerances: list[Matrix] = []
     for study_name, study_settings in params.tolerance:
-        tolerance = make_report(study_name, study_settings)
+        tolerance = make_study(study_name, study_settings)
         errors = tolerance.shown(transfer, read_tables(snakemake), published)
         tolerances += map(study._with_evaluation, tolerance.matrices(errors[errors["source"] == CLEAN]))
 

@@ -3,9 +3,9 @@
 from supcore.evaluation.display_names import print_run
 from supcore.reporting.html.rendering import _leaderboard_page
 from supcore.reporting.leaderboards.merging import merged_leaderboard
+from supcore.reporting.leaderboards.network_facts import network_facts
 from supcore.reporting.leaderboards.ranking import leaderboard
 from supcore.reporting.statistics.summary import read_table
-from supcore.studies._reports.network_facts import network_facts
 from supcore.utils.files import write_json, write_text
 from supcore.utils.runtime.provenance import code_version
 from supcore.workflow.jobs.job import job

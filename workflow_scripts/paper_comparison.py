@@ -6,7 +6,7 @@ from supcore.reporting.reproduction.claimed_errors import Run, errors_of_run
 from supcore.reporting.reproduction.claims import claims_table, paper_errors
 from supcore.reporting.reproduction.comparison import IMAGE_SIZE, compare
 from supcore.reporting.statistics.summary import write_csv
-from supcore.studies._reports import make_report
+from supcore.studies import make_study
 from supcore.utils.files import atomic_path
 from supcore.workflow.jobs.job import job
 from supcore.workflow.jobs.tables import published_numbers, read_image_errors, read_table
@@ -18,7 +18,7 @@ with job(snakemake) as running:
     # Collect the measured counterparts of the published numbers from each study's table.
     measured = []
     for (name, settings), file in zip(params.studies, snakemake.input.tables, strict=True):
-        study = make_report(name, settings)
+        study = make_study(name, settings)
         measured.append(study.numbers(read_table(study, file)))
 
     # Find the datasets that were evaluated on the same frames as in the paper.

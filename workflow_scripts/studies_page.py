@@ -6,7 +6,7 @@ import pandas as pd
 
 from supcore.evaluation.display_names import print_run
 from supcore.reporting.html.rendering import picture, render
-from supcore.studies._reports import make_report
+from supcore.studies import make_study
 from supcore.utils.files import write_text
 from supcore.utils.runtime.provenance import code_version
 from supcore.workflow.jobs.job import job
@@ -20,7 +20,7 @@ with job(snakemake) as running:
     tables = read_tables(snakemake)
     matrices = {}
     for name, settings in params.shown:
-        study = make_report(name, settings)
+        study = make_study(name, settings)
         errors = study.shown(tables.get(name, pd.DataFrame()), tables, published_numbers(snakemake))
         matrices[name] = list(study.matrices(errors))
     names = list(dict.fromkeys([*matrices, *(Path(table).stem for table in snakemake.input.tables)]))

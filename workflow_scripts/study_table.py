@@ -7,8 +7,8 @@ from supcore.evaluation.display_names import print_run
 from supcore.reporting.statistics.summary import write_csv
 from supcore.reporting.tabular.latex_tables import to_latex
 from supcore.reporting.tabular.printed_tables import _with_protocol, document, to_markdown
-from supcore.studies._reports import make_report
-from supcore.studies._reports.recorded import recorded_facts, settings_of_table
+from supcore.studies import make_study
+from supcore.studies.protocol.recorded import recorded_facts, settings_of_table
 from supcore.studies.ranking import Ranking
 from supcore.studies.transfer import Transfer
 from supcore.utils.files import write_text
@@ -33,7 +33,7 @@ with job(snakemake) as running:
         running.settings["display_names"] = snakemake.config["names"]  # for the commands that print this table
 
     # Compute the table from the per-image errors.
-    study = make_report(snakemake.wildcards.study, params.study)
+    study = make_study(snakemake.wildcards.study, params.study)
     published = published_numbers(snakemake)
     other_tables = read_tables(snakemake)
     table = study.table(files.records, other_tables, published, params.seed)

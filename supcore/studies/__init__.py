@@ -1,23 +1,18 @@
 """The paper's experiments, with their evaluations, tables and figures.
 
-Each study consists of two classes. A plan class, such as ``PerImagePlan`` in ``plans/per_image.py``, declares the
-settings, jobs, SUPs and figure names. Snakemake imports the plans at every start, so ``plans/`` imports neither PyTorch
-nor pandas. A subclass, such as ``PerImage`` in ``per_image.py``, computes the errors, tables and figures.
-To add a study, write both classes, and register them in :data:`STUDIES` and in ``PLANS`` of ``plans/__init__.py``.
-If the evaluation needs PyTorch, put the tables and figures into an intermediate class in ``_reports/``.
-A user-defined study is a single subclass of :class:`Study`.
+Each study is one subclass of :class:`Study`, in its own file, and is registered in :data:`STUDIES`. Snakemake imports
+all studies at every start, so importing a study must not load PyTorch, pandas or Matplotlib. The studies import PyTorch
+inside the methods that evaluate networks. They use pandas through a lazy module, and Matplotlib through the lazy names
+of :mod:`supcore.reporting`.
 """
 
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from supcore.errors import SupError, known_names
-from supcore.studies.plans import PLANS
-from supcore.studies.plans.base import COMMON_KEYS, Drawing, StudyPlan
-from supcore.utils.imports import import_from, lazy_names
-
-if TYPE_CHECKING:  # imported lazily, because importing pandas would slow down workflow planning
-    from supcore.studies.base import DerivedStudy, Study
+from supcore.studies.base import DerivedStudy, Study
+from supcore.studies.study_plan import COMMON_KEYS, Drawing, StudyPlan
+from supcore.utils.imports import import_from
 
 __all__ = ["COMMON_KEYS", "STUDIES", "DerivedStudy", "Drawing", "Study", "StudyPlan", "make_study"]
 
@@ -26,7 +21,7 @@ STUDIES = {
     "ranking": "supcore.studies.ranking:Ranking",
     "corruptions": "supcore.studies.corruptions:Corruptions",
     "corruption_scores": "supcore.studies.corruption_scores:CorruptionScores",
-    "rig_tolerance": "supcore.studies._rig_tolerance:RigTolerance",
+    "rig_tolerance": "supcore.studies.rig_tolerance:RigTolerance",
     "classes": "supcore.studies.classes:Classes",
     "geometry": "supcore.studies.geometry:Geometry",
     "features": "supcore.studies.features:Features",
@@ -54,7 +49,7 @@ def study_path(name: str, settings: Mapping[str, Any]) -> str:
         known = known_names(name, [*STUDIES, "or give its class as study"])
         raise SupError(f"config key studies.{name}: unknown study; {known}")
 
-    # Built-in studies are identified by class name, regardless of the module in the import path.
+    # Built-in studies are identified by class name, because stored tables may name a module that has since moved.
     module, _, class_name = str(path).partition(":")
     if module.startswith("supcore.studies."):
         for known_path in STUDIES.values():
@@ -63,41 +58,13 @@ def study_path(name: str, settings: Mapping[str, Any]) -> str:
     return str(path)
 
 
-def find_study(name: str, settings: Mapping[str, Any]) -> type[StudyPlan]:
-    """Return the plan class of a study, which declares its settings, jobs and figures. See :func:`study_path`.
+def find_study(name: str, settings: Mapping[str, Any]) -> type[Study]:
+    """Import the class of a study. See :func:`study_path`.
 
     Raises:
-        SupError: there is no such study.
+        SupError: there is no such study, or its class is not a subclass of ``Study``.
     """
     path = study_path(name, settings)
-    for known_name, known_path in STUDIES.items():
-        if path == known_path:
-            return PLANS[known_name]
-    return _import_study(name, path)
-
-
-def make_study(name: str, settings: Mapping[str, Any]) -> "Study":
-    """Instantiate a study that computes per-image errors, tables and figures. See :func:`study_path`.
-
-    Raises:
-        SupError: there is no such study.
-    """
-    study = _import_study(name, study_path(name, settings))
-    return study(name, settings)
-
-
-def _import_study(name: str, path: str) -> "type[Study]":
-    """Import the class of a study.
-
-    Args:
-        name: the name of the study in the configuration.
-        path: the import path of the class.
-
-    Raises:
-        SupError: the class does not exist or is not a subclass of ``Study``.
-    """
-    from supcore.studies.base import Study
-
     try:
         found = import_from(path)
     except SupError as error:
@@ -107,4 +74,10 @@ def _import_study(name: str, path: str) -> "type[Study]":
     return found
 
 
-__getattr__ = lazy_names(__name__)
+def make_study(name: str, settings: Mapping[str, Any]) -> Study:
+    """Instantiate the built-in study ``name``, or the class whose import path is the setting ``study``.
+
+    Raises:
+        SupError: there is no such study.
+    """
+    return find_study(name, settings)(name, settings)

@@ -1,14 +1,20 @@
-"""Build the sentences of table captions and notes. ``_protocol.py`` writes the paragraph on the evaluation protocol."""
+"""Build the sentences of table captions and notes. ``protocol/`` writes the paragraph on the evaluation protocol."""
+
+from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
-import pandas as pd
-
+from supcore import reporting
 from supcore.evaluation.display_names import display_name, ordered, size_key
 from supcore.evaluation.sup_names import epsilon_text, tile_size
-from supcore.reporting.tabular.printed_tables import Matrix
-from supcore.reporting.tabular.selection import size_in_words, stripe_searches, tall_sources
+from supcore.utils.imports import LazyModule
+
+if TYPE_CHECKING:
+    import pandas as pd
+else:
+    pd = LazyModule("pandas")
+
 
 _MODES = {"as_published": "as in", "corrected": "without the known errors of"}
 # The wording for each value of the entry `start` in a SUP's header. The value is "unknown" if the file is missing.
@@ -53,7 +59,7 @@ def tile_sides(size: str, rows: pd.DataFrame, settings: Mapping[str, Any]) -> st
 def scene_sources(rows: pd.DataFrame, settings: Mapping[str, Any]) -> list[str]:
     """Return the sources in some rows of a transfer table that search for stripes that follow the scene."""
     if "methods" not in settings:
-        return [source for source in stripe_searches(rows) if source in tall_sources(rows)]
+        return [source for source in reporting.stripe_searches(rows) if source in reporting.tall_sources(rows)]
     return [source for source in ordered(rows["source"]) if settings["methods"].get(source, {}).get("is_scene")]
 
 
@@ -63,13 +69,13 @@ def shapes_in_words(attacks: pd.DataFrame, settings: Mapping[str, Any]) -> list[
     shapes = []
     for size in sorted(set(attacks.loc[~is_scene, "size"]), key=size_key):
         is_tall = size.startswith("tall")
-        shapes.append(f"tiles of {tile_sides(size, attacks, settings)}" if is_tall else size_in_words(size))
+        shapes.append(f"tiles of {tile_sides(size, attacks, settings)}" if is_tall else reporting.size_in_words(size))
     if is_scene.any():
         shapes.append("full-image stripes that follow the scene")
     return shapes
 
 
-def with_images(matrix: Matrix, images: Mapping[str, Mapping[str, Any]]) -> Matrix:
+def with_images(matrix: reporting.Matrix, images: Mapping[str, Mapping[str, Any]]) -> reporting.Matrix:
     """Add the image size and the kind of ground truth to a caption, if ``images`` describes the table's dataset."""
     if matrix._dataset not in images:
         return matrix

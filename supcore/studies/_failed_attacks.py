@@ -1,14 +1,21 @@
 """Detect failed white-box attacks, which make a network appear more robust than it is."""
 
+from __future__ import annotations
+
 from collections.abc import Collection, Mapping, Sequence
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
-import pandas as pd
-
+from supcore import reporting
 from supcore.evaluation.columns import CLEAN, GRID
 from supcore.evaluation.display_names import attacked_by, display_name, ordered, source_label
 from supcore.evaluation.sup_names import epsilon_text
-from supcore.reporting.tabular.selection import by_best_reference, groups
+from supcore.utils.imports import LazyModule
+
+if TYPE_CHECKING:
+    import pandas as pd
+else:
+    pd = LazyModule("pandas")
+
 
 # A white-box attack has failed if its D1 is below this fraction of the highest D1, and at least _POINTS lower.
 _SHARE = 0.95
@@ -39,10 +46,10 @@ def find_failures(
     """
     tall = tall or {}
     failures = []
-    attacked = by_best_reference(averaged[averaged["source"] != CLEAN])
+    attacked = reporting.by_best_reference(averaged[averaged["source"] != CLEAN])
     is_tall = attacked["source"].isin(list(tall))
-    tall_rows = dict(groups(attacked[is_tall], ["dataset", "epsilon", "target"]))
-    for (dataset, _, _, epsilon, target), column in groups(attacked[~is_tall], [*GRID, "target"]):
+    tall_rows = dict(reporting.groups(attacked[is_tall], ["dataset", "epsilon", "target"]))
+    for (dataset, _, _, epsilon, target), column in reporting.groups(attacked[~is_tall], [*GRID, "target"]):
         rows = pd.concat([column, tall_rows.get((dataset, epsilon, target))])
         errors = rows.groupby("source", sort=False)["d1_mean"].max().dropna()
         own = [name for name in errors.index if list(tall.get(name, attacked_by(name))) == [target]]

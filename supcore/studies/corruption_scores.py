@@ -1,16 +1,25 @@
 """Scores of networks over all image corruptions: mCE, relative mCE and mean resilience."""
 
-from collections.abc import Iterator, Mapping
-from typing import Any
+from __future__ import annotations
 
-import pandas as pd
+from collections.abc import Iterator, Mapping
+from typing import TYPE_CHECKING, Any
 
 from supcore import reporting
 from supcore.errors import SupError
 from supcore.evaluation.columns import CLEAN, NO_CORRUPTION
 from supcore.evaluation.display_names import display_name
 from supcore.studies.base import DerivedStudy
-from supcore.studies.plans.corruption_scores import CorruptionScoresPlan
+from supcore.studies.corruptions import Corruptions
+from supcore.studies.study_plan import Drawing
+from supcore.utils.imports import LazyModule
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+    from supcore.workflow.planning.plan import Plan
+else:
+    pd = LazyModule("pandas")
 
 ERRORS = ["d1", "epe"]
 
@@ -29,8 +38,31 @@ SCORES = {
 }
 
 
-class CorruptionScores(CorruptionScoresPlan, DerivedStudy):
-    """One number per network for all corruptions: mCE, relative mCE and mean resilience."""
+class CorruptionScores(DerivedStudy):
+    """One number per network for all corruptions: mCE, relative mCE and mean resilience.
+
+    The scores are computed from the table of the corruption study, and are enabled together with that study.
+    """
+
+    keys = {}
+    reads = ("corruptions",)
+    table_labels = {"study": "corruptions", "shown": "scores"}
+
+    # ---- planning ----------------------------------------------------------------------------------------------------
+
+    @classmethod
+    def settings_in(cls, name: str, plan: Plan) -> Mapping[str, Any] | None:
+        """Return the settings of the corruption study, which also enable this study."""
+        return Corruptions.settings_in("corruptions", plan)
+
+    def check(self, plan: Plan) -> None:
+        """Do nothing, because the corruption study already validates the shared settings."""
+
+    def figures(self, plan: Plan) -> dict[str, Drawing]:
+        """Return {}, because this study has no figure."""
+        return {}
+
+    # ---- table -------------------------------------------------------------------------------------------------------
 
     def derive(self, tables: Mapping[str, pd.DataFrame]) -> pd.DataFrame:
         return corruption_scores(tables["corruptions"], self.settings.get("baseline"))
@@ -113,7 +145,7 @@ def _scores_of(rows: pd.DataFrame, baseline: str | None) -> pd.DataFrame:
     return table
 
 
-def _positive(values: "pd.Series[float]") -> "pd.Series[float]":
+def _positive(values: pd.Series[float]) -> pd.Series[float]:
     """Replace non-positive values with NaN, so that the result is safe to divide by."""
     return values.where(values > 0)
 

@@ -1,20 +1,25 @@
-"""The tables of the ranking study, which condense the transfer table to one row per network."""
+"""The ranking study, which condenses the transfer table to one row per network."""
+
+from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from typing import TYPE_CHECKING, Any
 
-import pandas as pd
-
+from supcore import reporting
 from supcore.attack.options import OPTIMIZERS
-from supcore.reporting.leaderboards.printing import _ranking_matrices
-from supcore.reporting.leaderboards.ranking import leaderboard
-from supcore.reporting.leaderboards.row import BenchmarkResult, standing
 from supcore.reporting.reproduction.published import PublishedResults
-from supcore.reporting.tabular.printed_tables import Matrix
-from supcore.reporting.tabular.selection import is_attack
 from supcore.studies._captions import listed, shapes_in_words, with_images
 from supcore.studies.base import DerivedStudy
-from supcore.studies.plans.ranking import RankingPlan
 from supcore.studies.transfer import Transfer
+from supcore.utils.imports import LazyModule
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+    from supcore.reporting.leaderboards.row import BenchmarkResult
+    from supcore.workflow.planning.plan import Plan
+else:
+    pd = LazyModule("pandas")
 
 _OPTIONAL_METRICS = ("bad1", "bad2")  # the metrics that ETH3D and Middlebury report
 _SEEDS = "White-box and worst take the strongest seed, whereas the transfer table shows means over seeds."
@@ -23,11 +28,32 @@ _COLUMNS += ["clean", "noise", "stripes", "transfer", "white_box", "worst", "wor
 _COLUMNS += ["worst_source", "worst_size", "worst_seed", "n_images", "mark"]
 
 
-class Ranking(RankingPlan, DerivedStudy):
-    """One row per network, ranked by its error under the strongest perturbation of the run."""
+class Ranking(DerivedStudy):
+    """One row per network, ranked by its error under the strongest perturbation of the run.
+
+    The study is computed from the transfer table. Every configuration includes it, and it has no keys and no figures.
+    """
+
+    keys = {}
+    category = "Transfer"
+    table_labels = {"figure": "ranking (Markdown)"}
+
+    # ---- planning ----------------------------------------------------------------------------------------------------
+
+    @classmethod
+    def settings_in(cls, name: str, plan: Plan) -> Mapping[str, Any] | None:
+        """Return the settings of the transfer study, which describe the same run."""
+        return Transfer.settings_in(name, plan)
+
+    def drawn(self, plan: Plan) -> list[str]:
+        return []
+
+    # ---- table -------------------------------------------------------------------------------------------------------
 
     def derive(self, tables: Mapping[str, pd.DataFrame]) -> pd.DataFrame:
         """Return one row per metric, dataset, epsilon and network."""
+        from supcore.reporting.leaderboards.row import standing
+
         rows = []
         for metric in _metrics(tables["transfer"]):
             for row in self._ranked(tables["transfer"], metric):
@@ -50,15 +76,15 @@ class Ranking(RankingPlan, DerivedStudy):
         """Return the transfer table, so that ``supcore table`` can rank a selection of its networks and sources."""
         return tables["transfer"]
 
-    def matrices(self, shown: pd.DataFrame) -> Iterator[Matrix]:
+    def matrices(self, shown: pd.DataFrame) -> Iterator[reporting.Matrix]:
         """Yield one table per dataset and epsilon, by decreasing epsilon, for one metric after the other."""
         for metric in _metrics(shown):
             for _, matrix in self._matrices(shown, metric):
                 yield matrix
 
-    def _overview(self, shown: pd.DataFrame) -> list[Matrix]:
+    def _overview(self, shown: pd.DataFrame) -> list[reporting.Matrix]:
         """Return the tables for the overview page: D1 on each dataset, at its largest epsilon."""
-        first_of_dataset: dict[str, Matrix] = {}
+        first_of_dataset: dict[str, reporting.Matrix] = {}
         for dataset, matrix in self._matrices(shown, "d1"):
             first_of_dataset.setdefault(dataset, matrix)
         return list(first_of_dataset.values())
@@ -72,13 +98,17 @@ class Ranking(RankingPlan, DerivedStudy):
 
     def _ranked(self, table: pd.DataFrame, metric: str) -> list[BenchmarkResult]:
         """Rank the networks of a transfer table, and sort the rows by dataset and decreasing epsilon."""
+        from supcore.reporting.leaderboards.ranking import leaderboard
+
         searches = self.settings.get("searches")
         rows = leaderboard(table, attacked=searches, stripes=searches, metric=metric)
         datasets = list(dict.fromkeys(table["dataset"]))
         return sorted(rows, key=lambda row: (datasets.index(row["dataset"]), -float(row["epsilon"])))
 
-    def _matrices(self, table: pd.DataFrame, metric: str) -> Iterator[tuple[str, Matrix]]:
+    def _matrices(self, table: pd.DataFrame, metric: str) -> Iterator[tuple[str, reporting.Matrix]]:
         """Yield (dataset, table) pairs for one metric, with the notes added to each table."""
+        from supcore.reporting.leaderboards.printing import _ranking_matrices
+
         failures = self._transfer._failures(table)
         failed = {(failure.dataset, failure.epsilon, failure.target) for failure in failures}
         ranked = self._ranked(table, metric)
@@ -87,7 +117,7 @@ class Ranking(RankingPlan, DerivedStudy):
             rows = table[(table["dataset"] == dataset) & (table["epsilon"] == epsilon)]
             matrix = with_images(matrix, self.settings.get("images", {}))
             matrix = matrix.with_note(self._shapes_note(rows))
-            if rows.loc[is_attack(rows), "seed"].nunique() > 1:
+            if rows.loc[reporting.is_attack(rows), "seed"].nunique() > 1:
                 matrix = matrix.with_note(_SEEDS)
             yield dataset, matrix.with_note(self._transfer._sups_note(rows))
 
@@ -108,7 +138,7 @@ class Ranking(RankingPlan, DerivedStudy):
 
     def _shapes_note(self, rows: pd.DataFrame) -> str:
         """State which shapes of perturbations the rows of one dataset and epsilon cover."""
-        attacks = rows[is_attack(rows)]
+        attacks = rows[reporting.is_attack(rows)]
         shapes = shapes_in_words(attacks, self.settings)
         if len(shapes) > 1:
             return f"Stripes, white-box and worst take the strongest shape: {listed(shapes, 'or')}."

@@ -1,21 +1,25 @@
-"""The tables and figure of the study of robust network designs."""
+"""The study of robust network designs."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING
 
-import pandas as pd
-
 from supcore import reporting
+from supcore.errors import SupError
 from supcore.evaluation.columns import CLEAN, GRID, NOISE
-from supcore.evaluation.intervals import student_margin
 from supcore.evaluation.sup_names import epsilon_text
 from supcore.studies.base import DerivedStudy
-from supcore.studies.plans.robust_design import RobustDesignPlan
+from supcore.utils.imports import LazyModule
+from supcore.utils.validation.options import check_names
 
-if TYPE_CHECKING:  # import Matplotlib only for type checking, because writing tables does not need it
+if TYPE_CHECKING:
+    import pandas as pd
     from matplotlib.figure import Figure
+
+    from supcore.workflow.planning.plan import Plan
+else:
+    pd = LazyModule("pandas")
 
 # The columns that identify a row of the table.
 _CONDITION = ["dataset", "design", "attack", "size", "epsilon", "reference"]
@@ -24,15 +28,67 @@ _CONDITION = ["dataset", "design", "attack", "size", "epsilon", "reference"]
 _ATTACKS = [CLEAN, NOISE, "white_box", "transfer", "control"]
 
 
-class RobustDesign(RobustDesignPlan, DerivedStudy):
+class RobustDesign(DerivedStudy):
     """Errors of network designs on clean images and under noise, white-box and transferred SUPs.
+
+    The study is computed from the transfer table.
 
     The mean, standard deviation and t interval are computed over the networks of one design, which differ in their
     training seed. Variation between training seeds is larger than variation between images.
     """
 
+    keys = {
+        "designs": {
+            "description": "Mapping from the name of each design to a list of networks of that design, trained with "
+            "different seeds. Set an entry to `null` to remove the design",
+            "type": "object",
+            "minProperties": 1,
+            "propertyNames": {"$ref": "#/$defs/name"},
+            "additionalProperties": {"$ref": "#/$defs/names"},
+        },
+        "control": {
+            "description": "Name of a design whose SUPs are reported in additional `control` rows. These rows contain "
+            "the errors that its SUPs cause on the other designs, and on its own networks from other "
+            "training runs. Another design resists these SUPs only if its error is lower than that of "
+            "the control design",
+            "type": "string",
+        },
+        "paired": {
+            "description": "Set to `true` if the networks at the same position in each design's list share a training "
+            "seed. `contrasts.csv` then compares each design with every design listed before it",
+            "type": "boolean",
+        },
+    }
+    required = ("designs",)
+    caption = (
+        "D1 (%) of each network design on clean images, under random noise, under white-box SUPs and under SUPs "
+        "transferred from other designs. Bars are means over training seeds with 95 % Student's t intervals. Rings "
+        "mark individual networks."
+    )
+    resists = True
+
+    # ---- planning ----------------------------------------------------------------------------------------------------
+
+    def check(self, plan: Plan) -> None:
+        for networks in self.settings["designs"].values():
+            check_names(f"studies.{self.name}.designs", "name", networks, plan.networks)
+        if self.settings.get("paired") and len({len(networks) for networks in self.settings["designs"].values()}) > 1:
+            raise SupError(f"config key studies.{self.name}.paired: all designs must have the same number of networks")
+        if "control" in self.settings:
+            check_names(f"studies.{self.name}.control", "design", [self.settings["control"]], self.settings["designs"])
+
+    def drawn(self, plan: Plan) -> list[str]:
+        """Return the datasets on which at least one network of the compared designs is evaluated."""
+        networks: set[str] = set()
+        networks.update(*self.settings["designs"].values())
+        return [dataset for dataset in plan.transfer_datasets if networks & set(plan.targets(dataset))]
+
+    # ---- tables and figures ------------------------------------------------------------------------------------------
+
     def derive(self, tables: Mapping[str, pd.DataFrame]) -> pd.DataFrame:
         """Compute the mean, population standard deviation and 95 % t interval (NaN for one network) over networks."""
+        from supcore.evaluation.intervals import student_margin
+
         networks = by_network(tables["transfer"], self.settings["designs"], self.settings.get("control"))
         designs = networks.groupby(_CONDITION, sort=False)
         table = designs.agg(n_networks=("target", "size"), n_images=("n_images", "min"))

@@ -1,11 +1,9 @@
-"""The tables and figure of the study of tile sizes."""
+"""The study of tile sizes."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from typing import TYPE_CHECKING
-
-import pandas as pd
+from collections.abc import Iterable, Iterator, Mapping
+from typing import TYPE_CHECKING, Any
 
 from supcore import reporting
 from supcore.evaluation.columns import CLEAN
@@ -13,14 +11,40 @@ from supcore.evaluation.display_names import display_name, ordered
 from supcore.evaluation.sup_names import epsilon_text
 from supcore.reporting.reproduction.published import PublishedResults
 from supcore.studies.base import DerivedStudy
-from supcore.studies.plans.tile_sizes import TileSizesPlan
 
-if TYPE_CHECKING:  # import Matplotlib only for type checking, because writing tables does not need it
+if TYPE_CHECKING:
+    import pandas as pd
     from matplotlib.figure import Figure
 
+    from supcore.workflow.planning.plan import Plan
 
-class TileSizes(TileSizesPlan, DerivedStudy):
-    """Errors under SUPs of small tiles, compared with full-image SUPs."""
+
+class TileSizes(DerivedStudy):
+    """Errors under SUPs of small tiles, compared with full-image SUPs.
+
+    The study is computed from the transfer table. It runs whenever a source has SUPs of several sizes, and has no keys.
+    """
+
+    keys = {}
+    caption = (
+        "D1 (%) as a function of epsilon under SUPs of several sizes, with one panel per source and attacked network. "
+        "Bands are 95 % confidence intervals over images. Dashed lines with open markers are the published values."
+    )
+
+    # ---- planning ----------------------------------------------------------------------------------------------------
+
+    @classmethod
+    def settings_in(cls, name: str, plan: Plan) -> Mapping[str, Any] | None:
+        """Return empty settings if any source has SUPs of several sizes, or None to skip the study."""
+        if not _have_several_sizes(plan, plan.sources):
+            return None
+        return {}
+
+    def drawn(self, plan: Plan) -> list[str]:
+        """Return the datasets on which a network is attacked with SUPs of several sizes."""
+        return [dataset for dataset in plan.transfer_datasets if _have_several_sizes(plan, plan.attacking(dataset))]
+
+    # ---- tables and figures ------------------------------------------------------------------------------------------
 
     def derive(self, tables: Mapping[str, pd.DataFrame]) -> pd.DataFrame:
         """Select the transfer table rows of clean images and of sources with SUPs of several sizes."""
@@ -66,3 +90,12 @@ class TileSizes(TileSizesPlan, DerivedStudy):
         entries = [display_name(size) for size in reporting.distinct(attacks, "size")]
         title = f"{display_name(shown['dataset'].iloc[0])}, SUPs of several sizes: source → attacked network"
         return reporting.curves.line_panels(panels, entries, title)
+
+
+def _have_several_sizes(plan: Plan, sources: Iterable[str]) -> bool:
+    """Return whether one of the sources has SUPs of several sizes."""
+    for source in sources:
+        sizes = {name.size for name in plan.sup_names(source)}
+        if len(sizes) > 1:
+            return True
+    return False

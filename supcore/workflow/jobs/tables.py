@@ -13,9 +13,8 @@ from supcore.compat.adapters import adapted_by
 from supcore.reporting.reproduction.image_errors import image_errors, usable
 from supcore.reporting.reproduction.published import PublishedResults, load_published
 from supcore.reporting.tabular.stored_tables import read_csv, read_records
-from supcore.studies import Study
-from supcore.studies._reports import make_report
-from supcore.studies.plans.corruptions import published_conditions
+from supcore.studies import Study, make_study
+from supcore.studies.corruptions import published_conditions
 from supcore.utils.files import read_json
 from supcore.utils.files.package_files import resolve_path
 from supcore.utils.runtime.provenance import mixed_backends, operator_backends
@@ -39,7 +38,7 @@ def read_tables(snakemake: Any) -> dict[str, pd.DataFrame]:
     """Read the tables of the studies that this study depends on, keyed by study name."""
     tables = {}
     for (name, settings), path in zip(snakemake.params.study_reads, snakemake.input.reads, strict=True):
-        tables[name] = read_table(make_report(name, settings), path)
+        tables[name] = read_table(make_study(name, settings), path)
     return tables
 
 

@@ -10,7 +10,7 @@ from supcore.data._given_pairs import given_pairs
 from supcore.errors import SupError
 from supcore.evaluation.conditions import corrupted, unperturbed
 from supcore.evaluation.predictions import Target
-from supcore.studies.plans.corruptions import CorruptionsPlan
+from supcore.studies.corruptions import Corruptions
 from tests.toy_network import build_toy
 
 HEIGHT, WIDTH = 81, 161
@@ -95,7 +95,7 @@ def test_only_the_right_view_changes(name):
 
 def test_groups_can_be_listed_and_the_rig_uses_all_severities():
     rig = list(chosen_corruptions("rig"))
-    assert len(CorruptionsPlan("corruptions", {"corruptions": "rig"}).chosen()) == 1 + 9 * 5
+    assert len(Corruptions("corruptions", {"corruptions": "rig"}).chosen()) == 1 + 9 * 5
     assert list(chosen_corruptions(["published", "rig"])) == [*chosen_corruptions("published"), *rig]
 
 

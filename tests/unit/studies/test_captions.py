@@ -11,9 +11,9 @@ from snakemake.utils import update_config
 from supcore import StereoPerturbation, __version__
 from supcore.evaluation import display_names
 from supcore.reporting.tabular.printed_tables import _with_protocol, document, to_markdown
-from supcore.studies import make_study
-from supcore.studies._reports.recorded import recorded_facts
-from supcore.studies.plans import PLANS
+from supcore.studies import find_study, make_study
+from supcore.studies.protocol.recorded import recorded_facts
+from supcore.studies.transfer import Transfer
 from supcore.utils.files import sha256, write_json
 from supcore.workflow.planning.overlap import stated_overlaps
 from supcore.workflow.planning.paper import claimed_names
@@ -68,7 +68,7 @@ def printed(monkeypatch, tmp_path):
             for source, size, epsilon, seed in plan.perturbations("kitti2015", target):
                 rows.append(row(target, source, 30.0, size=size, epsilon=float(epsilon), seed=seed, published_d1=20.0))
         table = frame(rows)
-        settings = PLANS[study].settings_in(study, plan)
+        settings = find_study(study, {}).settings_in(study, plan)
         records = [tmp_path / network / "weights/clean.csv" for network in plan.networks]
         settings["recorded"] = recorded_facts(table, settings["methods"], records, [tmp_path / "absent", tmp_path])
         report = make_study(study, json.loads(json.dumps(settings, sort_keys=True)))
@@ -259,8 +259,8 @@ def test_the_page_shows_the_scene_of_the_users_network(entry, network, source):
 
 def test_only_distilled_weights_of_the_registry_bring_the_warning_about_stand_ins():
     student = "networks: {mine: {architecture: aanet, weights: {used: {registry: distilled}}}}"
-    assert "distilled networks as baselines" in PLANS["transfer"]._caveat(plan_with(student))
-    assert PLANS["transfer"]._caveat(plan_with("{}")) == ""
+    assert "distilled networks as baselines" in Transfer._caveat(plan_with(student))
+    assert Transfer._caveat(plan_with("{}")) == ""
 
 
 def test_claims_call_a_users_architecture_after_its_first_network():

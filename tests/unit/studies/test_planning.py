@@ -1,4 +1,4 @@
-"""The studies of a configuration: which class answers its plan, and which figures it has."""
+"""The studies of a configuration: their classes and their figures."""
 
 import copy
 import subprocess
@@ -9,7 +9,6 @@ import pytest
 from supcore.errors import SupError
 from supcore.studies import find_study, make_study
 from supcore.studies.corruptions import Corruptions
-from supcore.studies.plans.sampling_efficiency import SamplingEfficiencyPlan
 from supcore.studies.sampling_efficiency import SamplingEfficiency
 from supcore.workflow.config.configuration import checked_plan
 from supcore.workflow.planning.planned_studies import PlannedStudies
@@ -58,13 +57,16 @@ def test_a_study_of_the_library_may_have_another_name_and_an_earlier_module(modu
     config["sups"] |= {"batch": 2, "sources": {"psmnet": {"snapshots": [2]}}}
     studies = PlannedStudies(checked_plan(config))
     assert studies.own_code("fewer_samples") == []
-    assert isinstance(studies.by_name["fewer_samples"], SamplingEfficiencyPlan)
-    assert isinstance(make_study("fewer_samples", studies.by_name["fewer_samples"].settings), SamplingEfficiency)
+    assert isinstance(studies.by_name["fewer_samples"], SamplingEfficiency)
 
 
 def test_the_plan_of_a_run_loads_neither_pytorch_nor_pandas_for_its_studies():
     """They take seconds, at every start of Snakemake."""
-    program = "import sys, supcore.studies; print({'torch', 'pandas', 'matplotlib', 'scipy'} & set(sys.modules))"
+    program = (
+        "import sys; from supcore.studies import STUDIES, make_study\n"
+        "for name in STUDIES: make_study(name, {})\n"
+        "print({'torch', 'pandas', 'numpy', 'matplotlib', 'scipy'} & set(sys.modules))"
+    )
     done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
     assert done.stdout.strip() == "set()"
 

@@ -5,13 +5,9 @@ import subprocess
 import sys
 from pathlib import Path
 
-import pytest
-
 from supcore.networks import NETWORKS
 from supcore.networks.loading.building import network_class
-from supcore.studies import STUDIES, make_study
-from supcore.studies._reports import make_report
-from supcore.studies._reports.network_facts import network_facts
+from supcore.reporting.leaderboards.network_facts import network_facts
 
 SCRIPTS = Path(__file__).parents[3] / "workflow_scripts"
 WITHOUT_PYTORCH = (
@@ -22,37 +18,28 @@ WITHOUT_PYTORCH = (
 # What these scripts import later, while they run.
 LATER = """
 from supcore import reporting
-from supcore.studies import STUDIES
-from supcore.studies.plans.corruptions import published_conditions
+from supcore.studies import STUDIES, make_study
+from supcore.studies.corruptions import published_conditions
 from supcore.networks import NETWORKS
 import supcore.reporting.leaderboards.picture
 
 reporting.bars, reporting.curves
 published_conditions()
 for name in STUDIES:
-    make_report(name, {})
+    make_study(name, {})
 for name in NETWORKS:
     network_facts(name)
 assert 'torch' not in sys.modules
 """
 
 
-def test_neither_the_scripts_nor_any_report_imports_pytorch():
+def test_neither_the_scripts_nor_any_study_imports_pytorch():
     program = ["import sys"]
     for script in WITHOUT_PYTORCH.split():
         statements = ast.parse((SCRIPTS / f"{script}.py").read_text(encoding="utf-8")).body
         program += [ast.unparse(node) for node in statements if isinstance(node, ast.Import | ast.ImportFrom)]
     done = subprocess.run([sys.executable, "-c", "\n".join([*program, LATER])], capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
-
-
-@pytest.mark.parametrize("name", STUDIES)
-def test_a_study_adds_only_its_evaluation_to_its_report(name):
-    study = type(make_study(name, {}))
-    report = type(make_report("another_name", {"study": STUDIES[name]}))
-    assert issubclass(study, report)
-    if study is not report:
-        assert {member for member in vars(study) if member[0] != "_"} <= {"conditions", "goals", "measure", "records"}
 
 
 def test_the_leaderboard_has_the_facts_that_the_classes_of_networks_state():

@@ -1,13 +1,18 @@
 """Name and group the conditions of the feature and geometry studies, for table rows and figure lines."""
 
-import pandas as pd
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
 
 from supcore.evaluation.columns import CLEAN, NOISE
 from supcore.evaluation.display_names import display_name
 from supcore.evaluation.sup_names import epsilon_text
 
+if TYPE_CHECKING:
+    import pandas as pd
 
-def condition_names(rows: pd.DataFrame) -> "pd.Series[str]":
+
+def condition_names(rows: pd.DataFrame) -> pd.Series[str]:
     """Return the display name of each row's source. Sizes and epsilons are included only if there are several."""
     names = rows["source"].map(display_name).mask(rows["source"] == rows["target"], "white-box SUP")
     is_perturbed = rows["source"] != CLEAN

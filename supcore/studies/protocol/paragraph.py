@@ -1,20 +1,24 @@
 """Write the protocol of a run as one paragraph of prose, which an author can adapt for a paper.
 
-The facts are the settings of the transfer study. ``plans/_protocol.py`` derives most of them from the configuration,
-and ``_reports/recorded.py`` adds the facts that are available only after the jobs have run.
+The facts are the settings of the transfer study. ``facts.py`` derives most of them from the configuration,
+and ``recorded.py`` adds the facts that are available only after the jobs have run.
 """
 
+from __future__ import annotations
+
 from collections.abc import Collection, Iterable, Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
-import pandas as pd
-
+from supcore import reporting
 from supcore.attack.options import OPTIMIZERS
 from supcore.evaluation.columns import CLEAN, NOISE
 from supcore.evaluation.display_names import attacked_by, display_name, ordered
 from supcore.evaluation.sup_names import epsilon_text
-from supcore.reporting.tabular.selection import by_best_reference, groups, with_attacked_targets
 from supcore.studies._captions import listed, mode_in_words, seeds_in_words, shapes_in_words, tile_sides
+
+if TYPE_CHECKING:
+    import pandas as pd
+
 
 _Facts = Mapping[str, Any]
 
@@ -32,7 +36,7 @@ def protocol(table: pd.DataFrame, settings: _Facts, tall: Collection[str] = ()) 
     """
     if "images" not in settings or table.empty:
         return ""
-    rows = with_attacked_targets(by_best_reference(table[table["n_images"] > 0]))
+    rows = reporting.with_attacked_targets(reporting.by_best_reference(table[table["n_images"] > 0]))
     perturbed = rows[rows["source"] != CLEAN]
     sentences = [*_evaluation(rows, settings), _D1, mode_in_words(settings, set(rows["target"]))]
     sentences += _network_exceptions(rows, settings)
@@ -59,7 +63,7 @@ def _evaluation(rows: pd.DataFrame, settings: _Facts) -> list[str]:
     sentences = []
     previous_networks = ""
     previous_errors = ""
-    for (dataset,), of_dataset in groups(rows, ["dataset"]):
+    for (dataset,), of_dataset in reporting.groups(rows, ["dataset"]):
         images = settings["images"][dataset]
         networks = _names(of_dataset["target"])
         subject = "We also evaluate on" if networks == previous_networks else f"We evaluate {networks} on"
@@ -105,7 +109,7 @@ def _training(rows: pd.DataFrame, settings: _Facts) -> list[str]:
     sentences = []
     unknown = set()
     unseen = []
-    for (dataset,), of_dataset in groups(rows, ["dataset"]):
+    for (dataset,), of_dataset in reporting.groups(rows, ["dataset"]):
         findings = settings.get("training", {}).get(dataset)
         if findings is None:
             continue

@@ -3,33 +3,82 @@
 from __future__ import annotations
 
 import math
+import re
 import textwrap
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
-
-import pandas as pd
 
 from supcore import reporting
 from supcore.corruptions._rig_faults import DEFAULT_TOLERANCE, FAULTS, Fault, is_rig, rig_magnitudes
 from supcore.evaluation.columns import CLEAN, NO_CORRUPTION, SETTING
 from supcore.evaluation.display_names import attack_words, display_name, ordered
-from supcore.evaluation.own_pairs_summary import CONDITIONS
 from supcore.reporting.reproduction.published import PublishedResults
-from supcore.reporting.tabular.printed_tables import count_range
 from supcore.studies._captions import listed
 from supcore.studies.base import DerivedStudy
-from supcore.studies.plans.rig_tolerance import RigTolerancePlan
+from supcore.studies.corruptions import Corruptions
+from supcore.utils.imports import LazyModule
 
-if TYPE_CHECKING:  # writing tables does not need Matplotlib
+if TYPE_CHECKING:
+    import pandas as pd
     from matplotlib.figure import Figure
+
+    from supcore.workflow.planning.plan import Plan
+else:
+    pd = LazyModule("pandas")
+
+_CORRUPTION_STUDY = r"corruptions|supcore\.studies\..*:Corruptions"  # its name, or the import path of its class
 
 _CONDITION = [*SETTING, "target"]
 _LINE_LENGTH = 100
 _ONE_DIRECTION = "one direction"
 
 
-class RigTolerance(RigTolerancePlan, DerivedStudy):
-    """The largest fault of the right camera that each network tolerates."""
+class RigTolerance(DerivedStudy):
+    """The largest fault of the right camera that each network tolerates.
+
+    The table is computed from the table of the corruption study, whenever that study includes a fault of the rig.
+    """
+
+    keys = {}
+    reads = ("corruptions",)
+    table_labels = {"study": "corruptions", "shown": "tolerance of rig faults"}
+    caption = (
+        "D1 (%) of each network as a function of the signed magnitude of five simulated faults of the right camera. "
+        "The magnitude 0 is the pair without a fault."
+    )
+
+    def __init__(self, name: str, settings: Mapping[str, Any]) -> None:
+        super().__init__(name, settings)
+        # A configuration may contain corruption studies under other names.
+        self.reads = tuple(settings.get("reads", self.reads))  # type: ignore[misc]
+
+    # ---- planning ----------------------------------------------------------------------------------------------------
+
+    @classmethod
+    def settings_in(cls, name: str, plan: Plan) -> Mapping[str, Any] | None:
+        """Return the studies with rig faults (``reads``), their ``datasets`` and image sizes, and the ``tolerance``."""
+        studies = []
+        for study_name, settings in plan.config.get("studies", {}).items():
+            is_of_corruptions = re.fullmatch(_CORRUPTION_STUDY, settings.get("study", study_name))
+            study = Corruptions(study_name, settings)
+            if is_of_corruptions and _has_rig_faults(study, plan):
+                studies.append(study)
+        if not studies:
+            return None
+
+        sizes: dict[str, list[int]] = {}
+        for study in studies:
+            sizes |= {dataset: plan.image_size(dataset) for dataset in study.drawn(plan)}
+        tolerances = [study.settings["tolerance"] for study in studies if "tolerance" in study.settings]
+        tolerance = min(tolerances, default=DEFAULT_TOLERANCE)
+        return {
+            "reads": [study.name for study in studies],
+            "datasets": list(sizes),
+            "sizes": sizes,
+            "tolerance": tolerance,
+        }
+
+    # ---- tables and figures ------------------------------------------------------------------------------------------
 
     @property
     def _tolerance(self) -> float:
@@ -120,6 +169,11 @@ class RigTolerance(RigTolerancePlan, DerivedStudy):
             return _figure(rows, title)
 
 
+def _has_rig_faults(study: Corruptions, plan: Plan) -> bool:
+    study.check(plan)  # the study may come later in the configuration, and not have been checked yet
+    return any(is_rig(name) for name, _ in study.chosen())
+
+
 def tolerance_text(records: pd.DataFrame, image_size: tuple[int, int] | None) -> str:
     """Format the tolerance table of one network for a terminal, with one row per perturbation.
 
@@ -127,6 +181,8 @@ def tolerance_text(records: pd.DataFrame, image_size: tuple[int, int] | None) ->
         records: the errors under rig faults that :func:`~supcore.evaluation.evaluate_pairs` returns.
         image_size: (H, W) to which the pairs were resized, if they were.
     """
+    from supcore.evaluation.own_pairs_summary import CONDITIONS
+
     measured = records[records["n_valid"] > 0]
     reference = "ground_truth" if (measured["reference"] == "ground_truth").any() else "clean"
     measured = measured[measured["reference"] == reference].astype({"d1": float, "severity": int})
@@ -211,7 +267,7 @@ def _cell(magnitude: float, mark: Any) -> str:
 
 def _note(errors: pd.DataFrame, faults: list[Fault], cells: pd.DataFrame, size: Sequence[int] | None) -> str:
     """List the tested magnitudes, and explain the marks in the cells. ``size`` is (H, W) of the evaluated images."""
-    images = count_range(errors["n_images"])
+    images = reporting.count_range(errors["n_images"])
     tested = []
     for fault in faults:
         magnitudes = sorted(set(errors.loc[errors["fault"] == fault.name, "magnitude"].abs()))

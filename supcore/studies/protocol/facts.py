@@ -16,7 +16,7 @@ from supcore.data.layouts import find_layout
 from supcore.evaluation.sup_names import tile_size
 from supcore.networks._spec.resolution import default_options
 from supcore.networks.registry import NETWORKS
-from supcore.studies.plans._frames import frames_in_words, share_frames, split_frames
+from supcore.studies.protocol.frames import frames_in_words, share_frames, split_frames
 
 if TYPE_CHECKING:
     from supcore.workflow.planning.plan import Plan

@@ -5,7 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from supcore.evaluation.sup_names import SupName
-from supcore.studies.plans.base import COMMON_KEYS, StudyPlan
+from supcore.studies.base import Study
+from supcore.studies.study_plan import COMMON_KEYS
 
 if TYPE_CHECKING:
     from supcore.workflow.planning.plan import Plan
@@ -16,7 +17,7 @@ SOURCES = COMMON_KEYS["sources"] | {
 }
 
 
-class UnderOwnSups(StudyPlan):
+class UnderOwnSups(Study):
     """A study that evaluates each network under its strongest white-box SUP and the SUPs of additional ``sources``."""
 
     def attacks(self, plan: Plan, network: str) -> list[tuple[str, SupName]]:

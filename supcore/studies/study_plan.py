@@ -1,4 +1,4 @@
-"""The base class of study plans, which declare a study's settings, jobs, SUPs and figures before any job runs."""
+"""What a study declares before any job runs: its settings, jobs, SUPs and figures."""
 
 from __future__ import annotations
 
@@ -71,8 +71,8 @@ class StudyPlan:
         table_labels: the labels of the study's table in the report's list of results; by default the study's name.
 
     Examples:
-        >>> from supcore.studies.plans import PLANS
-        >>> study = PLANS["per_image"]("per_image", {"sources": ["psmnet"], "attacks": ["fgsm"]})
+        >>> from supcore.studies import make_study
+        >>> study = make_study("per_image", {"sources": ["psmnet"], "attacks": ["fgsm"]})
         >>> study.required, study.reads
         (('attacks',), ('transfer',))
     """
