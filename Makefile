@@ -17,7 +17,7 @@ unexport PYTHONDONTWRITEBYTECODE
 export REAL_FRAMES WEIGHTS
 OWN_FILES = $(BIN)/python -m supcore.workflow.launch.own_files $@ "$$REAL_FRAMES" "$$WEIGHTS"
 
-.PHONY: demo real released paper studies smoke rehearsal quick test test-newest test-oldest test-all test-cpus bench check docs keys names result-tables audit lock clean
+.PHONY: demo real released paper studies smoke rehearsal quick test test-newest test-oldest test-all test-cpus bench check docs keys result-tables audit lock clean
 
 demo:
 	@echo "The demo attacks miniatures of the paper's three networks. It downloads no data, and takes 2 to 3 minutes on two cores."
@@ -126,10 +126,6 @@ docs: $(VENV)-docs/ready
 # Regenerate the tables of configuration keys in config/README.md from the schema.
 keys: $(VENV)/ready
 	$(BIN)/python docs/extensions/key_tables.py
-
-# Record the current location of the Python names of all releases. Run this after moving a name.
-names: $(VENV)/ready
-	$(BIN)/python tests/compatibility/find_names.py
 
 # Regenerate the manual's result tables and figures from reference_results/.
 result-tables: $(VENV)/ready

@@ -98,7 +98,7 @@ rule all:
         "All results"
 
 
-include: f"{TOP}/rules/earlier.smk"
+include: f"{TOP}/rules/aliases.smk"
 
 
 CALL.apply_site_resources(uses_gpus=bool(GPUS))

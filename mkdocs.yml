@@ -106,16 +106,6 @@ hooks: [docs/extensions/equations.py, docs/extensions/stored_pages.py, docs/exte
 plugins:
   - search
   - offline  # so that search works in pages that are opened from the disk
-  - redirects:  # pages that were merged into others
-      redirect_maps:
-        how-to/own-row.md: how-to/compare.md
-        tutorial/real.md: tutorial/released.md
-        how-to/make-robust.md: how-to/defense.md
-        explanation/stripes.md: explanation/method.md
-        explanation/paper-measured.md: explanation/results.md
-        explanation/performance.md: explanation/results.md
-        explanation/measurements.md: explanation/results.md
-        tutorial/studies.md: tutorial/demo.md
   - autorefs
   - mkdocstrings:
       handlers:

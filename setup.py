@@ -32,7 +32,6 @@ SHIPPED = (
     "workflow",
     "workflow_scripts",
 )
-IN_CLONES = "resources/earlier_weights"  # as large as all else; only configurations of earlier releases ask for them
 
 
 def shipped_files() -> Iterator[str]:
@@ -41,7 +40,7 @@ def shipped_files() -> Iterator[str]:
         for file in sorted(place.rglob("*")) if place.is_dir() else [place]:
             is_left_over = any(name.startswith((".", "__pycache__")) for name in file.parts)
             is_record = file.match("run/tables/.*.json")  # of a stored result
-            if file.is_file() and (is_record or not is_left_over) and not file.is_relative_to(IN_CLONES):
+            if file.is_file() and (is_record or not is_left_over):
                 yield str(file)
 
 
@@ -53,7 +52,6 @@ class BuildWithFiles(build_py):
         super().run()
         if self.editable_mode:
             return
-        runpy.run_path("supcore/compat/_stubs.py")["write_stubs"](Path(self.build_lib), of_wheel=True)
         copies = Path(self.build_lib, "supcore/shipped_files")
         shutil.rmtree(copies, ignore_errors=True)  # of an earlier build
         for file in shipped_files():

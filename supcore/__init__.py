@@ -5,7 +5,6 @@ import os
 import sys
 from typing import TYPE_CHECKING
 
-from supcore.compat.import_hook import EarlierModules
 from supcore.utils.imports import lazy_names
 
 if TYPE_CHECKING:
@@ -41,5 +40,3 @@ if hasattr(getattr(sys.modules.get("__main__"), "snakemake", None), "rule"):
 __version__ = "0.14.0.dev0"
 
 __getattr__ = lazy_names(__name__)
-
-sys.meta_path.insert(0, EarlierModules())  # resolves imports of modules that have moved since earlier versions

@@ -39,7 +39,6 @@ set-resources:
   save_clean_outputs: *network
   draw_scenes: *network
   benchmark_network: *network
-  predict_training: *network
   gpu_bundled_weights: *network
   gpu_released_weights: *network
   gpu_untrained_weights: *network

@@ -197,7 +197,6 @@ def leaderboard(files: tuple[Path, ...], output: Path | None) -> None:
 
     In a terminal, columns that do not fit are omitted. Piped output and the CSV file contain all columns.
     """
-    from supcore.compat.leaderboards import first_columns
     from supcore.reporting.leaderboards.merging import merged_leaderboard
     from supcore.reporting.leaderboards.printing import WEAKER_TEST, for_terminal, is_benchmark, to_table, to_text
     from supcore.reporting.statistics.summary import write_csv
@@ -206,9 +205,8 @@ def leaderboard(files: tuple[Path, ...], output: Path | None) -> None:
         from supcore.reporting.html.rendering import to_html  # only the HTML page needs the plotting libraries
 
     rows = merged_leaderboard(files)
-    text_columns, csv_columns = first_columns(files)
     width = terminal_width()
-    click.echo(to_text(rows, text_columns) if width is None else for_terminal(rows, width))
+    click.echo(to_text(rows) if width is None else for_terminal(rows, width))
     if not is_benchmark(rows):
         log_line(WEAKER_TEST)
     if output is None:
@@ -216,5 +214,5 @@ def leaderboard(files: tuple[Path, ...], output: Path | None) -> None:
     if output.suffix == ".html":
         write_text(output, to_html(rows, {"supcore": __version__}, stands_alone=True))
     else:
-        write_csv(to_table(rows, csv_columns).astype({"epsilon": "float64"}), output)
+        write_csv(to_table(rows).astype({"epsilon": "float64"}), output)
     say_written(f"Wrote {len(rows)} rows to {output}")

@@ -13,7 +13,6 @@ from typing import Any
 import numpy as np
 import torch
 
-from supcore.compat.adapters import adapted_by
 from supcore.data._gray_levels import TOPIC
 from supcore.data.dataset import StereoDataset, StereoPair, load, pairs_digest
 from supcore.data.file_hashes import Known, known_contents
@@ -170,7 +169,6 @@ def _description(samples: Sequence[StereoSample], image_size: tuple[int, int], k
     }
 
 
-@adapted_by("image_caches.find_change_of_earlier_cache")
 def _find_change(
     stored: dict[str, Any], samples: Sequence[StereoSample], image_size: tuple[int, int], known: Known | None
 ) -> str | None:

@@ -6,7 +6,6 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-from supcore.compat.adapters import renamed_arguments
 from supcore.data.image_io import comparable_pixels, read_image_size, read_top_rows
 from supcore.data.indexing import choose
 from supcore.data.manifest import StereoSample
@@ -19,7 +18,6 @@ TOP_ROWS = 8
 Fingerprint = Callable[[Path], Hashable]
 
 
-@renamed_arguments(looks="fingerprints")
 def shared_images(
     first: Sequence[StereoSample], second: Sequence[StereoSample], fingerprints: Sequence[Fingerprint] | None = None
 ) -> list[str]:

@@ -12,7 +12,6 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from supcore.compat.adapters import adapted_by
 from supcore.errors import NoGradientError, SupError
 from supcore.networks._invalid_pixels import find_marker
 from supcore.networks.third_party import ThirdPartyState
@@ -46,11 +45,6 @@ class StereoOutput:
 with warnings.catch_warnings():
     warnings.simplefilter("ignore", FutureWarning)  # PyTorch 2.4 warns about its own function
     torch.export.register_dataclass(StereoOutput, serialized_type_name="supcore.StereoOutput")
-
-
-# Increase this version number when the attributes of layers change. A network that was pickled by
-# ``torch.save(network)`` with another version number has its layers rebuilt when it is loaded.
-LAYERS = 1
 
 
 class StereoNetwork(nn.Module, ABC):
@@ -131,17 +125,10 @@ class StereoNetwork(nn.Module, ABC):
 
     def __getstate__(self) -> dict[str, Any]:
         # Store `_foreign` as a dict, so that ``torch.load(weights_only=True)`` need not allowlist its class.
-        return {**self.__dict__, "_foreign": vars(self._foreign), "_layers": LAYERS}
+        return {**self.__dict__, "_foreign": vars(self._foreign)}
 
-    @adapted_by("saved_networks.set_earlier_state")
     def __setstate__(self, state: dict[str, Any]) -> None:
-        layers = state.pop("_layers", None)
         super().__setstate__(state | {"_foreign": ThirdPartyState(**state["_foreign"])})
-        if layers != LAYERS:
-            # The network was pickled by another supcore version. Only this method has access to the layer version.
-            from supcore.compat.saved_networks import renew_layers
-
-            renew_layers(self)
 
     def _load_from_state_dict(self, state_dict: Any, prefix: str, *args: Any, **kwargs: Any) -> None:
         if any(prefix + name in state_dict for name in self._folded_entries):

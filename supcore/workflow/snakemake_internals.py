@@ -2,7 +2,7 @@
 
 No other module of the workflow accesses the attributes of Snakemake's ``workflow`` object, or ``sys.argv``.
 :class:`Invocation` wraps the current Snakemake invocation, and :class:`PlannedJob` wraps one job of its graph. Other
-modules write to Snakemake's log through :data:`LOGGER`, which ``supcore run`` and ``supcore.compat`` also filter.
+modules write to Snakemake's log through :data:`LOGGER`, which ``supcore run`` also filters.
 
 ``tests/workflow/test_snakemake_internals.py``, ``test_travel.py`` and ``test_profiles.py`` test each assumption. Run
 them before you allow another Snakemake version here and in ``pyproject.toml``.
@@ -26,7 +26,6 @@ from multiprocessing.pool import ThreadPool
 from pathlib import Path
 from typing import Any
 
-from supcore.compat.adapters import earlier_members
 from supcore.utils._process.terminal_isolation import prepare_process
 from supcore.workflow._cluster.cpus import cpus_with_memory
 from supcore.workflow._cluster.partitions import Partitions, lists_gpus
@@ -207,8 +206,6 @@ def lacks_statistics(record: logging.LogRecord) -> bool:
 
 
 # ---- the object `workflow` -------------------------------------------------------------------------------------------
-@earlier_members("rule_names.EarlierRuleOptions", "apply_options")
-@earlier_members("snakemake_records.EarlierInvocation", "param before_planning _at_line plan_with")
 class Invocation:
     """The current Snakemake invocation, as seen from a Snakefile.
 
@@ -328,11 +325,6 @@ class Invocation:
     def has_rule_for(self, path: str) -> bool:
         """Return whether any rule defined so far produces the file."""
         return any(rule.is_producer(path) for rule in self._workflow.rules)
-
-    def rules_with_options(self) -> set[str]:
-        """Return the names in ``--set-resources`` and ``--set-threads``, whether or not such rules exist."""
-        settings = self._workflow.resource_settings
-        return {*settings.overwrite_resources, *settings.overwrite_threads}
 
     def apply_site_resources(self, *, uses_gpus: bool = False) -> None:
         """Add the resources of ``--profile``, such as a partition and an account, to all rules that lack them.

@@ -13,7 +13,6 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from supcore.compat.adapters import earlier_members
 from supcore.utils._cache.archive import link_or_copy
 from supcore.utils.files import atomic_files, write_text
 from supcore.utils.files.package_files import SHIPPED, expanded
@@ -31,7 +30,6 @@ _RESULTS = {
 }
 
 
-@earlier_members("members.EarlierStoredRun", "start")
 class StoredRun:
     """The stored run of an experiment.
 

@@ -14,7 +14,6 @@ from pathlib import Path
 import numpy as np
 from timing import alone
 
-from supcore.compat.unused import names_digest
 from supcore.data.dataset import pairs_digest
 from supcore.data.file_hashes import known_contents, listed_digest, remember_contents
 from supcore.data.image_cache import CachedStereoDataset
@@ -75,14 +74,8 @@ def record_contents(manifest):
     remember_contents(manifest, known)
 
 
-def look_for_new(manifest: Path) -> None:
-    """Hash the names of the images."""
-    names_digest("pairs", manifest.parent, **PATTERNS)
-
-
 STEPS = {
     "list the pairs, write the manifest": list_pairs,
-    "look for new pairs, at every start": look_for_new,
     "choose half of the pairs by name": name_frames,
     "read the manifest": read_manifest,
     "hash all files": record_contents,

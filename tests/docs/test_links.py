@@ -33,13 +33,6 @@ def anchors(page):
     return named | set(re.findall(r'<a id="([\w-]+)">', text_of(page)))
 
 
-def test_sections_that_releases_had_keep_their_addresses():
-    moved = dict(re.findall(r"^ +(\S+\.md): (\S+\.md)$", (REPOSITORY / "mkdocs.yml").read_text(), re.MULTILINE))
-    for line in (REPOSITORY / "tests/docs/released_addresses.txt").read_text(encoding="utf-8").splitlines():
-        page, *released = line.split()
-        assert set(released) <= anchors(REPOSITORY / "docs" / moved.get(page, page)), page
-
-
 @pytest.mark.parametrize("page", ALL, ids=lambda page: str(page.relative_to(REPOSITORY)))
 def test_links_of_a_page_lead_somewhere(page):
     broken = []

@@ -10,9 +10,9 @@ from docs.extensions import key_tables, result_tables
 from supcore.evaluation.display_names import display_name
 from supcore.networks import NETWORKS, build_network
 from supcore.networks.loading.pretrained import weights_by_network
-from tests.compatibility.public_names import public_names
 from tests.configurations import REPOSITORY
 from tests.docs.blocks import blocks
+from tests.docs.public_names import public_names
 
 NETWORKS_PAGE = (REPOSITORY / "docs/reference/networks.md").read_text(encoding="utf-8")
 KEYS_PAGE = key_tables.PAGE.read_text(encoding="utf-8")

@@ -240,7 +240,7 @@ def test_the_manuals_rule_of_ones_own(project):
 def test_every_input_of_a_users_rule_counts_whatever_its_name(tmp_path):
     rule = """
 rule from_{name}:
-    input: {name}="{path}", stamp=stamp("from_{name}")
+    input: {name}="{path}", stamp=stamp()
     output: "{name}.txt"
     log: "{name}.log"
     script: "write.py"

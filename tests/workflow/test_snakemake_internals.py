@@ -47,13 +47,11 @@ rule first:
 
 if CALL.is_main:
     note(
-        place=CALL.place("<kept>"), rules=CALL.rule_names(), param=CALL.param("first", "versions"),
-        no_param=CALL.param("last", "versions"), has_rules=[CALL.has_rule_for(path) for path in ("last.txt", "no.txt")],
+        place=CALL.place("<kept>"), rules=CALL.rule_names(),
+        has_rules=[CALL.has_rule_for(path) for path in ("last.txt", "no.txt")],
         arguments=CALL.arguments, has_configfile=CALL.has_configfile_option, files=CALL.config_files,
         option=CALL.config_option, will_only_look=CALL.will_only_look, is_from_git=CALL.is_from_local_git,
     )
-    for name in CALL.rules_with_options():
-        CALL.apply_options(name, "first")
 
 CALL.after_planning(lambda: note(makes_results=CALL.makes_results, touches=CALL.only_touches))
 CALL.after_each_job(lambda job: note(**{job.rule_name: [job.is_asked_for, job.named_lists()[0].get("versions")]}))
@@ -156,12 +154,11 @@ def test_options_come_from_profiles_too(tmp_path, monkeypatch):
 def test_what_a_run_knows(folder):
     (folder.path / "mine.yaml").write_text("pathvars: {results: out}")
     options = ["--forcerun", "last", "--resources", "gpu=3", "--config", "steps=5", "--configfile", "mine.yaml"]
-    facts = folder.call(*options, "--keep-going", "--set-threads", "earlier=2", "--set-resources", "earlier:gpu=2")
+    facts = folder.call(*options, "--keep-going", "--set-threads", "first=2", "--set-resources", "first:gpu=2")
     assert facts["arguments"][2:4] == ["--forcerun", "last"]
     assert (facts["has_configfile"], [Path(file).name for file in facts["files"]]) == (True, ["mine.yaml"])
     assert (facts["option"], facts["gpus"], facts["is_from_git"]) == ({"steps": 5}, 3, False)
     assert (facts["place"], facts["rules"], facts["has_rules"]) == ("out/kept", ["last", "first"], [True, False])
-    assert (facts["param"], facts["no_param"]) == (["attack 1"], None)
     assert (facts["will_only_look"], facts["makes_results"], facts["touches"]) == (False, True, False)
     assert facts["jobs"] == {
         "first": [{"name": "a"}, ["out/kept/a.txt"], False, ["first", "last"]],

@@ -70,7 +70,7 @@ def test_it_holds_every_file_of_the_folders_that_it_ships(shipped):
     found = {str(file.relative_to(shipped)) for file in shipped.rglob("*") if file.is_file() and file.suffix != ".pyc"}
     parts = {Path(file).parts[0] for file in found}
     wanted = {file for file in files_of_the_repository() if Path(file).parts[0] in parts}
-    wanted = {file for file in wanted if not file.startswith(("resources/earlier_weights/", "envs/"))}
+    wanted = {file for file in wanted if not file.startswith("envs/")}
     assert found == wanted | {"envs/jobs.yaml", "envs/planning.yaml"}  # the environments that rules name
 
 

@@ -22,8 +22,6 @@ from urllib.parse import urlsplit
 
 from filelock import FileLock
 
-from supcore.compat.adapters import earlier_members
-from supcore.compat.calls import earlier_call
 from supcore.data.download.archives import extract_member
 from supcore.data.download.copies import files_below
 from supcore.data.download.registry import Checkpoint, DriveSource, HubSource, Origin, PypiSource, RemoteFile, Source
@@ -48,7 +46,6 @@ class Expected:
     size: int | None = None
 
 
-@earlier_members("members.EarlierRetry", "tries")
 @dataclass(frozen=True)
 class Retry:
     """The retry policy for downloads.
@@ -104,7 +101,6 @@ def find_problem(path: Path, expected: Expected) -> str | None:
 
 
 # ---- downloads from each kind of source ------------------------------------------------------------------------------
-@earlier_call("fetch_url", ("url", "session"), in_signature=True)
 def fetch(source: Source | str, target: Path, *, expected: Expected = UNKNOWN, retry: Retry = DEFAULT_RETRY) -> None:
     """Download a file and check it.
 

@@ -13,7 +13,6 @@ from urllib.parse import quote, unquote
 from pydantic import BeforeValidator, ConfigDict, Field, StringConstraints, ValidationError
 from pydantic.dataclasses import dataclass
 
-from supcore.compat.adapters import adapted_by, renamed_arguments
 from supcore.errors import SupError, sanitized
 from supcore.utils.files.package_files import expanded, resolve_path
 from supcore.utils.files.yaml_files import read_yaml
@@ -88,7 +87,6 @@ class HubSource:
 Source = DriveSource | PypiSource | UrlSource | HubSource
 
 
-@renamed_arguments(licence="license")
 @dataclass(frozen=True, config=_STRICT)
 class RemoteFile:
     """A file to download.
@@ -272,7 +270,6 @@ class Registry:
         """Return the downloadable file called ``name``."""
         return self._find("files", self.files, name)
 
-    @adapted_by("networks.find_earlier_entry")
     def entry(self, network: str, weights: str) -> WeightsEntry:
         """Return the entry of ``weights`` for ``network``. A Hugging Face address ``hf://…`` need not be listed."""
         if weights.startswith(HUB):
@@ -298,17 +295,12 @@ def hub_weights(address: str) -> WeightsEntry:
     return WeightsEntry(label=str(source), origins=(Origin(file),))
 
 
-@adapted_by("configurations.read_earlier_registry")
-def _read_content(path: Path) -> Any:
-    return read_yaml(path)
-
-
 def load_registry(path: str | Path) -> Registry:
     """Read and check a registry file."""
     registry = Registry(Path(path))
     place = "cannot be read"  # for error messages; replaced below by the key that is being read
     try:
-        content = _read_content(resolve_path(Path(path)))
+        content = read_yaml(resolve_path(Path(path)))
         for name, entry in content.pop("files", {}).items():
             place = f"files.{name}"
             source, properties = _source(**entry)

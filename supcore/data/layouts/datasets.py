@@ -15,7 +15,6 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Literal, get_args
 
-from supcore.compat.adapters import renamed_arguments
 from supcore.data import encodings
 from supcore.data.layouts import own, seven_views
 from supcore.data.pairing import Paths, match_pairs
@@ -101,7 +100,6 @@ def kitti2015(
     return _kitti(root, "image_2", "image_3", disparity, segmentation, visible)
 
 
-@renamed_arguments(grey="gray")
 def kitti2012(
     root: Path,
     *,

@@ -4,8 +4,6 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, fields, replace
 from typing import TYPE_CHECKING, Any
 
-from supcore.compat.adapters import adapted_by
-
 if TYPE_CHECKING:
     from torch import nn
 
@@ -67,7 +65,6 @@ _TYPES = {
 }
 
 
-@adapted_by("networks.find_earlier_origin")
 def origin_of(network: "nn.Module") -> WeightsOrigin:
     """Return the origin of the weights that were last loaded into a module; all defaults if none were loaded."""
     return WeightsOrigin(**vars(network).get(_ATTRIBUTE, {}))

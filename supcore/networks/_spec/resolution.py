@@ -5,18 +5,18 @@
 
 import json
 from collections.abc import Mapping
-from dataclasses import asdict, dataclass, field, replace
+from dataclasses import asdict, dataclass, field, fields, replace
 from pathlib import Path
 from typing import Any
 
-from supcore.compat.adapters import adapted_by
 from supcore.errors import SupError, sanitized
+from supcore.migrations.weights import current_network
 from supcore.networks._spec.advice import advice
 from supcore.networks._spec.architecture import Architecture
 from supcore.networks._spec.header import read_header
 from supcore.networks._spec.known_files import HasTensors, KnownFile, recognize, recognize_onnx
 from supcore.networks._spec.weights import LazyRegistry, Weights, WeightsKind, configured_weights
-from supcore.networks.registry import find_network, make_options, own_options
+from supcore.networks.registry import ZOO, find_network, make_options, own_options
 from supcore.utils.files.package_files import resolve_path
 from supcore.utils.runtime.provenance import network_options
 from supcore.utils.validation.plausibility import FailedCheck
@@ -172,13 +172,19 @@ def plannable_options(architecture: Architecture, header: Options) -> dict[str, 
     return _differing(saved, default_options(architecture))
 
 
-@adapted_by("networks.read_earlier_network")
 def stated_network(name: str, path: Path) -> tuple[str, Any]:
     """Return the network name and the options that are stored for a weights file. The name defaults to ``name``."""
     header = read_header(path)
     # Files in an older format store their options only in the metadata file next to them.
     options = header["options"] if "options" in header else network_options(path)
-    return str(header.get("architecture", name)), options
+    name = str(header.get("architecture", name))
+    if not name.startswith(ZOO) or not isinstance(options, dict):
+        return name, options
+
+    # The file may contain all options of the package stereo-matching, including those that the network does not read.
+    name, options = current_network(name, options)
+    known = [option.name for option in fields(own_options(find_network(name)))]
+    return name, {option: value for option, value in options.items() if option in known}
 
 
 def _with_saved_options(spec: NetworkSpec, path: Path) -> tuple[NetworkSpec, Options]:

@@ -66,9 +66,6 @@ class ModuleNetwork(StereoNetwork):
         self._is_complete = False
         self._has_gpu_branch_only = False
 
-    def __setstate__(self, state: dict[str, Any]) -> None:
-        super().__setstate__({**state, "_is_complete": False})  # pickles from earlier releases lack some conventions
-
     def train(self, mode: bool = True) -> "ModuleNetwork":
         """Call the module's own ``eval()``; in training, set norm and dropout layers as its ``train()`` would.
 

@@ -7,7 +7,6 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from supcore.compat.calls import earlier_call
 from supcore.networks.fast.fusion import fused
 from supcore.networks.layers.blocks import conv_norm_2d, deform_norm_2d
 from supcore.networks.options import DeepPrunerOptions, PSMNetOptions
@@ -101,9 +100,6 @@ class PyramidFeatures(ResidualFeatures):
     the first branches are missing.
     """
 
-    @earlier_call(
-        "make_pyramid_features", ("base", "block_counts", "pooling_sizes", "deformable_layers", "align_corners")
-    )
     def __init__(
         self, options: PSMNetOptions | DeepPrunerOptions, strides: Sequence[int] = (1, 2, 1, 1), *, flat: bool = False
     ) -> None:

@@ -5,8 +5,8 @@ from collections.abc import Mapping
 from dataclasses import fields
 from typing import Any
 
-from supcore.compat.adapters import adapted_by
 from supcore.errors import SupError
+from supcore.networks._spec.bare_modules import check_name
 from supcore.networks._spec.metadata import record_chosen_options
 from supcore.networks.registry import (
     NetworkEntry,
@@ -23,7 +23,6 @@ from supcore.utils._numbers import to_builtin
 from supcore.utils.validation.options import check_options
 
 
-@adapted_by("networks.build_earlier_network")
 def build_network(name: str, **options: Any) -> Any:
     """Build a stereo network with freshly initialized weights, in evaluation mode.
 
@@ -45,6 +44,7 @@ def build_network(name: str, **options: Any) -> Any:
         >>> network.options.deformable_layers
         (3, 4)
     """
+    check_name(name)
     if is_own(name):
         from supcore.networks.custom.builders import build_own
 

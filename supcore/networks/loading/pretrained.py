@@ -6,9 +6,9 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from supcore.compat.adapters import adapted_by
 from supcore.errors import SupError
 from supcore.networks._spec.architecture import Architecture
+from supcore.networks._spec.bare_modules import check_name
 from supcore.networks._spec.resolution import resolve
 from supcore.networks._spec.weights import DEMO, REGISTRY, LazyRegistry, WeightsKind, demo_networks, named_weights
 from supcore.networks.registry import NETWORKS, find_network
@@ -22,7 +22,6 @@ if TYPE_CHECKING:
 logger = logging.getLogger(__name__)
 
 
-@adapted_by("networks.load_earlier_network")
 def load_pretrained(
     name: str,
     weights: str | Path | None = None,
@@ -60,6 +59,7 @@ def load_pretrained(
     """
     from supcore.networks._spec.loader import load  # imported late, because it imports PyTorch
 
+    check_name(name)
     find_network(name)  # reject an unknown name before anything is downloaded
     architecture = Architecture(name)
     if not architecture.runs_user_code:

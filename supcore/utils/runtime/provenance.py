@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from supcore import __version__
-from supcore.compat.adapters import adapted_by
+from supcore.migrations.provenance import current_provenance
 from supcore.utils.files import read_json, sha256, write_json
 from supcore.utils.files.package_files import SHIPPED, portable_path
 
@@ -168,16 +168,15 @@ def versions(packages: Iterable[str]) -> dict[str, str | None]:
 
 
 # ---- reading ---------------------------------------------------------------------------------------------------------
-@adapted_by("provenance.read_earlier_provenance")
 def read_provenance(path: str | Path) -> dict[str, Any]:
-    """Read a metadata (provenance) file.
+    """Read a metadata (provenance) file of any format.
 
     Raises:
         OSError: the file cannot be read.
         ValueError: the file is not valid JSON.
+        KeyError: the file is not a metadata file. It may also cause a TypeError or an AttributeError.
     """
-    content: dict[str, Any] = read_json(path)
-    return content
+    return current_provenance(read_json(path))
 
 
 def settings_of(path: str | Path) -> dict[str, Any]:

@@ -22,8 +22,8 @@ import torch
 from safetensors.torch import load, save
 from torch import Tensor, nn
 
-from supcore.compat.adapters import adapted_by
 from supcore.errors import SupError, file_errors
+from supcore.migrations.checkpoints import comparable_jobs
 from supcore.utils._cache.archive import MOST_REPLACED, Archive, discard, link_or_copy
 from supcore.utils._cache.hashing import digest_of
 from supcore.utils.files import atomic_path
@@ -207,8 +207,8 @@ def _read_checkpoint(path: Path) -> dict[str, Any]:
         raise SupError(f"{path}: unreadable checkpoint ({reason}); delete it to start this job over") from error
 
 
-@adapted_by("_checkpoints.compare_earlier_job")
 def _changes(stored_job: dict[str, Any], job: dict[str, Any]) -> list[str]:
+    stored_job, job = comparable_jobs(stored_job, job)
     return differences(fingerprint_of(stored_job), fingerprint_of(job))
 
 

@@ -13,7 +13,6 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from supcore.compat.adapters import adapted_by
 from supcore.networks._spec.architecture import Architecture
 from supcore.networks._spec.header import read_entries
 from supcore.utils._cache.hashing import HashCache, digest_of, file_hash
@@ -26,6 +25,8 @@ from supcore.utils.files import read_json, sha256
 from supcore.utils.imports.opened_files import opened_files
 from supcore.utils.imports.source_files import source_of
 from supcore.utils.runtime.fingerprint import fingerprint_of
+from supcore.workflow import upgrade
+from supcore.workflow._kinds.job_networks import networks_of
 
 
 class StereoKind(Kind):
@@ -35,15 +36,17 @@ class StereoKind(Kind):
         settings, selection = super().describe(result, hash_cache)
         return fingerprint_of(settings), selection
 
-    @adapted_by("_fingerprints.read_earlier_record")
     def read(self, result: Result, hash_cache: HashCache, file: Path | None = None) -> Record | None:
-        return super().read(result, hash_cache, file)
+        record = super().read(result, hash_cache, file)
+        if record is None:
+            return upgrade.record_without_fingerprint(result, hash_cache, file)
+        return upgrade.current_record(result, record)
 
-    @adapted_by("_fingerprints.offer_earlier_download")
     def further_copies(
         self, result: Result, present: Record, copies: list[Copy], hash_cache: HashCache, *, can_run: bool
     ) -> Iterator[Copy]:
-        return super().further_copies(result, present, copies, hash_cache, can_run=can_run)
+        yield from super().further_copies(result, present, copies, hash_cache, can_run=can_run)
+        yield from upgrade.earlier_downloads(result, present)
 
     def opened(self, result: Result) -> dict[str, str]:
         """Return the hashes of the files that the networks' code has read, keyed by relocatable paths."""
@@ -69,21 +72,6 @@ class StereoKind(Kind):
             return change
         names = [network["architecture"] for network in networks_of(result) if "code" in network]
         return replace(change, words=f"the code of {', '.join(names)}")
-
-
-def networks_of(result: Result) -> list[dict[str, Any]]:
-    """Return the descriptions of the networks that a job builds."""
-    return list(_networks_in(result.params))
-
-
-def _networks_in(value: Any) -> Iterator[dict[str, Any]]:
-    if isinstance(value, dict) and value.keys() >= {"architecture", "options", "precision"}:
-        yield value
-    elif isinstance(value, dict):
-        yield from _networks_in([value[key] for key in sorted(value, key=str)])
-    elif isinstance(value, list):
-        for item in value:
-            yield from _networks_in(item)
 
 
 def _portable(file: Path, result: Result) -> str:

@@ -6,24 +6,21 @@ disk, and :class:`WrittenPairs` covers images that a job renders or exports.
 """
 
 import os
-from collections.abc import Mapping
-from contextlib import suppress
 from dataclasses import asdict, replace
 from pathlib import Path
 from typing import Any
 
-from supcore.data.encodings import range_text
-from supcore.data.file_hashes import Known, known_contents, listed_digest, remember_contents
-from supcore.data.manifest import FILES, StereoSample, read_manifest, write_manifest
+from supcore.data.manifest import FILES, StereoSample, write_manifest
 from supcore.data.pairing import is_readable_folder
 from supcore.errors import SupError
-from supcore.utils._cache.hashing import HashCache, file_hash, names_in, note, note_file, recall
+from supcore.utils._cache.hashing import HashCache, names_in
 from supcore.utils._cache.record import Files, Hashes
 from supcore.utils._cache.result import UNLISTED, Result
 from supcore.utils._cache.stale_reasons import Change
 from supcore.utils.files.package_files import resolve_path
 from supcore.utils.runtime.fingerprint import fingerprint_of
 from supcore.workflow._kinds.base import StereoKind
+from supcore.workflow._kinds.pair_hashes import pairs_hash, samples_of, selection_of
 from supcore.workflow.planning.configured_files import listed_pairs
 
 Rows = list[dict[str, str]]
@@ -41,7 +38,7 @@ class ListedPairs(StereoKind):
             # The job that writes the manifest reports this error later.
             settings["pairs"] = UNLISTED
         else:
-            settings["pairs"] = None if rows is None else _pairs_hash(_samples_in(rows), result.name, hash_cache)
+            settings["pairs"] = None if rows is None else pairs_hash(_samples_in(rows), result.name, hash_cache)
         return fingerprint_of(settings), selection
 
     def output_hashes(self, result: Result, places: Files, hash_cache: HashCache) -> Hashes:
@@ -79,7 +76,7 @@ class WrittenPairs(StereoKind):
         folder = Path(result.outputs["images"][0])
         if not Path(result.name).is_file() or not folder.is_dir():
             return
-        samples = _samples(result.name, hash_cache)
+        samples = samples_of(result.name, hash_cache)
         if Path(samples[0].left).is_relative_to(folder):
             return
         # The last three path components are data/<dataset>/<split>.
@@ -91,25 +88,6 @@ class WrittenPairs(StereoKind):
                 row[column] = str(folder / row[column].rpartition(f"{ending}/")[2])
             rows.append(row)
         _follow(result.name, rows, hash_cache)
-
-
-def selection_of(entry: Mapping[str, Any], layout_options: Mapping[str, Any], split: str) -> dict[str, Any]:
-    """Return the settings of a dataset entry that determine which pairs a split contains and how they are read."""
-    keys = {"layout": entry["layout"], "layout_options": layout_options, "frames": entry["splits"][split]}
-    if "value_range" in entry:  # added only if set, so that the fingerprints of other datasets do not change
-        keys["value_range"] = range_text(entry["value_range"])
-    return fingerprint_of(keys | {"crop": entry.get("fit") == "crop", "exclude": bool(entry.get("exclude"))})
-
-
-def read_pairs(file: Path, original: str, hash_cache: HashCache) -> str | None:
-    """Hash the pairs in a manifest; None if a missing file has no cached hash. A damaged manifest is hashed as is."""
-    with suppress(SupError):
-        return _pairs_hash(_samples(str(file), hash_cache), original, hash_cache)
-    return file_hash(file)
-
-
-def _samples(manifest: str, hash_cache: HashCache) -> list[StereoSample]:
-    return hash_cache.once(manifest, lambda: read_manifest(manifest))
 
 
 def _samples_in(rows: Rows) -> list[StereoSample]:
@@ -134,29 +112,9 @@ def _listed_rows(result: Result, hash_cache: HashCache) -> Rows | None:
     return hash_cache.once(("rows", result.name), lambda: listed_pairs(*arguments).rows)
 
 
-def _pairs_hash(samples: list[StereoSample], manifest: str, hash_cache: HashCache) -> str | None:
-    """Hash the contents of stereo pairs. Only files that have changed since they were last hashed are read."""
-
-    def find() -> str | None:
-        beside_manifest = known_contents(manifest)
-        before: Known = {**beside_manifest, **(recall(manifest) or {})}
-        known = dict(before)
-        digest = listed_digest(samples, known)
-        if hash_cache.may_write and known != beside_manifest:
-            with suppress(SupError):  # shared results may be read-only
-                remember_contents(manifest, known)
-                before = known
-                note_file(manifest).unlink(missing_ok=True)
-        if known != before:
-            note(manifest, known)
-        return digest
-
-    return hash_cache.once(tuple(samples), find)
-
-
 def _follow(manifest: str, rows: Rows | None, hash_cache: HashCache) -> None:
     """Write the current image paths to a manifest, preserving its timestamp so that Snakemake reruns no job."""
-    if rows is None or _samples(manifest, hash_cache) == _samples_in(rows):
+    if rows is None or samples_of(manifest, hash_cache) == _samples_in(rows):
         return
     status = Path(manifest).stat()
     write_manifest(manifest, rows)

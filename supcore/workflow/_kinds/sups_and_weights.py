@@ -15,7 +15,8 @@ from supcore.utils._cache.record import Record
 from supcore.utils._cache.result import Result
 from supcore.utils._cache.stale_reasons import Change
 from supcore.utils.files import read_json
-from supcore.workflow._kinds.base import StereoKind, networks_of
+from supcore.workflow._kinds.base import StereoKind
+from supcore.workflow._kinds.job_networks import networks_of
 from supcore.workflow._kinds.unverified_weights import has_load_hooks, may_pad_too_little, needs_conversion
 
 

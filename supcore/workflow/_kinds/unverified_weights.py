@@ -18,7 +18,7 @@ from supcore.utils._cache.record import Record, read_record
 from supcore.utils._cache.result import Result
 from supcore.utils.files import read_json
 from supcore.utils.imports.source_files import own_sources
-from supcore.workflow._kinds.base import networks_of
+from supcore.workflow._kinds.job_networks import networks_of
 
 _AFFECTED_VERSIONS = ("0.10.", "0.11.0.dev")
 _WITH_OWN_LOADS = (2, VERIFICATION)  # the verifications that keep the result of a module's own loading code

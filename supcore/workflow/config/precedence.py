@@ -5,7 +5,7 @@ SUP with another epsilon (``further_steps``). As a result, a step size that the 
 number of steps would apply to only one epsilon.
 
 :func:`prefer_own_settings` removes or replaces the conflicting shipped settings, and returns warnings about the
-changes. A conflict between two of the user's own files is an error.
+changes. A step size that would have no effect is an error, and so is a conflict between two of the user's files.
 """
 
 from collections.abc import Iterable, Mapping
@@ -13,7 +13,6 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from supcore.compat.configurations import STEPS_WITH_A_SIZE
 from supcore.errors import SupError
 from supcore.utils.files.package_files import portable_path, shipped_file
 from supcore.utils.files.yaml_files import read_yaml
@@ -24,6 +23,7 @@ COMMAND_LINE = "--config"
 # The step size, as a fraction of epsilon, that the optimizer `clip` uses with the shipped configurations. Its default
 # step size would need thousands of steps.
 FEW_STEPS_SHARE = 0.2
+_WITH_FEW_STEPS = ("config/config.yaml", "config/real.yaml", "config/released.yaml", "config/paper_psmnet.yaml")
 _OTHER_BUNDLED = ("config/benchmark.yaml", "config/paper.yaml", "config/robust_design.yaml", "examples/compare.yaml")
 # For keys with these endings, such as `further_steps`, null is a valid value and does not remove the key.
 _MAY_BE_NULL = ("steps", "crop_size")
@@ -47,7 +47,7 @@ class Places:
 
     def add(self, name: str, sups: Mapping[str, Any]) -> None:
         """Add the keys of one file."""
-        is_bundled = name in (*STEPS_WITH_A_SIZE, *_OTHER_BUNDLED) or name.startswith(_OVERLAYS)
+        is_bundled = name in (*_WITH_FEW_STEPS, *_OTHER_BUNDLED) or name.startswith(_OVERLAYS)
         places = self.bundled if is_bundled else self.own
         self.names.append(name)
         for key in flat(sups):
@@ -122,7 +122,7 @@ def prefer_own_settings(config: Mapping[str, Any], files: Iterable[str | Path]) 
         _follow_on_open_data(config, places)
     changes = []
     for prefix, settings in _scopes(sups).items():
-        changes += _prefer_size(sups, prefix, settings, places)
+        _prefer_size(sups, prefix, settings, places)
         changes += _prefer_steps(prefix, settings, places)
         changes += _doubt_momentum(sups, prefix, settings, places)
     changes += _prefer_seeds(sups, places)
@@ -172,60 +172,44 @@ def _has_step_size(sups: dict[str, Any], settings: dict[str, Any]) -> bool:
     return any(scope.get(key) is not None for scope in (sups, settings) for key in STEP_SIZE_KEYS)
 
 
-def _prefer_size(sups: dict[str, Any], prefix: str, settings: dict[str, Any], places: Places) -> list[str]:
-    """If the user sets a step size, replace the optimizer ``spectral`` of a shipped file, which would ignore it."""
+def _prefer_size(sups: dict[str, Any], prefix: str, settings: dict[str, Any], places: Places) -> None:
+    """Apply the user's step size, or raise an error if the optimizer ``spectral`` would ignore it."""
     # The default step size of `clip` is meant for thousands of steps, but these shipped files use only a few.
     rule = settings.get("step_rule", sups.get("step_rule"))
-    is_on_few_steps = places.bundled.get("step_rule") in STEPS_WITH_A_SIZE
+    is_on_few_steps = places.bundled.get("step_rule") in _WITH_FEW_STEPS
     if rule == "clip" and is_on_few_steps and not _has_step_size(sups, settings):
         settings["alpha_of_epsilon"] = FEW_STEPS_SHARE
 
     # The step size keys that the user has set.
     own_sizes = [key for key in STEP_SIZE_KEYS if prefix + key in places.own]
     if not own_sizes:
-        return []
+        return
     size = prefix + own_sizes[0]
     if size == "alpha" and "alpha_of_epsilon" in places.bundled and "alpha_of_epsilon" not in places.own:
         sups.pop("alpha_of_epsilon", None)  # this key would override the user's `alpha`
 
-    # The optimizer `spectral` uses no step size. If a shipped file selected it, another optimizer replaces it. If the
-    # user selected it and sets a step size in a later file, that is an error.
+    # The optimizer `spectral` uses no step size. Setting one is an error if a shipped file selected this optimizer,
+    # or if the user selected it in an earlier file.
     if rule != "spectral" or (prefix == "" and _is_for_single_sources(places)):
-        return []
+        return
     own_rules = [key for key in (f"{prefix}step_rule", "step_rule") if key in places.own]
     if not own_rules:
-        return [_replace_steps(size, prefix, settings, places)]
+        bundled = places.bundled.get("step_rule") or places.bundled[f"{prefix}step_rule"]
+        raise SupError(
+            f"config key sups.{size} in {places.own[size]}: has no effect with the optimizer spectral in {bundled}, "
+            f"which uses no step size; add sups.{prefix}step_rule, such as clip or sign, or remove the step size"
+        )
     own_rule = own_rules[0]
     if places.is_later(size, own_rule):
         raise SupError(
             f"config key sups.{size} in {places.own[size]}: has no effect with sups.{own_rule}: spectral in "
             f"{places.own[own_rule]}, which uses no step size; set another step_rule, or remove one of the two keys"
         )
-    return []
 
 
 def _is_for_single_sources(places: Places) -> bool:
     """Return whether the user sets ``step_rule`` for individual sources. A common step size is then meant for them."""
     return any(key.startswith("sources.") and key.endswith(".step_rule") for key in places.own)
-
-
-def _replace_steps(size: str, prefix: str, settings: dict[str, Any], places: Places) -> str:
-    """Switch ``settings`` to an optimizer with a step size, keeping the user's keys, and return a warning."""
-    bundled = places.bundled.get("step_rule") or places.bundled[f"{prefix}step_rule"]
-    if bundled not in STEPS_WITH_A_SIZE:
-        raise SupError(
-            f"config key sups.{size} in {places.own[size]}: has no effect with the optimizer spectral in {bundled}, "
-            f"which uses no step size; add sups.{prefix}step_rule, such as clip or sign, or remove the step size"
-        )
-    replaced = []
-    for key, value in {**STEPS_WITH_A_SIZE[bundled], "further_steps": None}.items():
-        if key not in places.own and prefix + key not in places.own:
-            settings[key] = value
-            replaced.append(f"{key}: {'null' if value is None else value}")
-    return (
-        f"sups.{size} in {places.own[size]} does not apply to the optimizer spectral in {bundled}, which uses no step "
-        f"size. Using {', '.join(replaced)} instead. This fallback is deprecated; set step_rule explicitly"
-    )
 
 
 def _prefer_steps(prefix: str, settings: dict[str, Any], places: Places) -> list[str]:

@@ -13,7 +13,6 @@ from typing import Any, get_args
 
 from jsonschema import ValidationError, validators  # type: ignore[import-untyped]
 
-from supcore.compat.adapters import adapted_by
 from supcore.corruptions._rig_faults import is_rig
 from supcore.errors import SupError, known_names
 from supcore.evaluation.sup_names import canonical_size
@@ -70,7 +69,6 @@ def check_config_files(files: Iterable[str | Path]) -> set[Keys]:
 
 
 # ---- the merged configuration ----------------------------------------------------------------------------------------
-@adapted_by("configurations.complete_earlier_config")
 def complete_config(
     config: dict[str, Any], schema: str | Path, typed: Collection[str] = (), blank: Collection[Keys] = ()
 ) -> None:

@@ -14,7 +14,8 @@ from supcore.utils._cache.record import Files
 from supcore.utils._cache.result import Result
 from supcore.workflow._kinds.base import StereoKind, read_predictions, read_weights
 from supcore.workflow._kinds.evaluations import ErrorsBySup
-from supcore.workflow._kinds.manifests import ListedPairs, WrittenPairs, read_pairs
+from supcore.workflow._kinds.manifests import ListedPairs, WrittenPairs
+from supcore.workflow._kinds.pair_hashes import read_pairs
 from supcore.workflow._kinds.sups_and_weights import Sup, Weights
 
 

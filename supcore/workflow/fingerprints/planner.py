@@ -10,10 +10,10 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from supcore.compat.adapters import earlier_members
 from supcore.errors import SupError
 from supcore.utils._cache.graph import JobNode
 from supcore.utils._cache.restore import ResultArchive
+from supcore.utils._cache.result import Result
 from supcore.utils._cache.scheduler import Run
 from supcore.workflow._kinds.unverified_weights import unverified_warning
 from supcore.workflow.fingerprints.kinds import _result_of
@@ -22,13 +22,11 @@ from supcore.workflow.snakemake_internals import LOGGER, Invocation, PlannedJob,
 _MOST_NAMED = 4  # the maximum number of differences that a warning lists per rule
 
 
-@earlier_members("members.EarlierPlanner", "working")
 class Planner:
     """Checks existing results for staleness once the job graph is built, and archives or restores them as jobs run.
 
     Args:
         call: the current Snakemake invocation.
-        rules: unused.
         prepare: a callback that runs once, before the first result is checked.
         stored: maps each output folder of this run to the corresponding folder of a stored run, or to several such
             folders in order of precedence.
@@ -37,7 +35,6 @@ class Planner:
     def __init__(
         self,
         call: Invocation,
-        rules: Any,
         prepare: Callable[[], None],
         stored: Mapping[str, Path | Sequence[Path]] | None = None,
     ) -> None:
@@ -50,12 +47,8 @@ class Planner:
 
     # ---- while Snakemake plans ----
 
-    def stamp(self, rule_name: str = "") -> Callable[[Any], list[str]]:
-        """Return the input function that lets fingerprints decide which jobs of a rule run. It adds no input file.
-
-        Args:
-            rule_name: ignored. It is accepted because rules written for earlier releases pass their name.
-        """
+    def stamp(self) -> Callable[[Any], list[str]]:
+        """Return the input function that lets fingerprints decide which jobs of a rule run. It adds no input file."""
 
         def stamp_of_job(wildcards: Any) -> list[str]:
             if self._call.is_main:
@@ -147,6 +140,10 @@ class Planner:
                 lines.append(f"  {rule}: {', '.join(distinct[:_MOST_NAMED])}{more}")
             warnings.append("\n".join(lines))
         return warnings
+
+    def results_of(self, jobs: Sequence[PlannedJob]) -> list[Result]:
+        """Return the results of the jobs that have a fingerprint."""
+        return [node.result for node in filter(None, map(self._node, jobs))]
 
     def protect(self, jobs: Sequence[PlannedJob]) -> None:
         """Warn about finished SUPs and training runs that will be recomputed. With ``--touch``, mark them as current.

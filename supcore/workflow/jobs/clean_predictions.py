@@ -56,7 +56,7 @@ def stored_predictions(snakemake: Any, pairs: StereoDataset, device: torch.devic
         opened = opened_files(network["architecture"])
         if opened:
             origin["opened_files"] = sorted(opened.values())
-        is_made = partial(_is_made, file, origin, manifest)
+        is_made = partial(_is_made, file, origin)
         predict = partial(_predict, file, origin, weights, pairs, snakemake.config, device)
         keep(file, is_made, predict, work="predicting the same clean pairs", minutes=minutes)
         predictions.append(open_predictions(file, pairs))
@@ -76,22 +76,15 @@ def _origin_file(predictions: str) -> Path:
     return Path(predictions).with_suffix(".json")
 
 
-def _is_made(predictions: str, origin: dict[str, Any], manifest: str) -> bool:
+def _is_made(predictions: str, origin: dict[str, Any]) -> bool:
     """Return whether the cache file exists and was computed from the inputs that ``origin`` describes.
 
     Args:
         predictions: the path of the cache file.
         origin: the required network, weights, pairs, image size and stage versions.
-        manifest: the path of the manifest that lists the pairs.
     """
     try:
         stored = read_json(_origin_file(predictions))
     except (OSError, ValueError):
         return False
-    if stored == origin:
-        return Path(predictions).is_file()
-
-    # Metadata files up to version 0.3.0 have another format. Checking them requires the manifest.
-    from supcore.compat.results import are_earlier_predictions
-
-    return are_earlier_predictions(predictions, origin, manifest)
+    return stored == origin and Path(predictions).is_file()

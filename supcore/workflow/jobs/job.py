@@ -14,13 +14,13 @@ from typing import Any
 from supcore.errors import NoGradientError
 from supcore.evaluation.display_names import print_miniatures, print_names
 from supcore.networks._spec.advice import entered_by
+from supcore.utils._cache.compute_once import lock_job
 from supcore.utils._cache.result import counted_params
 from supcore.utils.files import checked_writes, read_json, remove_leftovers
 from supcore.utils.runtime.provenance import USED_BACKENDS, write_provenance
 from supcore.utils.validation.plausibility import noting_doubts
 from supcore.workflow.fingerprints.job import Making
 from supcore.workflow.jobs.job_errors import explain_error, lasting_error, note_lasting_error
-from supcore.workflow.jobs.job_lock import lock_job
 from supcore.workflow.jobs.job_log import _name_job_in_terminal, check_newest, open_log
 from supcore.workflow.jobs.job_provenance import known_provenance
 from supcore.workflow.jobs.missing_gradients import _explain_and_note

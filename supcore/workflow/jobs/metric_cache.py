@@ -11,7 +11,6 @@ from typing import Any
 
 import pandas as pd
 
-from supcore.compat.adapters import adapted_by
 from supcore.errors import SupError
 from supcore.perturbation import StereoPerturbation
 from supcore.utils._cache.archive import Archive
@@ -49,7 +48,6 @@ class KeptRecords:
         identity: these params and the hashes of the files that affect the metrics.
     """
 
-    @adapted_by("results.keep_earlier_errors")
     def __init__(self, snakemake: Any, running: Job) -> None:
         assert running._making is not None
         self._folder = Path(snakemake.params.kept)

@@ -6,7 +6,6 @@ from typing import Any
 
 import torch
 
-from supcore.compat.adapters import renamed_arguments
 from supcore.networks import StereoNetwork
 from supcore.networks._spec import loader
 from supcore.networks._spec.resolution import planned_spec
@@ -36,7 +35,6 @@ def overlooked_options(network: StereoNetwork, description: dict[str, Any]) -> l
     return [f"{name}: {json.dumps(value, sort_keys=True)}" for name, value in overlooked.items()]
 
 
-@renamed_arguments(wanted="description")
 def load_network(description: dict[str, Any], weights: str, device: str | torch.device) -> StereoNetwork:
     """Load a network from a weights file, and accelerate it for attacks and inference."""
     return accelerate(_trainable_network(description, weights, device))

@@ -9,7 +9,7 @@ from typing import Any
 import pandas as pd
 
 from supcore import __version__
-from supcore.compat.adapters import adapted_by
+from supcore.migrations.tables import missing_intervals
 from supcore.reporting.reproduction.image_errors import image_errors, usable
 from supcore.reporting.reproduction.published import PublishedResults, load_published
 from supcore.reporting.tabular.stored_tables import read_csv, read_records
@@ -28,10 +28,21 @@ def published_numbers(snakemake: Any) -> PublishedResults:
     return load_published(published_folder(snakemake.config))
 
 
-@adapted_by("tables.read_earlier_table")
 def read_table(study: Study, path: str | Path) -> pd.DataFrame:
-    """Read the result table of a study."""
-    return read_csv(path, study.columns(), further=True)
+    """Read the result table of a study. Confidence intervals that an earlier release did not store are NaN."""
+    columns = study.columns()
+    missing = missing_intervals(_stored_columns(Path(path)), columns)
+    table = read_csv(path, [column for column in columns if column not in missing], further=True)
+    for column in missing:
+        table[column] = math.nan
+    return table
+
+
+def _stored_columns(table: Path) -> list[str]:
+    """Return the header of a CSV file; [] if the file cannot be read, which :func:`read_csv` then reports."""
+    with suppress(OSError, ValueError), table.open(encoding="utf-8") as lines:
+        return lines.readline().rstrip().split(",")
+    return []
 
 
 def read_tables(snakemake: Any) -> dict[str, pd.DataFrame]:

@@ -9,8 +9,6 @@ import shutil
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
-from supcore.compat.replaced_sups import keep_replaced_benchmark, keep_replaced_sups
-from supcore.compat.results import unfinished_work
 from supcore.errors import SupError
 from supcore.networks._spec.resolution import configured_spec, examined
 from supcore.workflow._checks.gpu import gpu_problem
@@ -25,6 +23,7 @@ from supcore.workflow.launch._timing import timed
 from supcore.workflow.planning.duration import Duration
 from supcore.workflow.planning.planned_studies import PlannedStudies
 from supcore.workflow.snakemake_internals import LOGGER, Invocation, PlannedJob, workflow_error
+from supcore.workflow.upgrade import keep_earlier_tables, unusable_checkpoints
 
 
 class Preparation:
@@ -64,7 +63,7 @@ class Preparation:
         self._warn_of_missing_options()
         for warning in dict.fromkeys(each.as_warning() for each in selection_conflicts(self._plan).values()):
             LOGGER.warning(f"Warning: {warning}")
-        for unfinished in unfinished_work(self._shared):
+        for unfinished in unusable_checkpoints(self._shared):
             LOGGER.warning(
                 f"{unfinished}: was written by an earlier release, so its job restarts from scratch; you can delete it"
             )
@@ -83,7 +82,7 @@ class Preparation:
         self._check_selection(jobs)
         self._check_gpu(jobs)
         try:
-            self._keep_earlier_results()
+            self._keep_earlier_tables(jobs)
             self._planner.protect(jobs)
         except SupError as error:
             raise workflow_error(error) from None
@@ -155,13 +154,14 @@ class Preparation:
                 folder.mkdir(parents=True, exist_ok=True)
                 (folder / FORGOTTEN).touch()
 
-    def _keep_earlier_results(self) -> None:
-        """Back up the tables of an earlier release if a shipped configuration has changed since that release."""
-        folders = (self._results, self._shared, not self._call.makes_results)
-        replaced_sups = keep_replaced_sups(self._plan, self._call.config_files, *folders)
-        replaced_benchmark = keep_replaced_benchmark(self._plan, *folders)
-        for replaced in filter(None, (replaced_sups, replaced_benchmark)):
-            LOGGER.warning(replaced)
+    def _keep_earlier_tables(self, jobs: Sequence[PlannedJob]) -> None:
+        """Back up the tables and figures of another release before the jobs replace them."""
+        if self._call.only_touches:
+            return
+        planned = self._planner.results_of(jobs)
+        message = keep_earlier_tables(Path(self._results), planned, dry_run=not self._call.makes_results)
+        if message:
+            LOGGER.warning(message)
 
     # ---- messages ----
 

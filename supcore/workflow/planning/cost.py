@@ -14,7 +14,6 @@ from supcore.attack.options import (
     REFINING_STEPS,
     SEARCHED_PAIRS,
 )
-from supcore.compat.adapters import renamed_arguments
 from supcore.data.indexing import index_pairs
 from supcore.data.layouts import find_layout
 from supcore.evaluation.sup_names import tile_size
@@ -96,7 +95,6 @@ class Cost:
     gigabytes: float | None = None
 
 
-@renamed_arguments(settings="plan")
 class CostEstimate:
     """The estimated cost of a configuration, assuming that all its datasets are available and complete.
 

@@ -4,7 +4,6 @@ from collections.abc import Collection, Mapping
 from pathlib import Path
 from typing import Any
 
-from supcore.compat.adapters import renamed_arguments
 from supcore.errors import SupError
 from supcore.evaluation.columns import PaperCell
 from supcore.evaluation.display_names import published_label
@@ -124,7 +123,6 @@ def finetuned_against_stripes(studies: PlannedStudies) -> list[str]:
     return sorted(originals)
 
 
-@renamed_arguments(settings="plan")
 def claimed_names(plan: Plan) -> dict[str, Any]:
     """Return the arguments of :func:`supcore.reporting.reproduction.claims.errors_by_design` for a configuration."""
     sources = _untargeted_sources(plan)

@@ -13,7 +13,6 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any
 
-from supcore.compat.adapters import earlier_members, renamed_arguments
 from supcore.data.download.datasets import OPEN_DATASETS, dataset_folder, is_unpacked_here
 from supcore.data.download.registry import Checkpoint, HubSource, Registry, WeightsEntry
 from supcore.data.layouts import GENERATED_LAYOUTS, find_layout
@@ -40,11 +39,6 @@ from supcore.workflow.planning.sup_sources import (
 Row = dict[str, Any]
 
 
-@earlier_members(
-    "plans.EarlierPlan",
-    "benchmark_conditions featured figures layout_code made_sources missing_files non_occluded of own_code paper_cells "
-    "resisting scenes studies study_epsilons study_jobs study_sups _planned_studies",
-)
 @dataclass(frozen=True)
 class Plan:
     """The weights, SUPs and evaluations that a configuration requests.
@@ -245,7 +239,6 @@ class Plan:
                     names.add(name)
         return sorted(names)
 
-    @renamed_arguments(wanted="names")
     def weights(self, network: str, names: Sequence[str], key: str) -> str:
         """Select a network's weights: return the first of ``names`` that the network defines.
 

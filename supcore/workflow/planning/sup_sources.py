@@ -19,8 +19,6 @@ from dataclasses import dataclass
 from typing import Any, Literal
 
 from supcore.attack.options import _SCENE_BUDGETS, OPTIMIZERS, Optimizer, step_settings
-from supcore.compat.adapters import renamed_arguments
-from supcore.compat.calls import earlier_call, lists_networks
 from supcore.errors import SupError
 from supcore.evaluation.columns import NOISE
 from supcore.evaluation.sup_names import SupName, epsilon_text
@@ -70,7 +68,6 @@ PUBLISHED_ALPHA = 1e-4
 
 
 # ---- the sources of a configuration ----------------------------------------------------------------------------------
-@earlier_call("named_sources", ("given", "networks"), lists_networks)
 def named_sources(
     entries: Mapping[str, Any], networks_of: Callable[[Mapping[str, Any]], Iterable[str]]
 ) -> dict[str, Mapping[str, Any]]:
@@ -103,7 +100,6 @@ def _stands_for_each(name: str, own_keys: Mapping[str, Any]) -> bool:
     return name == EACH_NETWORK or (name.startswith(EACH_NETWORK) and not names_networks)
 
 
-@renamed_arguments(own="own_keys")
 def source_networks(name: str, own_keys: Mapping[str, Any]) -> tuple[str, ...]:
     """Return a source's networks: its key ``networks`` or ``network``, or else the network with the source's name.
 
@@ -121,7 +117,6 @@ def source_networks(name: str, own_keys: Mapping[str, Any]) -> tuple[str, ...]:
     return (own_keys.get("network", name),)
 
 
-@renamed_arguments(own="own_keys")
 def source_settings(sups: Mapping[str, Any], own_keys: Mapping[str, Any]) -> dict[str, Any]:
     """Merge the common settings in ``sups`` with the settings of one source, which take precedence."""
     settings = dict(sups)

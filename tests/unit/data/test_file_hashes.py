@@ -6,10 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from supcore.compat.first_pairs import cached_change, changed_contents, record_contents
 from supcore.data import file_hashes
-from supcore.data.file_hashes import contents_digest, known_contents
-from supcore.data.manifest import write_manifest
+from supcore.data.file_hashes import contents_digest, known_contents, listed_digest, remember_contents
+from supcore.data.manifest import read_manifest, write_manifest
 
 
 @pytest.fixture
@@ -24,7 +23,9 @@ def files(tmp_path):
 def manifest(tmp_path, files):
     path = tmp_path / "manifests" / "train.csv"
     write_manifest(path, [dict(zip(("left", "right", "disparity"), files, strict=True))])
-    record_contents(path)
+    known = {}
+    listed_digest(read_manifest(path), known)
+    remember_contents(path, known)
     return path
 
 
@@ -64,29 +65,8 @@ def test_a_known_file_is_not_read_again_until_it_changes(files, monkeypatch):
     assert read[3:] == [files[0]]
 
 
-def test_the_workflow_asks_the_disk_once_until_pairs_are_listed_again(manifest, files):
-    """Every job asks; KITTI raw has 96,000 files."""
-    assert cached_change(manifest) == ""
-    with Path(files[2]).open("ab") as stream:
-        stream.write(b"!")
-    assert cached_change(manifest) == ""
-    os.utime(manifest)
-    assert cached_change(manifest) == changed_contents(manifest) != ""
-    record_contents(manifest)
-    assert cached_change(manifest) == ""
-
-
 @pytest.mark.parametrize("wrong", ["damaged", "[]"])
 def test_a_damaged_record_is_as_good_as_none(manifest, wrong):
+    assert known_contents(manifest)
     manifest.with_suffix(".contents").write_text(wrong)
-    assert changed_contents(manifest) == ""
     assert known_contents(manifest) == known_contents(manifest.with_name("none.csv")) == {}
-
-
-@pytest.mark.parametrize("damaged", [b"left,right,disparity\n\xff,b,\n", b"left,right,disparity\n" + b"a" * 200_000])
-def test_a_damaged_manifest_has_changed(manifest, damaged):
-    """So that it is made again: this is asked before the workflow begins."""
-    manifest.write_bytes(damaged)
-    assert changed_contents(manifest) != ""
-    manifest.unlink()
-    assert changed_contents(manifest) == ""

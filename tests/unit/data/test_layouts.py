@@ -7,7 +7,6 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from supcore.compat.unused import names_digest
 from supcore.data.conversion import CALIBRATION, write_oak_d
 from supcore.data.image_io import read_image, write_image
 from supcore.data.indexing import index_pairs
@@ -176,12 +175,10 @@ def test_a_missing_view_or_ground_truth_is_named(root, touch, layout, options, f
         if "folder of" in str(caught.value):
             offered = "set layout_options.disparity" in str(caught.value)
             assert offered == ("disparity" in LAYOUTS[layout].options), "only what the layout has is offered"
-    before = names_digest(layout, root, **options)
     (root / left).unlink()
     touch(left.replace("7", "8"))
     with pytest.raises(SupError, match="right image without a left one"):
         index_pairs(layout, root, **options)
-    assert names_digest(layout, root, **options) != before
 
 
 def test_a_link_to_an_image_that_is_gone_is_named(root, touch):
@@ -242,30 +239,12 @@ def stereo(root, *, left: str = "cam0"):
 STEREO = DatasetLayout(stereo, "{left}/", lambda left="cam0": 3 if left == "cam0" else 1)
 NUMBER = 5
 """
-EARLIER = """
-from supcore.data.layouts import Layout
-from supcore.data.pairing import find_files
-from supcore.compat.functions import in_sibling_folder, pair_files, renamed
-
-
-def by_hand(root, *, left: str = "cam0"):
-    lefts = find_files(root / left, "*.png")
-    return [{"left": file, "right": in_sibling_folder(file, left, "cam1")} for file in lefts]
-
-
-def by_text(root):
-    return pair_files(root, ["cam0/[0-9].png"], ("cam0", "cam1"), disparity=renamed(root, "cam0", "truth", ".pfm"))
-
-
-BY_HAND, BY_TEXT = Layout(by_hand, "{left}/"), Layout(by_text, left="cam0/")
-"""
 
 
 @pytest.fixture
 def own_layout(tmp_path, monkeypatch):
     """A module outside the library."""
     (tmp_path / "own_layout.py").write_text(OWN)
-    (tmp_path / "earlier_layout.py").write_text(EARLIER)
     monkeypatch.syspath_prepend(tmp_path)
 
 
@@ -276,19 +255,8 @@ def test_your_own_layout_is_indexed_like_the_library_s(root, touch):
     assert [row["left"] for row in pairs.rows] == [str(root / "cam0/1.png")]
     assert pairs.warnings == ["1 pairs found, the complete dataset has 3"]
     assert index_pairs("own_layout:STEREO", root, left="front").warnings == []
-    digests = {names_digest("own_layout:STEREO", root, **options) for options in ({}, {"left": "front"})}
-    assert len(digests) == 2
     with pytest.raises(SupError, match="layout own_layout:STEREO: left must be text, got 1"):
         index_pairs("own_layout:STEREO", root, left=1)
-
-
-@pytest.mark.usefixtures("own_layout")
-@pytest.mark.filterwarnings("ignore:supcore:DeprecationWarning")
-def test_layouts_for_earlier_releases_find_the_same_files(root, touch):
-    touch("cam0/1.png", "cam1/1.png", "truth/1.pfm")
-    row = {"left": f"{root}/cam0/1.png", "right": f"{root}/cam1/1.png", "disparity": ""}
-    assert index_pairs("earlier_layout:BY_HAND", root).rows == [row]
-    assert index_pairs("earlier_layout:BY_TEXT", root).rows == [row | {"disparity": f"{root}/truth/1.pfm"}]
 
 
 @pytest.mark.usefixtures("own_layout")

@@ -5,7 +5,6 @@ from pathlib import Path
 
 import pytest
 
-from supcore.compat.unused import names_digest
 from supcore.data.indexing import choose, index_pairs
 from supcore.data.manifest import FILES, StereoSample, read_manifest, write_manifest
 from supcore.errors import SupError
@@ -117,7 +116,6 @@ NO_FILES = "… no files match training/image_2/*_10.png; check the data root an
 def test_a_data_root_without_pairs_is_named(tmp_path, make, line):
     make(tmp_path)
     check_refusal(lambda: index_pairs("kitti2015", tmp_path / "root"), tmp_path, f"{tmp_path / 'root'}{line}")
-    assert names_digest("kitti2015", tmp_path / "root"), "the workflow asks for it before the root is checked"
 
 
 @pytest.mark.parametrize(
@@ -217,16 +215,6 @@ def test_lines_of_an_exclusion_list_that_match_no_pair_are_a_warning(kitti_raw, 
     assert none.startswith("the exclusion list matches no pair")
     (some,) = warnings(DRIVES[0], *(f"drive_{number}" for number in (4, 1, 3, 2)), f"{DRIVES[0]}/image_02")
     assert some.startswith("4 lines of the exclusion list match no pair (drive_1, drive_2, drive_3, …); check them")
-
-
-def test_the_digest_of_names_ignores_other_renderings_and_hidden_files(root, touch):
-    touch("frames_finalpass_webp/TEST/B/0000/left/0000.webp")
-    before = names_digest("flyingthings3d", root)
-    touch("frames_cleanpass/TEST/A/0000/left/0000.png", "frames_finalpass/TRAIN/A/0000/left/0000.png")
-    touch("frames_finalpass_webp/TEST/B/0000/left/.DS_Store", "frames_finalpass_webp/TEST/B/readme.txt")
-    assert names_digest("flyingthings3d", root) == before
-    assert names_digest("flyingthings3d", root, rendering="cleanpass") != before
-    assert names_digest("flyingthings3d", root, subset="TRAIN") != before
 
 
 def test_a_frame_is_named_by_the_end_or_the_beginning_of_its_path(tmp_path):

@@ -9,7 +9,6 @@ import pytest
 import torch
 from PIL import Image
 
-from supcore.compat.unused import names_digest
 from supcore.data import find_pairs, match_pairs, read_pair
 from supcore.data.conversion import cut_frames
 from supcore.data.dataset import StereoDataset, cropped, read_ground_truth, whole_tiles
@@ -164,10 +163,6 @@ def test_slices_go_by_the_numbers_in_names_or_by_the_rows_of_a_table(root, touch
     assert [Path(row["left"]).name for row in from_folders] == ["a1.png", "a2.png"]
     from_table = index_pairs("pairs", root, ":2", csv="pairs.csv").rows
     assert [Path(row["left"]).name for row in from_table] == ["a9.png", "a1.png"]
-
-    assert names_digest("pairs", root, ":2") != names_digest("pairs", root) == names_digest("pairs", root, ["a1"])
-    (root / "left/a10.png").unlink()
-    assert names_digest("pairs", root, ":2") == names_digest("pairs", root)
 
 
 def test_a_placeholder_that_stands_for_two_things_is_refused(root, touch):
@@ -331,13 +326,6 @@ def test_backslashes_in_tables_and_exclusion_lists_are_read_as_slashes(root, tou
     assert row["left"] == f"{root}/l/1.png"
 
 
-def test_the_digest_of_names_changes_when_a_table_gets_another_pair(root, table):
-    without_table = names_digest("pairs", root, csv="none.csv")
-    one_pair = names_digest("pairs", root, **table("left,right\na.png,b.png\n"))
-    two_pairs = names_digest("pairs", root, **table("left,right\na.png,b.png\nc.png,d.png"))
-    assert len({without_table, one_pair, two_pairs}) == 3
-
-
 @pytest.mark.parametrize(
     ("text", "message"),
     [
@@ -353,11 +341,9 @@ def test_the_error_for_an_invalid_table_names_the_line_or_column(root, table, te
         index_pairs("pairs", root, **table(text))
 
 
-def test_the_digest_of_names_changes_when_images_come_into_the_root_itself(root, touch):
+def test_images_may_lie_in_the_root_itself(root, touch):
     options = {"left": "l_{frame}.png", "right": "r_{frame}.png"}
-    before = names_digest("pairs", root, **options)
     touch("l_1.png", "r_1.png")
-    assert names_digest("pairs", root, **options) != before
     assert len(index_pairs("pairs", root, **options).rows) == 1
 
 

@@ -14,8 +14,8 @@ import pytest
 import torch
 import torch.nn.functional as F
 
-from supcore.compat.names import NETWORKS as EARLIER
 from supcore.errors import SupError
+from supcore.migrations.weights import current_network
 from supcore.networks import build_network, load_pretrained, load_weights, save_weights
 from supcore.networks.registry import ZOO_NETWORKS
 from tests.unit.networks.small import random_pair
@@ -46,7 +46,9 @@ def package_model(variant, **changed):
 
 
 def test_every_name_of_the_package_leads_to_a_network(zoo):
-    assert {f"stereo_matching/{name}" for name in zoo.MODEL_REGISTRY.list_variants()} == {*ZOO_NETWORKS, *EARLIER}
+    names = {f"stereo_matching/{name}" for name in zoo.MODEL_REGISTRY.list_variants()}
+    built_in = {"aanet", "igev_stereo", "raft_stereo", "raft_stereo_realtime"}
+    assert {current_network(name, {})[0] for name in names} == {*ZOO_NETWORKS, *built_in}
 
 
 @pytest.mark.parametrize(
@@ -97,8 +99,8 @@ def test_networks_of_the_library_compute_the_same_as_the_package(zoo, tmp_path, 
     save_weights(
         torch.nn.ModuleDict({"net": theirs}), file, {"architecture": f"stereo_matching/{variant}", "options": options}
     )
-    ours = load_pretrained(f"stereo_matching/{variant}", file, **({} if changed else {"extra_padding_block": False}))
-    assert ours.architecture == EARLIER[f"stereo_matching/{variant}"].partition("/")[0]
+    name, _ = current_network(f"stereo_matching/{variant}", {})
+    ours = load_pretrained(name, file, **({} if changed else {"extra_padding_block": False}))
     mean, std = (torch.tensor(getattr(theirs.config, name)).view(1, 3, 1, 1) for name in ("mean", "std"))
     with torch.no_grad():
         expected = theirs((left - mean) / std, (right - mean) / std)

@@ -3,7 +3,6 @@
 import os
 import subprocess
 import sys
-from importlib import import_module
 
 import pytest
 
@@ -42,13 +41,6 @@ print(card({str(tmp_path / "sup.pth")!r}))
 """
     done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=False)
     assert "tiles of 8×8 px" in done.stdout, done.stderr
-
-
-def test_a_warning_of_an_earlier_name_points_to_the_line_that_imports_it():
-    vars(import_module("supcore.data.pairing")).pop("refuse_unpaired", None)  # as if this were its first use
-    with pytest.warns(DeprecationWarning, match=r"refuse_unpaired: Now .*index_pairs") as caught:
-        from supcore.data.pairing import refuse_unpaired  # noqa: F401
-    assert caught[0].filename == __file__
 
 
 def test_a_misspelled_class_of_a_user_is_found_without_importing_its_module(tmp_path, monkeypatch):

@@ -415,14 +415,6 @@ def test_a_missing_or_ambiguous_member_is_an_error(tmp_path, names, count):
     check_refusal(lambda: extract_member(archive, "w", tmp_path / "out"), tmp_path, line)
 
 
-@pytest.mark.parametrize("with_session", [False, True])
-def test_fetch_takes_the_arguments_of_earlier_releases(server, tmp_path, with_session):
-    address = server.serve("/weights.tar", CHECKPOINT)
-    with requests.Session() as session, pytest.warns(DeprecationWarning, match="fetch"):
-        fetch(url=address, target=tmp_path / "weights.tar", session=session if with_session else None)
-    assert (tmp_path / "weights.tar").read_bytes() == CHECKPOINT
-
-
 @pytest.mark.parametrize("place", ["any name", "mine/as/it/unpacks/any name"])
 def test_a_copy_with_the_right_hash_is_found_under_any_name(server, downloads, obtain, place):
     wanted = served(server, sha256=digest(CHECKPOINT), size=len(CHECKPOINT))

@@ -22,7 +22,6 @@ import pytest
 import torch
 
 from supcore.attack.sup.snapshots import load_snapshots
-from supcore.compat.unused import names_digest
 from supcore.data.dataset import find_pairs, load_pair
 from supcore.data.download import extract_member, load_registry, unpack
 from supcore.data.image_io import read_class_map, read_disparity, read_image
@@ -373,7 +372,7 @@ SMALL = StereoPerturbation("full", (64, 64), 0.1)
 # Place, what is tried with it, and how the line goes on behind its name.
 CLOSED = [
     ("closed folder", lambda p: index_pairs("kitti2015", p), "… not readable; set datasets.<name>.root"),
-    ("closed images", lambda p: names_digest("kitti2015", p), f"{DENIED}fix its permissions"),
+    ("closed images", lambda p: index_pairs("kitti2015", p), f"{DENIED}fix its permissions"),
     ("closed/image.png", read_image, f"{DENIED}replace the file"),
     ("closed/disparity.pfm", read_disparity, f"{DENIED}check the data root"),
     ("closed/classes.npy", read_class_map, f"{DENIED}replace the file"),

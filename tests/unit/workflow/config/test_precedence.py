@@ -58,9 +58,13 @@ def options(plan):
 @pytest.mark.parametrize(
     ("own", "key", "expected"),
     [
-        ({"alpha_of_epsilon": 0.05}, "alpha", lambda epsilon: 0.05 * epsilon),
-        ({"alpha": 0.001}, "alpha", lambda epsilon: 0.001),
-        ({"epsilon_alpha": dict.fromkeys([0.02, 0.01, 0.005, 0.002], 0.003)}, "alpha", lambda epsilon: 0.003),
+        ({"step_rule": "sign", "alpha_of_epsilon": 0.05}, "alpha", lambda epsilon: 0.05 * epsilon),
+        ({"step_rule": "sign", "alpha": 0.001}, "alpha", lambda epsilon: 0.001),
+        (
+            {"step_rule": "sign", "epsilon_alpha": dict.fromkeys([0.02, 0.01, 0.005, 0.002], 0.003)},
+            "alpha",
+            lambda epsilon: 0.003,
+        ),
         ({"step_rule": "clip", "alpha_of_epsilon": 0.3}, "alpha", lambda epsilon: 0.3 * epsilon),
         ({"steps": 7}, "steps", lambda epsilon: 7),
         ({"snapshots": [2]}, "snapshot_steps", lambda epsilon: [2]),
@@ -73,19 +77,18 @@ def test_a_setting_counts_for_every_sup(plan, bundled, is_typed, own, key, expec
     assert [sup[key] for _, sup in found] == [pytest.approx(expected(epsilon)) for epsilon, _ in found]
 
 
-def test_a_size_brings_steps_that_have_one_and_the_log_says_so(configured, caplog):
-    planned = read_plan(*configured(["config.yaml"], {"alpha_of_epsilon": 0.1, "checkpoint_every": 5}))
-    (epsilon, sup), *_ = options(planned)
-    assert (epsilon, sup["step_rule"], sup["steps"], sup["checkpoint_every"]) == (0.02, "sign", 40, 5)
-    (line,) = caplog.messages
-    assert "sups.alpha_of_epsilon in " in line
-    assert "own0.yaml does not apply to the optimizer spectral in config/config.yaml" in line
-    assert "Using step_rule: sign, steps: 40, store_clean: True, further_steps: null instead" in line
-    assert "is deprecated" in line
+def test_a_step_size_that_the_shipped_optimizer_would_ignore_is_an_error(configured):
+    said = (
+        r"sups.alpha_of_epsilon in .*own0.yaml: has no effect .* spectral in config/config.yaml, .*add sups.step_rule"
+    )
+    with pytest.raises(SupError, match=said):
+        read_plan(*configured(["config.yaml"], {"alpha_of_epsilon": 0.1}))
 
 
 def test_a_source_s_own_settings_count_and_the_others_stay(plan):
-    changed = plan(["config.yaml"], {"sources": {"psmnet": {"alpha": 0.001}, "aanet": {"steps": 7}}})
+    changed = plan(
+        ["config.yaml"], {"sources": {"psmnet": {"step_rule": "sign", "alpha": 0.001}, "aanet": {"steps": 7}}}
+    )
     before = plan(["config.yaml"])
     for epsilon in (0.02, 0.01):
         assert changed.source("psmnet").options(epsilon)["alpha"] == 0.001
@@ -138,7 +141,7 @@ def test_a_number_in_json_is_not_taken_for_one_of_the_command_line(tmp_path):
         ({"momentum": 0}, True),
         ({"sources": {"psmnet": {"momentum": 0}}}, True),
         ({"momentum": 0, "step_rule": "spectral"}, False),  # on purpose
-        ({"momentum": 0, "alpha_of_epsilon": 0.2}, False),  # which brings another rule
+        ({"momentum": 0, "step_rule": "sign"}, False),
         ({"momentum": 0.5}, False),
     ],
 )

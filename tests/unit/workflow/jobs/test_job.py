@@ -21,10 +21,10 @@ from snakemake.iocontainers import Namedlist
 from supcore import __version__
 from supcore.errors import SupError
 from supcore.evaluation import display_names
+from supcore.utils._cache.compute_once import lock_job
 from supcore.utils.runtime import provenance
 from supcore.workflow.jobs.job import Job, job
 from supcore.workflow.jobs.job_errors import explain_error, note_lasting_error
-from supcore.workflow.jobs.job_lock import lock_job
 from supcore.workflow.jobs.job_log import _is_no_repeated_warning
 from supcore.workflow.jobs.tables import note_backends, warn_of_precisions
 

@@ -1,4 +1,4 @@
-"""The first SUP of a network stores its clean predictions, and lists of pairs get new paths when a data set moves."""
+"""The first SUP of a network stores its clean predictions, and jobs check and label their pairs."""
 
 import logging
 import runpy
@@ -12,9 +12,7 @@ import pytest
 import torch
 import yaml
 from snakemake.iocontainers import Namedlist
-from supcore.workflow.launch.changed_pairs import ChangedPairs
 
-from supcore.compat.first_pairs import record_contents
 from supcore.data.damage import doubt_damaged_files
 from supcore.data.dataset import StereoDataset
 from supcore.data.image_io import read_image
@@ -22,14 +20,12 @@ from supcore.data.manifest import StereoSample, read_manifest
 from supcore.errors import SupError
 from supcore.networks import save_weights
 from supcore.training.pseudo_labels import labeled
-from supcore.utils.files import sha256, write_json
 from supcore.utils.validation.plausibility import noting_doubts
 from supcore.workflow.jobs._teacher import taught_pairs
 from supcore.workflow.jobs.clean_predictions import stored_predictions
 from supcore.workflow.jobs.job import Job
 from supcore.workflow.jobs.networks import load_network
 from supcore.workflow.jobs.pairs import read_pairs
-from supcore.workflow.planning.plan import Plan
 from tests.configurations import REPOSITORY
 from tests.conftest import SMALL, build_small
 
@@ -56,37 +52,10 @@ def listed(tmp_path, monkeypatch):
         config={"mode": "corrected", "despite_doubts": False},
     )
     runpy.run_path(str(REPOSITORY / "workflow_scripts/index_dataset.py"), {"snakemake": snakemake})
-    record_contents(LIST)  # as releases up to 0.6.0 did, whose class these tests are about
     return entry
 
 
-def changed_pairs(entry):
-    return ChangedPairs(Plan({"mode": "corrected", "datasets": {"streets": entry}}), "results")
-
-
-def test_a_list_follows_a_data_set_that_has_moved(listed, tmp_path):
-    (tmp_path / "streets").rename(tmp_path / "moved")
-    changed = changed_pairs(listed | {"root": "moved"})
-    assert changed.of("streets", "some") == ""
-    changed.relist_moved(VERSIONS)
-    assert [sample.left for sample in read_manifest(LIST)] == [f"moved/left/street_{number}.png" for number in (0, 1)]
-    assert changed.of("streets", "some") == ""
-
-
-def test_other_pairs_are_a_change_and_the_former_ones_are_none(listed):
-    more = changed_pairs(listed | {"splits": {"some": ":3"}})
-    cropped = changed_pairs(listed | {"fit": "crop"})
-    answers = {more.of("streets", "some"), cropped.of("streets", "some")}
-    assert len(answers) == 2
-    assert "" not in answers
-    more.relist_moved(VERSIONS)  # leaves the list to the rule
-    assert len(read_manifest(LIST)) == 2
-    assert changed_pairs(listed).of("streets", "some") == ""
-
-
 def test_a_renamed_data_set_keeps_its_list(listed):
-    plan = Plan({"mode": "corrected", "datasets": {"roads": listed}})
-    assert ChangedPairs(plan, "results").first_name("roads", "some") == "streets"
     pairs = read_pairs(LIST, (64, 128), {"datasets": {"roads": listed}, "keep_in_memory": False})
     assert len(pairs) == 2
 
@@ -110,29 +79,6 @@ def test_clean_predictions_are_made_once_and_again_where_they_were_deleted(liste
     assert (again == first).all()
     snakemake.params.clean = []
     assert stored_predictions(snakemake, pairs, "cpu") == []
-
-
-@pytest.mark.parametrize("change", [None, "weights", "manifest"])
-def test_clean_predictions_of_45200deb_stay_if_weights_and_pairs_are_the_same(listed, tmp_path, change):
-    file = tmp_path / "results/clean/psmnet.npy"
-    snakemake = SimpleNamespace(
-        input=SimpleNamespace(weights=[str(WEIGHTS)], training_manifest=LIST),
-        params=SimpleNamespace(networks=[NETWORK], clean=[str(file)], versions=["images 1", "networks 1", "attack 1"]),
-        config={"evaluation": {"batch": 2}, "workers": 0},
-    )
-    file.parent.mkdir()
-    np.save(file, np.ones((2, 1, 64, 128), np.float32))
-    inputs = {"weights": {"sha256": sha256(WEIGHTS)}, "manifest": {"sha256": sha256(LIST)}}
-    if change:
-        inputs[change]["sha256"] = "0" * 64
-    params = {
-        "network": NETWORK | {"precision": "float32"},
-        "image_size": [64, 128],
-        "versions": ["images 1", "networks 1"],
-    }
-    write_json(file.with_suffix(".json"), {"inputs": inputs, "settings": {"params": params}})
-    (predictions,) = stored_predictions(snakemake, StereoDataset(read_manifest(LIST), (64, 128)), "cpu")
-    assert (predictions == 1).all() == (change is None)
 
 
 def test_labels_are_shared_only_under_the_same_teacher_and_image_size(listed, tmp_path):

@@ -1,1 +1,0 @@
-overlays/demo/gpu_studies.yaml

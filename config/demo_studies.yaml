@@ -1,1 +1,0 @@
-overlays/demo/studies.yaml

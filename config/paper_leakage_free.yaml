@@ -1,1 +1,0 @@
-overlays/paper/leakage_free.yaml

@@ -1,1 +1,0 @@
-overlays/paper/released_sups.yaml

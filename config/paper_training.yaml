@@ -1,1 +1,0 @@
-overlays/paper/training.yaml

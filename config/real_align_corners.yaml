@@ -1,1 +1,0 @@
-overlays/real/align_corners.yaml

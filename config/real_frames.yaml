@@ -1,1 +1,0 @@
-overlays/real/frames.yaml

@@ -1,1 +1,0 @@
-../tests/workflow/config/smoke_studies.yaml

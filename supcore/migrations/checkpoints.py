@@ -1,0 +1,41 @@
+"""Make the job in a checkpoint of an earlier release comparable with the current job."""
+
+from typing import Any
+
+Job = dict[str, Any]
+
+
+def comparable_jobs(stored: Job, current: Job) -> tuple[Job, Job]:
+    """Return both descriptions of a job in the same form, without the entries that the earlier release did not record.
+
+    Args:
+        stored: the description in the checkpoint.
+        current: the description of the job that is about to start.
+    """
+    if isinstance(stored.get("benchmark"), list) and stored["benchmark"][1:] == ["0.6.0.dev0"]:
+        stored = stored | {"benchmark": stored["benchmark"][0]}
+    if "versions" in current:
+        stored = {"versions": []} | stored  # the first version of each stage
+
+    unknown = [key for key in ("source_files", "opened_files") if key not in str(stored)]
+    params = stored.get("rest", {}).get("params")
+    if params is not None and "versions" not in params:  # up to 0.2.0, with hashes of the library's code
+        stored = stored | {"rest": stored["rest"] | {"params": params | {"versions": []}}}
+        unknown += ["code", "changes", "images"]
+    return _comparable(stored, tuple(unknown)), _comparable(current, tuple(unknown))
+
+
+def _comparable(value: Any, unknown: tuple[str, ...]) -> Any:
+    """Return a job, or a value in it, without the keys that start with a prefix in ``unknown``.
+
+    The library's classes are reduced to their names, because their modules move between releases.
+    """
+    if isinstance(value, list | tuple):
+        return [_comparable(item, unknown) for item in value]
+    if not isinstance(value, dict):
+        return value
+    entries = {key: _comparable(item, unknown) for key, item in value.items() if not str(key).startswith(unknown)}
+    path = entries.get("class")
+    if isinstance(path, str) and path.startswith("supcore."):
+        entries["class"] = f"supcore.{path.rpartition('.')[2]}"
+    return entries

@@ -1,0 +1,1 @@
+"""What earlier releases stored still opens, and their runs continue. Never change the stored files."""

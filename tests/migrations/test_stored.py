@@ -1,0 +1,248 @@
+"""What released versions stored opens whole, and their runs go on: see stored/README.md."""
+
+import re
+import sys
+import tarfile
+from collections import Counter
+from pathlib import Path
+
+import cv2
+import pandas as pd
+import pytest
+import torch
+
+from supcore.data.image_cache import CachedStereoDataset, open_pairs
+from supcore.networks import load_pretrained
+from supcore.perturbation import StereoPerturbation
+from supcore.reporting.leaderboards.merging import merged_leaderboard
+from supcore.reporting.sharing import card
+from supcore.reporting.tabular.stored_tables import read_records
+from supcore.utils.imports import code_of
+from tests.unit.cli.command import run
+from tests.workflow.conftest import Workspace
+
+STORED = Path(__file__).with_name("stored")
+SUPS = "results/sups/{}/trained/tile16_eps0.02/seed0"
+SUP, WEIGHTS = f"{SUPS.format('own')}/sup", "results/weights/own/{}.safetensors"
+EVALUATION, TRANSFER = "results/evaluations/things/own/trained", "results/tables/transfer.csv"
+WITH_A_FILE_PER_SOURCE = ["2a12016", "f9c89cd", "f40571a"]
+BEFORE_FINGERPRINTS = ["45200deb", "124fd536", "6019e7b7", "088b2c62", "b26a94f2", "9171a4e5"]
+RECENT = ["0.10.0", "0.11.0", "0.12.0", "0.13.0"]
+UNFINISHED_LOGS = ["train_sup/unfinished/trained/tile16_eps0.02_seed0.log", "train_stereo/own/unfinished.log"]
+
+
+def unfinished_configs():
+    """Those of the unfinished work, with fewer checkpoints: the SUP has one more instead of fifty."""
+    Path("rarely.yaml").write_text("{sups: {checkpoint_every: 100}, keep_in_memory: true}")
+    return ["stored.yaml", "unfinished.yaml", "rarely.yaml"]
+
+
+def in_ci(*releases):
+    return [pytest.param(release, marks=pytest.mark.promise) for release in releases]
+
+
+def finished_jobs(said):
+    """The number of finished jobs by rule, from the output of a run."""
+    return Counter(re.findall(r"^Finished jobid: \d+ \(Rule: (\w+)\)", said, re.MULTILINE))
+
+
+@pytest.fixture(params=[*WITH_A_FILE_PER_SOURCE, *BEFORE_FINGERPRINTS, "151dff67", "c262f344", "0.9.0", *RECENT])
+def release(request, tmp_path, monkeypatch):
+    """The name of a release; the working directory is one that it has left."""
+    with tarfile.open(STORED / f"{request.param}.tar.xz") as archive:
+        archive.extractall(tmp_path, filter="data")
+    # The upgrade step for a user's network that imports from modules which have moved since.
+    network = tmp_path / "own_network.py"
+    if "supcore.networks.blocks" in network.read_text():
+        network.write_text(re.sub(r"(supcore\.networks)\.(blocks|losses|regression)", r"\1", network.read_text()))
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.syspath_prepend(tmp_path)
+    # Each release has another module of this name, and runs are forks of this process.
+    for module in ("own_network", "plain"):
+        monkeypatch.delitem(sys.modules, module, raising=False)
+    code_of.cache_clear()
+    return request.param
+
+
+def test_files_open_whole(release):
+    sup, exported = (StereoPerturbation.load(f"{SUP}.{suffix}") for suffix in ("safetensors", "pth"))
+    assert (sup.epsilon, sup.image_size, sup.train_step) == (0.02, (16, 32), 4)
+    assert torch.equal(sup.left, exported.left)
+    assert sup.left.abs().max() > 0
+    network = load_pretrained("own_network:TinyCorrelation", WEIGHTS.format("trained"))
+    assert network.options.channels == 2
+    pairs = open_pairs("results/manifests/things/test.csv", (16, 32), "results/cache/things/test")
+    assert len(pairs) > 0
+    assert isinstance(pairs, CachedStereoDataset) == (release != "2a12016")  # a cache of format 0 is ignored
+    errors = read_records([f"{EVALUATION}/{'from-own' if release in WITH_A_FILE_PER_SOURCE else 'perturbed'}.csv"])
+    assert sum(errors["source"] == "own") == 2
+    assert merged_leaderboard([TRANSFER])[0]["target"] == "own"
+    described = card(f"{SUP}.safetensors", TRANSFER)
+    for fact in ("dataset streets, split train", "| Optimizer | sign |", "alpha 0.002", "under the SUP"):
+        assert fact in described
+
+
+@pytest.mark.parametrize(
+    "release", [pytest.param("b26a94f2", marks=pytest.mark.slow), *in_ci("9171a4e5")], indirect=True
+)
+def test_an_interrupted_benchmark_and_defense_resume(release):
+    """Their checkpoints name the class of a user's module."""
+    given = ["--network", "plain.py:Plain", "--weights", "plain.pth", "--left", "left", "--right", "right"]
+    given += ["--option", "values=per_image", "--option", "bgr=false"]
+    benchmark = run("benchmark", *given, "--effort", 0.1, "-o", "row.json")
+    assert benchmark.exit_code == 0, benchmark.output
+    assert "finished: Auto-PGD" in benchmark.output
+    assert "finished: gradients" not in benchmark.output
+    defense = run("defend", *given, "--steps", 45, "--batch", 1, "-o", "defended.safetensors")
+    assert defense.exit_code == 0, defense.output
+    assert "resuming from step 30" in defense.output
+
+
+@pytest.mark.workflow
+@pytest.mark.parametrize("release", ["2a12016", *in_ci("f9c89cd", "f40571a")], indirect=True)
+def test_runs_go_on(release, tmp_path):
+    finished = [f"{SUP}.safetensors", f"{EVALUATION}/perturbed.csv"]
+    measured = read_records([f"{EVALUATION}/from-own.csv"])
+    begun = [f"{SUPS.format('unfinished')}/sup.safetensors", WEIGHTS.format("unfinished")]
+    resumes = release != "2a12016"
+    if not resumes:
+        Path("shorter.yaml").write_text("{sups: {sources: {unfinished: {steps: 2}}}, training: {long: {steps: 2}}}")
+    configs = [*unfinished_configs(), *Path().glob("shorter.yaml")]
+    said = Workspace(tmp_path).make(*finished, *begun, config=configs)
+    # The errors are measured once more, because all sources now share one file.
+    assert finished_jobs(said) == {"train_sup": 1, "train_stereo": 1, "evaluate_perturbed": 1}
+    errors = read_records([f"{EVALUATION}/perturbed.csv"]).query("source == 'own'")
+    assert list(errors["d1"]) == pytest.approx(list(measured["d1"]))
+    assert len(re.findall(r"results/checkpoints/.*restarts from scratch.*can delete", said)) == (0 if resumes else 2)
+    for log in UNFINISHED_LOGS:
+        assert bool(re.search(r"resuming from step \d", Path("logs", log).read_text())) == resumes
+
+
+@pytest.mark.workflow
+@pytest.mark.parametrize(
+    "release", [*in_ci(*BEFORE_FINGERPRINTS, "151dff67", "c262f344", *RECENT), "0.9.0"], indirect=True
+)
+def test_a_run_with_one_file_for_all_sources_only_finishes_what_it_has_begun(release, tmp_path):
+    finished = [f"{SUP}.safetensors", f"{EVALUATION}/clean.csv"]
+    workspace = Workspace(tmp_path)
+    planned = set(workspace.plan(TRANSFER, config="stored.yaml").rules)
+    assert planned <= {"find_overlap", "study_table"}  # tables are made again when the version of their stage rises
+
+    begun = [f"{SUPS.format('unfinished')}/sup.safetensors", WEIGHTS.format("unfinished")]
+    said = workspace.make(*finished, *begun, config=unfinished_configs())
+    assert finished_jobs(said) == {"train_sup": 1, "train_stereo": 1}
+    for log in UNFINISHED_LOGS:
+        assert re.search(r"resuming from step \d", Path("logs", log).read_text())
+
+
+@pytest.mark.workflow
+@pytest.mark.parametrize("release", in_ci("0.11.0"), indirect=True)
+def test_an_interrupted_multistart_optimization_resumes(release, tmp_path):
+    """The optimization was killed in its third round, so the remaining steps need the stored initializations."""
+    folder = Path(SUPS.format("starts"))
+    said = Workspace(tmp_path).make(f"{folder}/sup.safetensors", config=["stored.yaml", "multistart.yaml"])
+    assert finished_jobs(said) == {"train_sup": 1}
+    assert "resuming from step 76" in Path("logs/train_sup/starts/trained/tile16_eps0.02_seed0.log").read_text()
+    history = pd.read_csv(folder / "history.csv")
+    assert history["step"].max() == 96
+    assert set(history["start"].dropna()) == set(range(1, 8))
+
+
+@pytest.mark.workflow
+@pytest.mark.parametrize("release", in_ci("0.11.0"), indirect=True)
+def test_verified_weights_are_not_converted_again(release, tmp_path):
+    planned = Workspace(tmp_path).plan(WEIGHTS.format("converted"), config=["stored.yaml", "converted.yaml"])
+    assert not planned.rules
+
+
+@pytest.mark.workflow
+@pytest.mark.parametrize("release", in_ci("0.12.0"), indirect=True)
+def test_a_search_for_scene_stripes_stays_finished_or_resumes(release, tmp_path):
+    """The search with seed 0 was finished, and the one with seed 1 was killed."""
+    sups = [f"results/sups/scene/trained/full_eps0.02/seed{seed}/sup.safetensors" for seed in (0, 1)]
+    said = Workspace(tmp_path).make(*sups, config=["stored.yaml", "scene.yaml"])
+    assert finished_jobs(said) == {"search_stripes": 1}
+    assert "starting over" not in said
+    assert [StereoPerturbation.load(sup).size for sup in sups] == [(16, 32), (16, 32)]
+
+
+@pytest.mark.workflow
+@pytest.mark.parametrize("release", in_ci("0.12.0"), indirect=True)
+def test_converted_weights_keep_an_entry_outside_the_state_dict(release, tmp_path):
+    converted = "results/weights/gained/trained.safetensors"
+    assert not Workspace(tmp_path).plan(converted, config=["stored.yaml", "converted.yaml"]).rules
+    network = load_pretrained("loader.py:Gained", converted)
+    assert [buffer.item() for name, buffer in network.named_buffers() if name.endswith("gain")] == [4]
+
+
+@pytest.mark.workflow
+@pytest.mark.parametrize("release", in_ci("0.13.0"), indirect=True)
+def test_an_alternating_training_and_a_wide_search_resume(release, tmp_path):
+    """The training was killed after its first attack, so the remaining steps need the stored pool."""
+    files = [WEIGHTS.format("robust"), "results/sups/wide/trained/full_eps0.02/seed0/sup.safetensors"]
+    said = Workspace(tmp_path).make(*files, config=["stored.yaml", "alternating.yaml", "wide.yaml"])
+    assert finished_jobs(said) == {"finetune_stereo": 1, "search_stripes": 1}
+    assert "starting over" not in said
+    assert "resuming from step 6" in Path("logs/finetune_stereo/own/robust.log").read_text()
+
+
+@pytest.mark.workflow
+@pytest.mark.parametrize("release", ["f40571a"], indirect=True)
+def test_errors_of_a_release_are_not_taken_over_when_the_ground_truth_has_changed(release, tmp_path):
+    """Weights, SUP and clean predictions keep their bytes."""
+    truth = "results/data/things/test/disp_occ_0/000000_10.png"
+    cv2.imwrite(truth, cv2.imread(truth, cv2.IMREAD_UNCHANGED) + 20 * 256)  # 20 px more
+    Workspace(tmp_path).make(f"{EVALUATION}/perturbed.csv", config="stored.yaml")
+    errors = read_records([f"{EVALUATION}/clean.csv", f"{EVALUATION}/perturbed.csv"])
+    against_truth = errors[errors["reference"] == "ground_truth"]
+    assert list(against_truth["d1"]) == [100, 100, 100]
+
+
+@pytest.mark.workflow
+@pytest.mark.promise
+def test_changed_options_count(release, tmp_path):
+    """At the first start, too."""
+    Path("changed.yaml").write_text("sups: {alpha_of_epsilon: 0.2}\n")
+    planned = Workspace(tmp_path).plan(f"{SUP}.safetensors", config=["stored.yaml", "changed.yaml"])
+    assert planned.rules == {"train_sup": 1}
+
+
+@pytest.mark.workflow
+@pytest.mark.parametrize("release", ["6019e7b7"], indirect=True)
+def test_no_finished_sup_is_replaced_without_a_copy(release, tmp_path):
+    sup = Path(f"{SUP}.safetensors")
+    finished = {file.name: file.read_bytes() for file in sup.parent.iterdir()}
+    Path("changed.yaml").write_text("sups: {alpha_of_epsilon: 0.2}")
+    configs = ["stored.yaml", "changed.yaml"]
+    workspace = Workspace(tmp_path)
+    assert "would be archived in results/replaced_sups" in workspace.plan(str(sup), config=configs).text
+    assert not Path("results/replaced_sups").exists()
+
+    assert "1 finished SUP will be recomputed" in workspace.make(str(sup), "--no-hooks", config=configs)
+    (copy,) = Path("results/replaced_sups/own/trained/tile16_eps0.02").iterdir()
+    assert {file.name: file.read_bytes() for file in copy.iterdir()} | {"sup.pth": finished["sup.pth"]} == finished
+    assert sup.read_bytes() != finished[sup.name]
+
+
+@pytest.mark.workflow
+@pytest.mark.parametrize("release", ["151dff67", *in_ci("9171a4e5")], indirect=True)
+def test_errors_of_a_release_outlast_their_predictions_and_weights(release, tmp_path):
+    for file in (f"{EVALUATION}/clean_predictions.npy", TRANSFER):
+        Path(file).unlink()
+    weights = Path(WEIGHTS.format("trained")).rename("elsewhere")
+    workspace = Workspace(tmp_path)
+    assert set(finished_jobs(workspace.make(TRANSFER, config="stored.yaml"))) <= {"find_overlap", "study_table"}
+    weights.rename(WEIGHTS.format("trained"))
+    Path("more.yaml").write_text("sups: {seeds: [0, 1]}")
+    said = workspace.make(f"{EVALUATION}/perturbed.csv", config=["stored.yaml", "more.yaml"])
+    assert finished_jobs(said) == {"train_sup": 1, "evaluate_perturbed": 1}
+    assert "own: 2 perturbations, 1 of them measured before" in said
+
+
+@pytest.mark.workflow
+@pytest.mark.parametrize("release", in_ci("c262f344", "0.9.0", *RECENT), indirect=True)
+def test_cells_keep_their_names(release, tmp_path):
+    for file in Path(EVALUATION).glob("perturbed.*"):
+        file.unlink()
+    said = Workspace(tmp_path).make(f"{EVALUATION}/perturbed.csv", config="stored.yaml")
+    assert said.count("1 perturbations, 1 of them measured before") == 2
