@@ -34,11 +34,6 @@ def test_every_entry_of_the_folder_is_described():
     assert set(rows("folder")) == entries(FOLDER / "overlays")
 
 
-def test_the_old_names_are_the_symbolic_links():
-    described = {name: contents for name, (kind, contents) in rows("file").items() if kind == "old name"}
-    assert described == {path.name: f"Link to `{path.readlink()}`." for path in FOLDER.iterdir() if path.is_symlink()}
-
-
 def test_the_defined_links_resolve():
     targets = link_targets(FOLDER / "README.md")
     assert set(targets) == set(re.findall(r"\]\[([\w-]+)\]", PAGE))

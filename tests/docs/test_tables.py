@@ -12,7 +12,7 @@ from supcore.networks import NETWORKS, build_network
 from supcore.networks.loading.pretrained import weights_by_network
 from tests.configurations import REPOSITORY
 from tests.docs.blocks import blocks
-from tests.docs.public_names import public_names
+from tests.docs.public_names import reference_names
 
 NETWORKS_PAGE = (REPOSITORY / "docs/reference/networks.md").read_text(encoding="utf-8")
 KEYS_PAGE = key_tables.PAGE.read_text(encoding="utf-8")
@@ -101,7 +101,7 @@ def test_every_name_has_an_example():
     code = "\n".join(block.code for block in blocks("python") if "/api/" in block.page)
     words = set(re.findall(r"\w+", re.sub(r"^from .*? import (\([^)]*\)|.*)", "", code, flags=re.MULTILINE)))
     lacking = []
-    for module, names in public_names().items():
+    for module, names in reference_names().items():
         for name in names:
             found = getattr(import_module(module), name)
             if name not in words and ">>> " not in (found.__doc__ or "") and not module.endswith(".options"):

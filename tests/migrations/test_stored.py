@@ -246,3 +246,23 @@ def test_cells_keep_their_names(release, tmp_path):
         file.unlink()
     said = Workspace(tmp_path).make(f"{EVALUATION}/perturbed.csv", config="stored.yaml")
     assert said.count("1 perturbations, 1 of them measured before") == 2
+
+
+@pytest.mark.workflow
+@pytest.mark.parametrize("release", ["0.13.0", *in_ci("45200deb")], indirect=True)
+def test_the_tables_of_another_release_are_copied_before_a_run_replaces_them(release, tmp_path):
+    def contents(folder):
+        return {file.name: file.read_bytes() for file in (folder / "tables").iterdir()}
+
+    results = Path("results")
+    before = contents(results)
+    workspace = Workspace(tmp_path)
+    assert "Copies would be kept in results/replaced_0." in workspace.plan(TRANSFER, "-f", config="stored.yaml").text
+    assert not list(results.glob("replaced_*"))
+
+    workspace.make(TRANSFER, "-f", config="stored.yaml")
+    (copy,) = results.glob("replaced_*")
+    assert contents(results) != before
+    assert contents(copy)["transfer.csv"] == before["transfer.csv"]
+    assert contents(copy).keys() >= before.keys()
+    assert "Copies" not in workspace.plan(TRANSFER, "-f", config="stored.yaml").text

@@ -51,7 +51,7 @@ class ModuleNetwork(StereoNetwork):
     image_std = (1.0, 1.0, 1.0)
     padding_mode = "replicate"
     padding_side = "bottom right"
-    # Never modify these class-level defaults in place: networks pickled by earlier releases share them.
+    # Never modify these class-level defaults in place: all instances share them.
     _forward_arguments: Mapping[str, Any] = {}
     _stated_arguments: Mapping[str, Any] = {}  # the forward arguments that the builder returned
     _taken_from_file: Collection[str] = ()  # options that came from the weights file instead of the user
