@@ -624,7 +624,7 @@ properties:
       dependentRequired: {teacher: [crop_size], feature_rate: [teacher], offset_rate: [teacher]}
 
   finetuning:
-    description: Recipes for adversarial fine-tuning against SUPs or random stripes, under names that you choose.
+    description: Recipes for adversarial fine-tuning against SUPs, under names that you choose.
     type: object
     propertyNames: {$ref: "#/$defs/name"}
     additionalProperties:
@@ -637,7 +637,7 @@ properties:
           description: >-
             `{dataset, split}` on which the errors in the training history are measured. The history lists the errors
             against the ground truth on clean pairs. A recipe with `sups` adds the errors under the SUP with the largest
-            epsilon, and a recipe with `stripes` adds the errors under stripes.
+            epsilon.
           $ref: "#/$defs/split_reference"
         start:
           description: Weights to fine-tune.
@@ -653,8 +653,8 @@ properties:
               $ref: "#/$defs/name"
         sups:
           description: >-
-            Fine-tune on batches that are perturbed with fixed, previously optimized SUPs. Set exactly one of `sups`,
-            `stripes`, `alternating` and `universal`.
+            Fine-tune on batches that are perturbed with fixed, previously optimized SUPs. Set either `sups` or
+            `alternating`.
           type: object
           additionalProperties: false
           required: [sources, sizes, epsilons]
@@ -672,32 +672,6 @@ properties:
               description: Seeds of the SUPs to use.
               $ref: "#/$defs/seeds"
               default: [0]
-        stripes:
-          description: >-
-            Fine-tune on pairs that are perturbed with random plain stripes or with a single gradient step (see
-            `stripes.fgsm`). This requires no SUP. Use `{}` for the default settings.
-          type: object
-          additionalProperties: false
-          properties:
-            epsilons:
-              description: >-
-                Perturbation bounds, for images in [0, 1]. One of them is drawn at random for each perturbed pair.
-              $ref: "#/$defs/epsilons"
-              default: [0.01, 0.02, 0.03]
-            fgsm:
-              description: >-
-                Fraction of the perturbed pairs that are attacked with the fast gradient sign method, from a random
-                initialization, instead of with stripes.
-              $ref: "#/$defs/probability"
-              default: 0.5
-            original_share:
-              description: >-
-                The final weights are a weighted average of the fine-tuned and the original weights. This is the
-                fraction of the original weights, in [0, 1). Higher values preserve more accuracy on clean images.
-              type: number
-              minimum: 0
-              exclusiveMaximum: 1
-              default: 0.25
         alternating:
           description: >-
             Alternate between attacks on the current weights and training against all attacks so far, as `supcore
@@ -720,7 +694,9 @@ properties:
               minimum: 0
             original_share:
               description: >-
-                Fraction of the original weights in the final weights, as in `stripes.original_share`. The default is 0.
+                The final weights are a weighted average of the fine-tuned and the original weights. This is the
+                fraction of the original weights, in [0, 1). Higher values preserve more accuracy on clean images. The
+                default is 0.
               type: number
               minimum: 0
               exclusiveMaximum: 1
@@ -729,64 +705,23 @@ properties:
                 If `true`, the default, ground truth is used as the label wherever it is available, instead of the
                 network's prediction.
               type: boolean
-        universal:
-          description: >-
-            Fine-tune against SUPs that are optimized together with the network, as `supcore defend --method universal`
-            does. The pairs and their labels are chosen as for `alternating`. Each batch is used for three steps. This
-            method requires `crop_size` and ignores `augmentation.input_diversity`. Use `{}` for the default settings.
-          type: object
-          additionalProperties: false
-          properties:
-            epsilons:
-              description: >-
-                Perturbation bounds, for images in [0, 1]. One of them is drawn at random for each perturbed crop.
-              $ref: "#/$defs/epsilons"
-              default: [0.015, 0.02, 0.025]
-            gray_share:
-              description: Fraction of the crops that are converted to grayscale.
-              $ref: "#/$defs/probability"
-              default: 0
-            stripe_share:
-              description: >-
-                Fraction of the perturbed crops that receive stripes instead of a SUP. These stripes can have any
-                period, whereas a SUP can contain only periods that divide its tile size. The default is 0.
-              $ref: "#/$defs/probability"
-            original_share:
-              description: >-
-                Fraction of the original weights in the final weights, as in `stripes.original_share`. The default is 0.
-              type: number
-              minimum: 0
-              exclusiveMaximum: 1
-            ground_truth:
-              description: >-
-                If `true`, ground truth is used as the label wherever it is available, instead of the network's
-                prediction.
-              type: boolean
-              default: true
         probability:
           description: >-
             Probability of applying a perturbation. With `sups`, it applies to a whole batch, and the default is 0.5.
-            With `stripes`, it applies to each pair, and the default is 0.85. With `universal`, it applies to each crop,
-            and the default is 0.5. With `alternating`, it applies to each crop, and the default is that of `supcore
-            defend`.
+            With `alternating`, it applies to each crop, and the default is that of `supcore defend`.
           $ref: "#/$defs/probability"
         selection:
           description: >-
             Which weights to keep. `last` keeps the weights of the final step. `best` keeps the checkpoint with the
             lowest D1 on the perturbed validation pairs. The default is `best` in mode `as_published` and `last` in mode
-            `corrected`. With `alternating` and `universal`, the weights of the final step are always kept.
+            `corrected`. With `alternating`, the weights of the final step are always kept.
           registry: selections
       oneOf:
         - required: [sups]
-        - required: [stripes]
         - required: [alternating]
-        - required: [universal]
-      dependentRequired: {alternating: [crop_size], universal: [crop_size]}
-      if: {required: [stripes]}
-      then: {properties: {probability: {default: 0.85}}}
-      else:
-        if: {not: {required: [alternating]}}
-        then: {properties: {probability: {default: 0.5}}}
+      dependentRequired: {alternating: [crop_size]}
+      if: {required: [sups]}
+      then: {properties: {probability: {default: 0.5}}}
 
   studies:  # each study defines its keys in its module in supcore/studies
     description: >-
@@ -928,8 +863,7 @@ $defs:
           skip_last_offset:
             description: >-
               If `true`, crops never include the last row or column of an image, as in the paper's fine-tuning code.
-              This does not hold for a crop as large as the image, or for recipes with `teacher`, `alternating` or
-              `universal`.
+              This does not hold for a crop as large as the image, or for recipes with `teacher` or `alternating`.
             type: boolean
       deformable:
         description: >-
@@ -965,8 +899,7 @@ $defs:
       zero_is_truth:
         description: >-
           If `true`, a disparity of 0 is treated as valid ground truth, as the paper's code does for Scene Flow.
-          Otherwise, 0 marks missing ground truth. Recipes with `teacher`, `alternating` or `universal` always treat 0
-          as missing.
+          Otherwise, 0 marks missing ground truth. Recipes with `teacher` or `alternating` always treat 0 as missing.
         type: boolean
         default: false
       gradient_clip:

@@ -233,7 +233,7 @@ rule paper_comparison:
         claims=CLAIMED_RUN,
         miniatures=MINIATURES,
         non_occluded=non_occluded(PLAN),
-        against_stripes=finetuned_against_stripes(STUDIES),
+        finetuned_otherwise=finetuned_otherwise(STUDIES),
         other_weights=lambda wc: other_weights(PLAN),
         evaluated=PLAN.evaluated,
         released=PLAN.sources_made_by("release"),

@@ -5,7 +5,7 @@ from supcore.data.dataset import StereoDataset
 from supcore.data.manifest import read_manifest
 from supcore.networks.loading.weight_differences import origin_header
 from supcore.perturbation import StereoPerturbation
-from supcore.training import AdversarialFinetuning, AlternatingFinetuning, StripeFinetuning, UniversalFinetuning
+from supcore.training import AdversarialFinetuning, AlternatingFinetuning
 from supcore.workflow.jobs.device import prepare_device
 from supcore.workflow.jobs.job import job
 from supcore.workflow.jobs.training import job_seed, starting_network, store, train
@@ -24,18 +24,14 @@ def main():
         if "probability" in recipe:
             common["probability"] = recipe["probability"]
 
-        # Select the fine-tuning method. Only the methods with fixed perturbations can select their best weights.
+        # Select the fine-tuning method. Only the paper's method, with fixed SUPs, can select its best weights.
         if "alternating" in recipe:
             extension = AlternatingFinetuning(**recipe["alternating"], **common, log=running.log.info)
-        elif "universal" in recipe:
-            extension = UniversalFinetuning(**recipe["universal"], **common, log=running.log.info)
-        elif "stripes" in recipe:
-            extension = StripeFinetuning(**recipe["stripes"], **common, selection=recipe["selection"])
         else:
             sups = [StereoPerturbation.load(path) for path in snakemake.input.sups]
             extension = AdversarialFinetuning(sups, **common, selection=recipe["selection"])
 
-        # The other methods are recorded only in the metadata file. Changing the bytes of their weights files would make
+        # The paper's method is recorded only in the metadata file. Changing the bytes of its weights files would make
         # existing SUPs stale whenever deleted weights are trained again.
         origin = origin_header(network, extension.original_share)
         if "alternating" in recipe:

@@ -39,7 +39,7 @@ with job(snakemake) as running:
         non_occluded=params.non_occluded,
         same_frames=same_frames,
         released=params.released,
-        against_stripes=params.against_stripes,
+        finetuned_otherwise=params.finetuned_otherwise,
         other_weights=params.other_weights,
         distilled=[*params.claims["students"], *dict(params.studies)["transfer"].get("stand_ins", {}).values()],
     )

@@ -32,6 +32,7 @@ from supcore.training._check_budget import (
     SELECTING_PAIRS,
     Efforts,
 )
+from supcore.training._defaults import METHOD
 from supcore.training.finetuning import mixed_weights
 from supcore.training.pseudo_labels import labeled
 from supcore.training.validation import validate
@@ -164,20 +165,17 @@ class DefenseCheck:
             if not self._attacked[index].disparity.any():
                 self._attacked[index] = labeled(network, self._attacked[index])
 
-    def after_training(
-        self, method: str, share: float, is_held_out: bool, log: Callable[[str], object]
-    ) -> DefenseResult:
+    def after_training(self, share: float, is_held_out: bool, log: Callable[[str], object]) -> DefenseResult:
         """Attack the new weights, the original weights and their blends.
 
         Args:
-            method: the name of the fine-tuning method.
             share: the fraction of the original weights in the network's new weights, in [0, 1).
             is_held_out: whether the checked pairs were excluded from the training.
             log: called with a line before each attack.
         """
         efforts = self._efforts
         reference = "ground_truth" if self._has_truth else "clean"
-        result = DefenseResult(method, None, None, {}, share, reference, len(self._pairs), is_held_out, [])
+        result = DefenseResult(METHOD, None, None, {}, share, reference, len(self._pairs), is_held_out, [])
         if not any(pair.disparity.any() for pair in self._pairs):
             return replace(result, warnings=self._training_warnings())
 
@@ -195,7 +193,7 @@ class DefenseCheck:
                 with self._blended(other, share):
                     blends[other], _ = self._errors(efforts.others, [of_new, of_original], tests_guessing=False)
 
-        warnings = [*self._training_warnings(), *self._result_warnings(before, after, method)]
+        warnings = [*self._training_warnings(), *self._result_warnings(before, after)]
         if efforts.is_shortened:
             warnings.append(
                 "the attacks were shortened, so the attacked error may be far too low; test the weights with "
@@ -268,7 +266,7 @@ class DefenseCheck:
             )
         return warnings
 
-    def _result_warnings(self, before: Errors, after: Errors, method: str) -> list[str]:
+    def _result_warnings(self, before: Errors, after: Errors) -> list[str]:
         """Return the warnings about a harmful or ineffective result."""
         warnings = []
         if after.clean > (MOST_TIMES_BEFORE * before.clean + MOST_POINTS_MORE if self._has_truth else MOST_CHANGED):
@@ -278,8 +276,6 @@ class DefenseCheck:
         lags_tilt = (after.lagging_tilt or 0) > (before.lagging_tilt or 0) + MOST_LAGGING
         if lags_shift or lags_tilt:
             remedy = f"raise {option_text('clean_share')}, or add scenes"
-            if method != "alternating":
-                remedy = f"use {option_text('method', 'alternating')}"
             warnings.append(f"the network now guesses disparities instead of matching the views; {remedy}")
         if after.attacked > (1 - LEAST_GAIN) * before.attacked:
             warnings.append(f"the network is hardly more robust; raise {option_text('steps')}")

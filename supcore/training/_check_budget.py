@@ -9,7 +9,7 @@ from typing import NamedTuple
 from supcore.attack.options import _SCENE_BUDGETS, MULTISTART_STEPS
 from supcore.networks import StereoNetwork
 from supcore.networks.registry import NETWORKS
-from supcore.training._methods import ATTACK_STEPS, METHODS, PREDICTIONS_PER_ATTACK, attack_count
+from supcore.training._defaults import ATTACK_STEPS, CROP_SIZES, PREDICTIONS_PER_ATTACK, attack_count, default_settings
 
 CROP_WIDTH = 320  # px; the width of the crops on which the check optimizes its SUPs, as in the template `compare`
 MOST_WIDTH = 640  # px; the attacks use only this many columns of wider images
@@ -47,10 +47,9 @@ def check_efforts(network: StereoNetwork, size: tuple[int, int], pairs: int, ste
     training_step, attack_step = STEP_COSTS["built in" if network.architecture in NETWORKS else "other"]
     stripes = _SCENE_BUDGETS["wide"]
 
-    # The work of a default `alternating` training.
-    method = METHODS["alternating"]
-    default = method.defaults(sum(parameter.numel() for parameter in network.parameters()))
-    crop_height, crop_width = map(min, method.crop_sizes[0], size)
+    # The work of a default training.
+    default = default_settings(sum(parameter.numel() for parameter in network.parameters()))
+    crop_height, crop_width = map(min, CROP_SIZES[0], size)
     training = default.steps * default.batch * crop_height * crop_width * training_step
     one_pause = ATTACK_STEPS * attack_step + PREDICTIONS_PER_ATTACK
     training += attack_count(default.steps) * one_pause * height * crop_width

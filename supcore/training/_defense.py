@@ -30,13 +30,12 @@ from supcore.networks.loading.weight_differences import origin_header
 from supcore.networks.output_checks import network_name
 from supcore.training._before_after import DefenseCheck, DefenseResult
 from supcore.training._check_budget import check_efforts
-from supcore.training._method_choice import select_method, unfinished_job
-from supcore.training._methods import METHODS, MOST_HELD_OUT, Method, Settings
-from supcore.training.finetuning import AlternatingFinetuning, Finetuning, UniversalFinetuning
-from supcore.training.finetuning.stripe_finetuning import StripeFinetuning
+from supcore.training._defaults import CHECKPOINT_EVERY, CROP_SIZES, METHOD, MOST_HELD_OUT, Settings, default_settings
+from supcore.training.finetuning import AlternatingFinetuning, Finetuning
 from supcore.training.options import TrainingOptions
 from supcore.training.pseudo_labels import MOST_PAIRS
-from supcore.training.trainer import Row, lack_of_truth, train_stereo
+from supcore.training.removed_methods import protect_checkpoint, unfinished_job
+from supcore.training.trainer import Row, train_stereo
 from supcore.utils._numbers import to_builtin
 from supcore.utils._process.default_device import cpu_as_default
 from supcore.utils.files.scratch import scratch_folder
@@ -44,13 +43,8 @@ from supcore.utils.runtime.device import forked_random_state
 from supcore.utils.runtime.progress import StepProgress
 from supcore.utils.runtime.seeding import derived_seed
 from supcore.utils.validation.inputs import InputError
-from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 logger = logging.getLogger(__name__)
-
-CLASSES: dict[str, Callable[..., Finetuning]] = {
-    kind.__name__: kind for kind in (AlternatingFinetuning, UniversalFinetuning, StripeFinetuning)
-}
 
 Log = Callable[[str], object]
 
@@ -69,7 +63,6 @@ def defend(
     learning_rate: float | None = None,
     epsilons: Sequence[float] | None = None,
     clean_share: float | None = None,
-    fgsm: float | None = None,
     original_share: float | None = None,
     held_out: int | None = None,
     seed: int = 0,
@@ -80,24 +73,23 @@ def defend(
     """Fine-tune a network in place to make it more robust to SUPs, and return its errors before and after.
 
     Ground truth is optional. The errors are measured on held-out pairs, with new attacks at epsilon 0.02. Settings that
-    are None receive defaults that suit the method and the size of the network; ``supcore defend --help`` lists them.
-    The training modes and ``requires_grad`` flags of the network, and the global random number generators, are the same
-    afterwards. Frozen parameters are not trained, unless all parameters are frozen.
+    are None receive defaults that suit the size of the network; ``supcore defend --help`` lists them. The training
+    modes and ``requires_grad`` flags of the network, and the global random number generators, are the same afterwards.
+    Frozen parameters are not trained, unless all parameters are frozen.
 
     Args:
         network: the network, which is trained on its device. For a module that :func:`~supcore.from_module` wraps, the
             module's own parameters change, so its ``state_dict()`` contains the result.
         pairs: a list or a dataset, as for :func:`~supcore.make_sup`. Provide at least two dozen varied scenes.
         read: maps each item to ``(left, right)`` or ``(left, right, disparity)``, if the items have another form.
-        method: ``alternating`` (the default), ``universal`` or ``stripes``.
+        method: ``alternating``, which is the only method; see :class:`~supcore.training.AlternatingFinetuning`.
         thorough: train for four times as many steps.
         steps: the number of training steps.
         batch: the number of crops per step.
         crop_size: (h, w) of the random crops in pixels.
         learning_rate: the peak learning rate.
         epsilons: the bounds of the perturbations during training, for images in [0, 1].
-        clean_share: the fraction of crops that are not perturbed, in [0, 1). Not for the method ``stripes``.
-        fgsm: the fraction of perturbed crops that FGSM attacks, in [0, 1]. It selects the method ``stripes``.
+        clean_share: the fraction of crops that are not perturbed, in [0, 1).
         original_share: the fraction of the original weights in the result, in [0, 1).
         held_out: the number of pairs, taken from the end, that are only used to measure the errors. The default is a
             fifth of the pairs, at least 1 and at most 10. With 0, the errors are measured on training pairs.
@@ -114,12 +106,14 @@ def defend(
         result to see all of them, and read ``result.warnings``.
 
     Raises:
-        SupError: a pair or an argument is invalid, or the network cannot be trained.
+        SupError: a pair or an argument is invalid, the network cannot be trained, or the checkpoint belongs to a
+            removed method.
     """
+    check_method(method, checkpoint)
     _check_trainable(network)
     crop_size, held_out, seed = to_builtin((crop_size, held_out, seed))
     given: dict[str, Any] = {"steps": steps, "batch": batch, "learning_rate": learning_rate, "epsilons": epsilons}
-    given |= {"clean_share": clean_share, "fgsm": fgsm, "original_share": original_share}
+    given |= {"clean_share": clean_share, "original_share": original_share}
     given = {name: to_builtin(value) for name, value in given.items() if value is not None}
     _check_numbers(given, crop_size)
     say = log or logger.info
@@ -127,36 +121,30 @@ def defend(
     with _training_state(network, seed), scratch_folder() as folder:
         checkpoint = Path(checkpoint or folder / "checkpoint.pt")
 
-        # Split the pairs, and select the method and its settings.
+        # Split the pairs, and complete the settings.
         dataset = given_pairs(pairs, read, seed=seed)
         held_out = _held_out_count(held_out, len(dataset), checkpoint)
         training, checked, size = _split(dataset, held_out)
-        name, description = select_method(
-            method, given | {"thorough": thorough}, _has_truth(training, checked), checkpoint
-        )
-        if method is None:
-            say(description)
-        chosen = METHODS[name]
         parameter_count = sum(parameter.numel() for parameter in network.parameters())
-        settings = replace(chosen.defaults(parameter_count, thorough), **given)
-        options = _training_options(network, chosen, settings, crop_size or _crop_size(network, chosen, size), seed)
-        _check_inputs(network, chosen, training, checked, options)
-        used = evenly_spaced(range(len(training)), len(training) if chosen.needs_truth else MOST_PAIRS)
-        _describe(chosen, settings, options, len(used), thorough, say)
+        settings = replace(default_settings(parameter_count, thorough), **given)
+        options = _training_options(network, settings, crop_size or _crop_size(network, size), seed)
+        _check_inputs(network, training, checked)
+        used = evenly_spaced(range(len(training)), MOST_PAIRS)
+        _describe(settings, options, len(used), thorough, say)
 
         # Train the network, and record what its weights have seen.
         efforts = check_efforts(network, size, len(checked), settings.steps)
         check = DefenseCheck(network, training, checked, size, efforts, seed)
         header = origin_header(network, settings.original_share)
-        _train(network, training, options, _extension(chosen, settings, seed, say), checkpoint, say)
+        _train(network, training, options, _extension(settings, seed, say), checkpoint, say)
         header |= _tuning_header_of(network, training, used)
-        header["defense"] = name
+        header["defense"] = METHOD
         record_origin(network, origin_of(network), **header)
         if on_trained:
             on_trained(header)
         checkpoint.unlink(missing_ok=True)
 
-        result = check.after_training(name, settings.original_share, held_out > 0, say)
+        result = check.after_training(settings.original_share, held_out > 0, say)
     if log is None:
         for warning in result.warnings:
             logger.warning("Warning: %s", warning)
@@ -164,6 +152,14 @@ def defend(
 
 
 # ---- the arguments ---------------------------------------------------------------------------------------------------
+def check_method(method: str | None, checkpoint: str | Path | None) -> None:
+    """Refuse another method than ``alternating``, whether the user has selected it or an unfinished run has used it."""
+    if checkpoint is not None:
+        protect_checkpoint(checkpoint)
+    if method not in (None, METHOD):
+        raise InputError(f"{option_text('method')} must be {METHOD}, got {method!r}; remove the option")
+
+
 def _check_trainable(network: StereoNetwork) -> None:
     check_network(network)
     if network._folded_entries:
@@ -173,7 +169,7 @@ def _check_trainable(network: StereoNetwork) -> None:
 
 
 def _check_numbers(given: dict[str, Any], crop_size: object) -> None:
-    """Validate the settings that the classes of the methods do not validate under the same name."""
+    """Validate the settings that the training extension does not validate under the same name."""
     for name in ("steps", "batch"):
         if not isinstance(given.get(name, 1), int) or given.get(name, 1) < 1:
             raise InputError(f"{name} must be a positive integer, got {given[name]!r}")
@@ -214,20 +210,11 @@ def _split(dataset: StereoDataset, held_out: int) -> tuple[StereoDataset, Stereo
     return training_pairs, checked_pairs, training_pairs.image_size
 
 
-def _has_truth(training: StereoDataset, checked: StereoDataset) -> bool:
-    if training.samples:
-        return any(sample.disparity for sample in (*training.samples, *checked.samples))
-    return any(training[index].disparity.any() for index in range(len(training)))
-
-
-def _crop_size(network: StereoNetwork, method: Method, image_size: tuple[int, int]) -> tuple[int, int]:
-    """Return the first of the method's crop sizes (h, w) that the network accepts, limited to ``image_size``."""
-    sizes = [(min(height, image_size[0]), min(width, image_size[1])) for height, width in method.crop_sizes]
-    if len(sizes) == 1:
-        return sizes[0]
-    if (
-        declared_attribute(network, "fixed_image_size") is not None
-    ):  # the network would stretch a crop to its fixed size
+def _crop_size(network: StereoNetwork, image_size: tuple[int, int]) -> tuple[int, int]:
+    """Return the first of the default crop sizes (h, w) that the network accepts, limited to ``image_size``."""
+    sizes = [(min(height, image_size[0]), min(width, image_size[1])) for height, width in CROP_SIZES]
+    # A network with a fixed size would stretch a crop to that size.
+    if declared_attribute(network, "fixed_image_size") is not None:
         return image_size
     for size in sizes:
         gray = torch.full((1, 3, *size), 0.5, device=network.device)
@@ -238,42 +225,35 @@ def _crop_size(network: StereoNetwork, method: Method, image_size: tuple[int, in
 
 
 def _training_options(
-    network: StereoNetwork, method: Method, settings: Settings, crop_size: tuple[int, int], seed: int
+    network: StereoNetwork, settings: Settings, crop_size: tuple[int, int], seed: int
 ) -> TrainingOptions:
     return TrainingOptions(
         steps=settings.steps,
         batch=settings.batch,
         learning_rate=settings.learning_rate,
         augmentation=AugmentationOptions((crop_size[0], crop_size[1]), vertical_flip=0, color=0, view_color=0),
-        gradient_clip=method.gradient_clip,
+        gradient_clip=1.0,
         max_target=getattr(network.options, "max_disparity", None),
         freeze_batch_norm_from=0,  # the batches are too small to estimate new statistics
         seed=seed,
-        checkpoint_every=min(settings.steps, method.checkpoint_every),
-        optimizer=method.optimizer,
+        checkpoint_every=min(settings.steps, CHECKPOINT_EVERY),
+        optimizer="soap",
     )
 
 
-def _extension(method: Method, settings: Settings, seed: int, say: Log) -> Finetuning:
+def _extension(settings: Settings, seed: int, say: Log) -> Finetuning:
     """Build the training extension that perturbs the crops."""
-    arguments = {"epsilons": settings.epsilons, "original_share": settings.original_share, "seed": seed}
-    if "clean_share" in method.options:
-        arguments["probability"] = 1 - settings.clean_share
-    if "fgsm" in method.options:
-        arguments["fgsm"] = settings.fgsm
-    if not method.needs_truth:
-        arguments["log"] = say
-    return CLASSES[method.class_name](**arguments, **settings.extension)
+    return AlternatingFinetuning(
+        settings.epsilons,
+        probability=1 - settings.clean_share,
+        seed=seed,
+        log=say,
+        original_share=settings.original_share,
+    )
 
 
-def _check_inputs(
-    network: StereoNetwork, method: Method, training: StereoDataset, checked: StereoDataset, options: TrainingOptions
-) -> None:
+def _check_inputs(network: StereoNetwork, training: StereoDataset, checked: StereoDataset) -> None:
     """Report the problems that would make the training useless."""
-    if method.needs_truth:
-        lack = lack_of_truth(training, options)
-        if lack:
-            report_failed_checks(FailedCheck(lack, is_strong=True))
     choose_range(network, checked)
     doubt_guess(network, checked, JUDGED_PAIRS)
     check_range(network, training)
@@ -302,17 +282,16 @@ def _training_state(network: StereoNetwork, seed: int) -> Iterator[None]:
                 module.training = was_training
 
 
-def _describe(
-    method: Method, settings: Settings, options: TrainingOptions, pair_count: int, thorough: bool, say: Log
-) -> None:
+def _describe(settings: Settings, options: TrainingOptions, pair_count: int, thorough: bool, say: Log) -> None:
     """Log the settings of a run, in the form in which a user can change them."""
     height, width = options.augmentation.crop_size or (0, 0)
     say(f"{pair_count} {'pair' if pair_count == 1 else 'pairs'}, crops of {height}x{width}")
     words = [option_text(name, getattr(settings, name)) for name in ("steps", "batch", "learning_rate")]
     as_flags = " ".join(option_text("epsilon", epsilon) for epsilon in settings.epsilons)
     words.append(advice(python=option_text("epsilons", settings.epsilons), command=as_flags, configuration=""))
-    values = vars(settings) | {"thorough": thorough}
-    words += [option_text(name, values[name]) for name in method.options if values[name] is not False]
+    words.append(option_text("clean_share", settings.clean_share))
+    if thorough:
+        words.append(option_text("thorough", thorough))
     say(f"Settings: {' '.join(words)}")
 
 

@@ -49,9 +49,6 @@ class Supervised:
     def _begin(self, options: TrainingOptions, state: dict[str, Any] | None) -> None:
         """Initialize the method's state, or restore it from the :meth:`_state` saved in a checkpoint."""
 
-    def _after_backward(self) -> None:
-        """Hook that runs after each backward pass, before the optimizer step."""
-
     def _state(self) -> dict[str, Any] | None:
         """Return the method's state to save in a checkpoint, or None if it has no state."""
         return None

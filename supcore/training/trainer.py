@@ -17,11 +17,11 @@ from supcore.networks import StereoNetwork
 from supcore.networks.base import StereoOutput
 from supcore.networks.output_checks import is_of_library, network_name
 from supcore.training._optimizers import new_optimizer
-from supcore.training.batches import draw_batch as draw_batch
 from supcore.training.distillation import Distillation
 from supcore.training.distributed import Shard, freeze_batch_norm, run_processes, training_statistics
 from supcore.training.finetuning import Finetuning, mixed_weights
 from supcore.training.options import TrainingOptions
+from supcore.training.removed_methods import protect_checkpoint
 from supcore.training.supervised import Supervised
 from supcore.utils.runtime.device import forked_random_state
 from supcore.utils.runtime.resume import load_checkpoint, network_identity, save_checkpoint
@@ -58,7 +58,8 @@ def train_stereo(
 
     Raises:
         SupError: the network has no trainable weights, a built-in network has no ground truth within its range, the
-            last batch of an epoch is too small for the processes, or the training diverges.
+            last batch of an epoch is too small for the processes, the checkpoint belongs to a removed method, or the
+            training diverges.
     """
     if not hasattr(training, "identity"):
         raise SupError(
@@ -70,7 +71,7 @@ def train_stereo(
     if not any(parameter.requires_grad for parameter in network.parameters()):
         raise SupError(f"{type(network).__name__}: all of its weights are frozen; call requires_grad_() on some")
     method = _method_of(extension)
-    lack = lack_of_truth(training, options) if method._needs_truth else None
+    lack = _lack_of_truth(training, options) if method._needs_truth else None
     if lack:
         report_failed_checks(
             FailedCheck(lack, is_strong=is_of_library(network))
@@ -90,6 +91,7 @@ def train_stereo(
         job |= extension.identity()
     job["versions"] = versions_of("images", "networks", "training")
     job["rest"] = dict(identity or {})
+    protect_checkpoint(checkpoint, job)
 
     with method._training_pairs(network, training) as pairs:
         if options.processes > 1:
@@ -109,7 +111,7 @@ def _method_of(extension: Finetuning | Distillation | None) -> Supervised:
     return extension if isinstance(extension, Supervised) else Supervised()
 
 
-def lack_of_truth(pairs: StereoDataset, options: TrainingOptions) -> str | None:
+def _lack_of_truth(pairs: StereoDataset, options: TrainingOptions) -> str | None:
     """Return an error message if no pair has usable ground truth. Return None at the first pair that has some."""
     limit = options.max_target or math.inf
     has_any_truth = False
@@ -236,7 +238,6 @@ class _Run:
         self.optimizer.zero_grad(set_to_none=True)
         with network._foreign.surrounded(network):
             torch.autograd.backward(loss)
-        self.method._after_backward()
         if self.options.gradient_clip is not None:
             torch.nn.utils.clip_grad_norm_(self.parameters, self.options.gradient_clip)
         self.optimizer.step()

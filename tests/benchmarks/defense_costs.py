@@ -127,7 +127,7 @@ def measure(experiment, driving_root):
             begin = time.process_time()
             original = load_pretrained(architecture, start)
             check, _ = closing_check(original, tuned, training, test_frames[:10], recipe["steps"])
-            check.after_training("alternating", 0.0, True, log=print)
+            check.after_training(0.0, True, log=print)
             row["check_minutes"] = (time.process_time() - begin) / 60
         print(name, row, flush=True)
     return pd.DataFrame.from_dict(rows, orient="index").rename_axis("target")

@@ -19,7 +19,7 @@ from supcore.evaluation.conditions import Condition, universal
 from supcore.evaluation.per_image_errors import evaluate
 from supcore.evaluation.predictions import Target
 from supcore.perturbation import StereoPerturbation
-from supcore.training import StripeFinetuning, TrainingOptions, train_stereo
+from supcore.training import AlternatingFinetuning, TrainingOptions, train_stereo
 from supcore.utils.validation.plausibility import noting_doubts
 from tests.gpu.simulated import COUNTS, DEVICE, count_passes
 from tests.toy_network import Toy
@@ -106,7 +106,7 @@ def test_a_corrupted_image_stays_on_the_device(images, name):
 def test_a_network_is_fine_tuned(network, pairs, tmp_path):
     before = next(network.parameters()).detach().cpu().clone()
     options = TrainingOptions(steps=2, batch=2, learning_rate=1e-3, augmentation=AugmentationOptions((32, 64)))
-    train_stereo(network, pairs, options, checkpoint=tmp_path / "unfinished", extension=StripeFinetuning())
+    train_stereo(network, pairs, options, checkpoint=tmp_path / "unfinished", extension=AlternatingFinetuning())
     assert not torch.equal(next(network.parameters()).detach().cpu(), before)
 
 

@@ -84,9 +84,7 @@ RECIPES = {
 # Keys that only a fine-tuning has, in the same way.
 FINETUNINGS = {
     "start": ({"network": "psmnet", "weights": "demo"}, {"network": "psmnet", "weights": "other"}, True),
-    "stripes": ({"fgsm": 0.5}, {"fgsm": 0.25}, True),
     "sups": (ONE_SUP | {"sources": ["seeds"]}, ONE_SUP | {"sources": ["sizes"]}, True),
-    "universal": ({"gray_share": 0.5}, {"gray_share": 0.25}, True),
     "alternating": ({"attacks": 1}, {"attacks": 0}, True),
     "probability": (0.5, 0.6, True),
     "selection": ("last", "best", True),
@@ -100,9 +98,7 @@ NEEDED = {
     "learning_rate": {"schedule": "one_cycle", "learning_rates": None, "change_at": None},
     "pattern": {"network": None},
     "second_start": {"validation": {"dataset": "others", "split": "all"}},
-    "sups": {"stripes": None},
-    "universal": {"stripes": None},
-    "alternating": {"stripes": None},
+    "sups": {"alternating": None},
 }
 
 SUP = "results/sups/{}/demo/tile32_eps0.02/seed0/sup.safetensors"
@@ -118,7 +114,7 @@ ALL = {*TRAIN, *OPTIMIZE, *EVALUATE, "study_table"}
 
 
 # Enough for a job of every rule, and a fine-tuning of each kind: keys of sources, of recipes and of fine-tunings.
-FEW = (("steps", "stripes", "seeds", "selection"), ("epochs",), ("stripes", "sups"))
+FEW = (("steps", "stripes", "seeds", "selection"), ("epochs",), ("alternating", "sups"))
 EVERY = (SOURCES, RECIPES, FINETUNINGS)
 
 
@@ -148,7 +144,8 @@ def configuration(position, keys):
         config["training"][key] = with_key(training, key, RECIPES[key][position])
         config["networks"][key] = network | {"weights": {"trained": {"train": key}}}
 
-    finetuning = training | {"validation": ALL_PAIRS, "start": FINETUNINGS["start"][0], "stripes": {}}
+    finetuning = training | {"validation": ALL_PAIRS, "start": FINETUNINGS["start"][0]}
+    finetuning |= {"alternating": {"attacks": 0}, "crop_size": [32, 64]}
     config["finetuning"] = {}
     for key in of_finetunings:
         config["finetuning"][key] = with_key(finetuning, key, FINETUNINGS[key][position])

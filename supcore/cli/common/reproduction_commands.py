@@ -12,6 +12,8 @@ from supcore.cli.common.chosen_pairs import PairOptions
 from supcore.data.encodings import range_text
 from supcore.errors import SupError
 from supcore.networks._spec.metadata import origin_of
+from supcore.training._defaults import METHOD
+from supcore.training.removed_methods import REMOVED_METHODS
 from supcore.utils.files import read_json, sha256
 
 if TYPE_CHECKING:
@@ -55,20 +57,35 @@ def add_commands(row: "BenchmarkResult", network: str, weights: str | None, proo
 
 
 def training_command(network: Any, weights: str | None) -> str | None:
-    """Return the command that produced a weights file, or None if neither its header nor its metadata file has one."""
+    """Return the command that produced a weights file, from its header or its metadata file.
+
+    Returns None if neither contains a command, or if the weights come from a method that the command no longer runs.
+    """
     if not weights or not Path(weights).is_file():
         return None
-    command = origin_of(network).command
+    origin = origin_of(network)
     with suppress(OSError, ValueError, LookupError, TypeError, AttributeError, SupError):  # the metadata is untrusted
-        if command is None:
-            provenance = read_json(Path(weights).with_suffix(".json"))
-            is_of_these = provenance["artifacts"]["weights"]["sha256"] == sha256(weights)
-            command = provenance["settings"]["params"][COMMAND] if is_of_these else ""
+        if origin.command is None:
+            command = _workflow_command(weights)
+        elif origin.defense == METHOD or "--finished" in shlex.split(origin.command):  # a blend needs no training
+            command = f"{origin.command} -o {shlex.quote(weights)}"
         else:
-            command += f" -o {shlex.quote(weights)}"
+            return None
         if command.isprintable() and command.startswith(("supcore defend ", "snakemake ")):
             return shlex.join(shlex.split(command))  # quote each word, so that a shell cannot run a second command
     return None
+
+
+def _workflow_command(weights: str) -> str:
+    """Return the command in the metadata file of a workflow's weights; empty if it would not reproduce them."""
+    provenance = read_json(Path(weights).with_suffix(".json"))
+    params = provenance["settings"]["params"]
+    if provenance["artifacts"]["weights"]["sha256"] != sha256(weights):
+        return ""
+    if any(method in params.get("training", {}) for method in REMOVED_METHODS):
+        return ""
+    command: str = params[COMMAND]
+    return command
 
 
 def command_without_output() -> str:

@@ -33,37 +33,23 @@ from supcore.cli.common.reproduction_commands import COMMAND, benchmark_command,
 from supcore.cli.common.streams import is_streaming, log_line, say_written
 from supcore.errors import SupError, lack_of_memory, sanitized
 from supcore.networks._spec.architecture import Architecture
-from supcore.training._methods import METHODS, THOROUGH
-from supcore.training._methods import MOST_HELD_OUT as MOST_HELD_OUT
+from supcore.training._defaults import CROP_SIZES, FOR_LARGE, FOR_SMALL, METHOD, MOST_HELD_OUT, THOROUGH
 
 if TYPE_CHECKING:  # this module imports PyTorch, which would slow down --help
     from supcore.data.dataset import StereoDataset
 
-CROP_SIZE = METHODS["stripes"].crop_sizes[0]
 _OF_NETWORK = ("network", "weights", "options", "key", "cache", "device", "precision", "as_published")
 # The options that are arguments of `supcore.defend`.
-_SETTINGS = ["method", "thorough", "steps", "batch", "crop_size", "learning_rate", "epsilons", "clean_share", "fgsm"]
+_SETTINGS = ["method", "thorough", "steps", "batch", "crop_size", "learning_rate", "epsilons", "clean_share"]
 _SETTINGS += ["original_share", "held_out", "seed"]
 
 
-def _defaults_of(setting: str) -> str:
-    """Return the defaults of a setting for the help text, for each method that accepts the setting."""
-    is_restricted = any(setting in method.options for method in METHODS.values())
-    texts = {}
-    for name, method in METHODS.items():
-        if setting in method.options or not is_restricted:
-            small, large = (str(getattr(each, setting)).strip("()") for each in (method.small, method.large))
-            texts[name] = small if small == large else f"{small} for small networks, otherwise {large}"
-    return _listed(texts)
-
-
-def _listed(defaults: dict[str, str]) -> str:
-    return f"[default {'; '.join(f'for {name}: {text}' for name, text in defaults.items())}]"
-
-
-def _accepted_by(setting: str) -> str:
-    names = [name for name, method in METHODS.items() if setting in method.options]
-    return f"Only for the methods {' and '.join(names)}."
+def _default_of(setting: str) -> str:
+    """Return the default of a setting for the help text."""
+    small, large = (str(getattr(settings, setting)).strip("()") for settings in (FOR_SMALL, FOR_LARGE))
+    if small == large:
+        return f"[default: {small}]"
+    return f"[default: {small} for small networks, otherwise {large}]"
 
 
 @click.command(
@@ -84,35 +70,30 @@ def _accepted_by(setting: str) -> str:
 )
 @click.option(
     "--method",
-    type=click.Choice(list(METHODS)),
-    help=f"Fine-tuning method. {' '.join(f'{name} {method.summary}' for name, method in METHODS.items())} "
-    f"[default: {next(iter(METHODS))}]",
+    metavar="NAME",
+    help=f"Fine-tuning method. The only one is {METHOD}, which pauses the training regularly to attack the network, "
+    "and trains against all attacks so far.",
 )
-@click.option(
-    "--thorough",
-    is_flag=True,
-    help=f"Train for {THOROUGH} times as many steps. The universal method then also trains against stripes. "
-    + _accepted_by("thorough"),
-)
+@click.option("--thorough", is_flag=True, help=f"Train for {THOROUGH} times as many steps.")
 @click.option(
     "--clean-share",
     type=click.FloatRange(0, 1, max_open=True),
     help="Fraction of training crops left unperturbed. Higher values reduce the clean error but increase the "
-    f"worst-case error. {_defaults_of('clean_share')}",
+    f"worst-case error. {_default_of('clean_share')}",
 )
-@click.option("--steps", type=click.IntRange(1), help=f"Number of training steps. {_defaults_of('steps')}")
-@click.option("--batch", type=click.IntRange(1), help=f"Number of crops per training step. {_defaults_of('batch')}")
+@click.option("--steps", type=click.IntRange(1), help=f"Number of training steps. {_default_of('steps')}")
+@click.option("--batch", type=click.IntRange(1), help=f"Number of crops per training step. {_default_of('batch')}")
 @click.option(
     "--crop-size",
     type=Size(),
     help="Size of the random training crops. The default is enlarged if the network requires it. "
-    + _listed({name: "{}x{}".format(*method.crop_sizes[0]) for name, method in METHODS.items()}),
+    + "[default: {}x{}]".format(*CROP_SIZES[0]),
 )
 @click.option(
     "--learning-rate",
     type=click.FloatRange(0, min_open=True),
-    help="Peak learning rate, which decays to zero during training. Except with the stripes method, the default is "
-    f"lower for larger networks. {_defaults_of('learning_rate')}",
+    help="Peak learning rate, which decays to zero during training. The default is lower for larger networks. "
+    + _default_of("learning_rate"),
 )
 @click.option(
     "--epsilon",
@@ -120,20 +101,14 @@ def _accepted_by(setting: str) -> str:
     type=Epsilon(),
     multiple=True,
     help="Maximum change of a pixel value during training. May be repeated; each perturbed crop then uses one of the "
-    f"values at random. {_defaults_of('epsilons')}",
-)
-@click.option(
-    "--fgsm",
-    type=click.FloatRange(0, 1),
-    help="Fraction of the perturbed crops that are attacked with the fast gradient sign method (FGSM) instead of "
-    f"stripes. This option selects the stripes method. {_defaults_of('fgsm')}",
+    f"values at random. {_default_of('epsilons')}",
 )
 @click.option(
     "--original-share",
     type=click.FloatRange(0, 1, max_open=True),
     help="Save a weighted average of the fine-tuned and the original weights, in which the original weights have this "
     "fraction. Higher values reduce the clean error but increase the worst-case error. "
-    + _defaults_of("original_share"),
+    + _default_of("original_share"),
 )
 @click.option(
     "--finished",
@@ -164,7 +139,7 @@ def defend(output: Path, **given: Any) -> None:
     """
     from supcore import training
     from supcore.networks import save_weights
-    from supcore.training._method_choice import select_method
+    from supcore.training._defense import check_method
 
     name = given["network"]
     if Architecture(name).is_onnx:
@@ -177,11 +152,9 @@ def defend(output: Path, **given: Any) -> None:
         return
 
     checkpoint = unfinished_work(output)
+    check_method(settings["method"], checkpoint)
     named = take_pair_options(given)
     pairs = _found_pairs(named, given)
-    has_truth = any(sample.disparity for sample in pairs.samples)
-    settings["method"], description = select_method(settings["method"], settings, has_truth, checkpoint)
-    log_line(description)
     named._tell_of_resizing(pairs)
 
     model = chosen_network(**given, trains=True)

@@ -24,6 +24,7 @@ from supcore.networks.loading._entries import (
 from supcore.networks.loading._non_tensor_entries import entries_in
 from supcore.utils.files.tensorrt_weights import is_tensorrt_weights, read_tensorrt_weights
 from supcore.utils.files.tensors import _read_unchecked_tensors, _read_unchecked_torch, is_safetensors
+from supcore.utils.runtime.resume import is_checkpoint, read_checkpoint
 from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 _MOST_LISTED = 8  # maximum number of entry names that a message lists
@@ -52,7 +53,8 @@ def read_state_dict(path: str | Path, key: str | None = None) -> dict[str, Tenso
     Other objects in the file are ignored. No code that the file refers to is imported or called.
 
     Args:
-        path: the file; safetensors and NVIDIA's weights for TensorRT are recognized by their content.
+        path: the file. Safetensors, NVIDIA's weights for TensorRT and the checkpoints of unfinished training runs are
+            recognized by their content.
         key: the entry of a PyTorch file that contains the weights, with dots between nested entries. By default
             ``state_dict`` or ``model``, and if these contain none, the least nested state dict. Within one state dict,
             a key selects the entries whose names begin with it.
@@ -91,6 +93,8 @@ def _read_saved_state(path: str | Path, key: str | None, expected: Mapping[str, 
         chosen = _part(whole, key or "") or whole
     elif is_tensorrt_weights(path):
         chosen = Candidate((), read_tensorrt_weights(path))
+    elif is_checkpoint(path):
+        chosen = _choose(path, read_checkpoint(Path(path)), key or "network", expected)
     else:
         chosen = _choose(path, _read_unchecked_torch(path, placeholders=True), key, expected)
 

@@ -41,7 +41,7 @@ def compare(
     non_occluded: Collection[str] = (),
     same_frames: Collection[str] = (),
     released: Collection[str] = (),
-    against_stripes: Collection[str] = (),
+    finetuned_otherwise: Collection[str] = (),
     other_weights: Iterable[Sequence[str]] = (),
     distilled: Collection[str] = (),
 ) -> pd.DataFrame:
@@ -56,7 +56,7 @@ def compare(
         same_frames: datasets whose frames are the paper's, see
             :func:`~supcore.evaluation.published.paper_frames.are_paper_frames`.
         released: the sources whose SUPs were published by the paper's authors.
-        against_stripes: networks that were fine-tuned against stripes, rather than against SUPs as in the paper.
+        finetuned_otherwise: networks that were fine-tuned with another method than the paper's.
         other_weights: a (dataset, network, reason) entry for each evaluation with weights other than the paper's.
         distilled: the distilled networks. Neither their errors nor their SUPs are comparable with the paper's.
 
@@ -73,7 +73,7 @@ def compare(
     has_all_frames = rows["n_images"] == rows["dataset"].map(FRAMES)
     rows["same_frames"] = rows["dataset"].isin(list(same_frames)) & has_all_frames
     rows["one_sup"] = _is_one_sup(rows, released)
-    rows["against_stripes"] = is_finetuned(rows, against_stripes)
+    rows["finetuned_otherwise"] = is_finetuned(rows, finetuned_otherwise)
     rows["other_weights"] = ""
     for dataset, network, reason in other_weights:
         rows.loc[(rows["dataset"] == dataset) & (rows["target"] == network), "other_weights"] = reason
@@ -201,8 +201,8 @@ def _obstacle(row: Row, clean_errors: Mapping[Any, float], as_published: bool) -
         return str(row["other_weights"])
     if not as_published:
         return "another mode or image size than the paper's"
-    if row["against_stripes"]:
-        return "fine-tuned against stripes, the paper's networks against SUPs"
+    if row["finetuned_otherwise"]:
+        return "fine-tuned with another method than the paper's"
     if row["condition"].startswith("class "):
         return "the paper does not say which SUP it is"
     if row["condition"] == "per_image":

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
-from typing import Any
+from typing import Any, ClassVar
 
 import numpy as np
 import torch
@@ -20,12 +20,16 @@ from supcore.errors import SupError
 from supcore.evaluation.conditions import Views
 from supcore.networks import StereoNetwork, StereoOutput
 from supcore.training._attacks import attack_target, tall_sup, window
-from supcore.training._methods import ALTERNATING, ATTACK_STEPS, STRIPE_EFFORT, attack_count
+from supcore.training._defaults import ATTACK_STEPS, FOR_SMALL, STRIPE_EFFORT, attack_count
 from supcore.training.distributed import Shard
+from supcore.training.finetuning._base import Finetuning
+from supcore.training.finetuning._loss import logarithmic_loss, wrong_shares
 from supcore.training.finetuning._pool import Choice, Pool
-from supcore.training.finetuning._self_labeled import SelfLabeledFinetuning, wrong_shares
 from supcore.training.finetuning._shifted_crops import moved_crop
 from supcore.training.options import TrainingOptions
+from supcore.training.pseudo_labels import LabeledPairs
+from supcore.training.validation import validate
+from supcore.utils.files.scratch import scratch_folder
 from supcore.utils.runtime.seeding import derived_seed, numpy_generator
 
 TILTED_SHARE = 0.5  # the fraction of crops whose right view is shifted by an amount that changes from row to row
@@ -39,7 +43,7 @@ THUMBNAIL = (8, 20)  # px; the size at which pairs are compared to find similar 
 
 
 @dataclass
-class AlternatingFinetuning(SelfLabeledFinetuning):
+class AlternatingFinetuning(Finetuning):
     """Alternate between attacks and training steps, for :func:`~supcore.training.train_stereo`.
 
     The training pauses at regular intervals to attack the current weights with a tall SUP and with a search for
@@ -63,8 +67,11 @@ class AlternatingFinetuning(SelfLabeledFinetuning):
             resume with a different value.
     """
 
-    epsilons: Sequence[float] = ALTERNATING.epsilons
-    probability: float = 1 - ALTERNATING.clean_share
+    extra_block: ClassVar[bool] = False
+    _needs_truth: ClassVar[bool] = False
+
+    epsilons: Sequence[float] = FOR_SMALL.epsilons
+    probability: float = 1 - FOR_SMALL.clean_share
     attacks: int | None = None
     ground_truth: bool = True
     validation: StereoDataset | None = None
@@ -74,7 +81,12 @@ class AlternatingFinetuning(SelfLabeledFinetuning):
     selection: Selection = field(default="last", init=False)
 
     def __post_init__(self) -> None:
-        self._check_settings("probability")
+        if not self.epsilons or not all(0 < epsilon <= 1 for epsilon in self.epsilons):
+            raise SupError(f"SUPs need epsilons above 0 and up to 1, got {list(self.epsilons)}")
+        if not 0 <= self.probability <= 1:
+            raise SupError(f"probability must be from 0 to 1, got {self.probability}")
+        if not 0 <= self.original_share < 1:
+            raise SupError(f"original_share must be at least 0 and below 1, got {self.original_share}")
         if self.attacks is not None and self.attacks < 0:
             raise SupError(f"attacks must be at least 0, got {self.attacks}")
 
@@ -83,14 +95,22 @@ class AlternatingFinetuning(SelfLabeledFinetuning):
         settings = {name: getattr(self, name) for name in ("probability", "attacks", "ground_truth", "seed")}
         return {"alternating": {"epsilons": list(self.epsilons), **settings}}
 
+    def assess(self, network: StereoNetwork) -> dict[str, float]:
+        """D1 (%) and EPE (px) on the clean validation pairs."""
+        if self.validation is None or not any(sample.disparity for sample in self.validation.samples):
+            return {}
+        errors = validate(network, self.validation)
+        return {"d1_clean": errors["d1"], "epe_clean": errors["epe"]}
+
     # ---- training data and loss --------------------------------------------------------------------------------------
 
     @contextmanager
     def _training_pairs(self, network: StereoNetwork, pairs: StereoDataset) -> Iterator[StereoDataset]:
-        with super()._training_pairs(attack_target(network), pairs) as labeled:
-            self._pairs = labeled
-            self._chances = _chances_of(labeled)
-            yield labeled
+        labeling = attack_target(network)
+        with scratch_folder() as folder:
+            self._pairs = LabeledPairs(labeling, pairs, folder, uses_truth=self.ground_truth, log=self.log)
+            self._chances = _chances_of(self._pairs)
+            yield self._pairs
 
     def _batch(self, pairs: StereoDataset, options: TrainingOptions, step: int, shard: Shard) -> Sequence[Tensor]:
         # A flipped crop would not fit the rows of the perturbations.
@@ -100,7 +120,7 @@ class AlternatingFinetuning(SelfLabeledFinetuning):
             generator = numpy_generator(options.seed, "tilted crop", step, place)
             pair = pairs[int(generator.choice(len(pairs), p=self._chances))]
             slope = generator.uniform(-MOST_SLOPE, MOST_SLOPE) if generator.random() < TILTED_SHARE else 0.0
-            crop = moved_crop(pair, upright, 0.0, generator, slope)
+            crop = moved_crop(pair, upright, generator, slope)
             if generator.random() < DIMMED_SHARE:
                 contrast = generator.uniform(LEAST_CONTRAST, 1)
                 black = generator.uniform(0, 1 - contrast)
@@ -111,7 +131,7 @@ class AlternatingFinetuning(SelfLabeledFinetuning):
     def _loss_of(self, network: StereoNetwork, output: StereoOutput, target: Tensor) -> Tensor:
         errors = wrong_shares(output, target, self._batch_size).tolist()
         self._pool.record([(errors[place], choice) for place, choice in self._choices.items()])
-        return super()._loss_of(network, output, target)
+        return logarithmic_loss(network, output, target)
 
     # ---- the pool: each process stores all of it ---------------------------------------------------------------------
 

@@ -11,7 +11,6 @@ from torch import Tensor
 from supcore.attack.stripe._scene_search import WIDE_SEARCHES, SceneWave
 from supcore.attack.stripe.screening_search import _changed, _frequency, _start_ranges
 from supcore.perturbation.compact import COLORS, Wave
-from supcore.training.finetuning._adversaries import COLORED_SHARE, FADING, LEADERS, REACH
 
 # The sources of the perturbations, with their fractions of the perturbed crops: a SUP of the pool, a variation of the
 # pool's stripes, a variation of the stripes that caused the most errors in recent crops, and random stripes.
@@ -22,6 +21,10 @@ ERROR_RATE = 0.1  # the weight of the latest crop in the moving average of a SUP
 LEAST_ERROR = 0.01  # a SUP that causes no errors is still drawn occasionally
 STRIDE = 16  # px; a SUP that is shifted by a multiple of this value keeps its alignment with most feature maps
 MOST_ROWS_MOVED = 8
+LEADERS = 8  # the number of strongest recent stripe patterns that are kept
+FADING = 0.96  # the decay of their errors per training step
+COLORED_SHARE = 0.15  # the fraction of random stripes that are colored
+REACH = 0.2  # the standard deviation of the log-periods in a variation of known stripes
 
 
 # The perturbation of one crop: the index of a SUP in the pool, or stripes.

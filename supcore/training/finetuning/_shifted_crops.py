@@ -38,7 +38,7 @@ class MovedCrop(NamedTuple):
 
 
 def moved_crop(
-    pair: StereoPair, options: TrainingOptions, gray_share: float, generator: np.random.Generator, slope: float = 0.0
+    pair: StereoPair, options: TrainingOptions, generator: np.random.Generator, slope: float = 0.0
 ) -> MovedCrop:
     """Draw a crop, and shift its right view. The shift grows by ``slope`` pixels from each row to the next."""
     image_height, image_width = pair.left.shape[1:]
@@ -62,7 +62,6 @@ def moved_crop(
     band = replace(pair, left=pair.left[:, rows], right=moved_right, disparity=disparity)
 
     left, right, label = augment(band, options.augmentation, generator)
-    if generator.random() < gray_share:
-        left, right = (view.mean(dim=0).expand_as(view) for view in (left, right))
+    generator.random()  # without this draw, a seed would no longer reproduce the weights that it has given
     is_usable = (label > 0) & (label <= torch.arange(width)) & (label < (options.max_target or torch.inf))
     return MovedCrop(left, right, torch.where(is_usable, label, 0), rows, moves)

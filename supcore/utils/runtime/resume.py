@@ -175,7 +175,7 @@ def load_checkpoint(path: str | Path, job: dict[str, Any]) -> dict[str, Any] | N
     archive = Archive(path.with_name(f".{path.name}.replaced"))
     changes = []
     if path.is_file():
-        state = _read_checkpoint(path)
+        state = read_checkpoint(path)
         changes = _changes(state["job"], job)
         if not changes:
             return state
@@ -185,7 +185,7 @@ def load_checkpoint(path: str | Path, job: dict[str, Any]) -> dict[str, Any] | N
     # Another process of the same training run may already have restored the matching checkpoint, so check `path` too.
     for file in [*archive.copies(), path]:
         with suppress(SupError):
-            state = _read_checkpoint(file)
+            state = read_checkpoint(file)
             if not _changes(state["job"], job):
                 with suppress(OSError):
                     file.replace(path)
@@ -198,7 +198,20 @@ def load_checkpoint(path: str | Path, job: dict[str, Any]) -> dict[str, Any] | N
     return None
 
 
-def _read_checkpoint(path: Path) -> dict[str, Any]:
+def is_checkpoint(path: str | Path) -> bool:
+    """Return whether :func:`save_checkpoint` has written a file, which need not exist."""
+    # The first entry's name follows its header of 30 bytes, so the directory of an untrusted archive is not parsed.
+    with suppress(OSError), Path(path).open("rb") as stream:
+        return stream.read(30 + len(_VALUES))[30:] == _VALUES.encode()
+    return False
+
+
+def read_checkpoint(path: Path) -> dict[str, Any]:
+    """Read the state in a checkpoint of any job.
+
+    Raises:
+        SupError: the file is damaged.
+    """
     try:
         state = dict(read_state(path))
         return state | {"job": dict(state["job"])}

@@ -24,6 +24,7 @@ from supcore.utils.validation.schema_violations import SchemaValidator, first_vi
 from supcore.workflow.config._short_form import expand_networks
 from supcore.workflow.config.null_entries import Keys, Removed, remove_dependents, remove_networks_without_weights
 from supcore.workflow.config.typed_values import read_as_yaml
+from supcore.workflow.planning.recipes import refuse_removed_methods
 
 # Sections in which an overlay can remove an entry by leaving its value blank. Other optional keys require `null`.
 REMOVABLE = (
@@ -92,6 +93,7 @@ def complete_config(
         raise SupError(f"configuration: {error}; make it smaller") from error
     removed = Removed()
     _take_out(config, removed)
+    refuse_removed_methods(config)
 
     rules = complete_schema(config, schema)
     missing = [name for name in rules["required"] if name not in config]

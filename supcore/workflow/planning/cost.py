@@ -18,7 +18,7 @@ from supcore.data.indexing import index_pairs
 from supcore.data.layouts import find_layout
 from supcore.evaluation.sup_names import tile_size
 from supcore.studies import StudyPlan
-from supcore.training._methods import ATTACK_STEPS, PREDICTIONS_PER_ATTACK, attack_count
+from supcore.training._defaults import ATTACK_STEPS, PREDICTIONS_PER_ATTACK, attack_count
 from supcore.utils.files import atomic_path
 from supcore.utils.files.tables import read_rows
 from supcore.workflow.planning.plan import Plan
@@ -142,10 +142,6 @@ class CostEstimate:
         else:
             steps = recipe["epochs"] * math.ceil(pairs / recipe["batch"])
             crops = recipe["epochs"] * pairs  # the last batch of an epoch may be incomplete
-        if "stripes" in recipe:
-            # FGSM needs one additional gradient per crop. Adding stripes takes almost no time.
-            share_with_fgsm = recipe["probability"] * recipe["stripes"]["fgsm"]
-            crops *= 1 + share_with_fgsm
         size = recipe.get("crop_size") or recipe.get("image_size") or self.plan.config["image_size"]
         if "alternating" in recipe:
             # The attacks use windows that are as wide as the crops, and as tall as the images.

@@ -110,7 +110,7 @@ def miniatures(plan: Plan) -> dict[str, dict[str, Any]]:
     return {name: networks[network] for name, network in sorted(stand_ins.items()) if network in networks}
 
 
-def finetuned_against_stripes(studies: PlannedStudies) -> list[str]:
+def finetuned_otherwise(studies: PlannedStudies) -> list[str]:
     """Return the networks of the study ``finetuning`` that are fine-tuned with a method other than the paper's."""
     if "finetuning" not in studies.by_name:
         return []

@@ -3,7 +3,8 @@
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from supcore.errors import SupError
+from supcore.errors import SupError, sanitized
+from supcore.training.removed_methods import LAST_RELEASE, REMOVED_METHODS
 
 # Maps each kind of weights that a recipe produces to the configuration section that contains these recipes.
 SECTIONS = {"train": "training", "finetune": "finetuning"}
@@ -11,6 +12,24 @@ SECTIONS = {"train": "training", "finetune": "finetuning"}
 WEIGHT_KINDS = ("bundled", "registry", "hub", "untrained", *SECTIONS)
 
 Config = Mapping[str, Any]
+
+
+def refuse_removed_methods(config: Config) -> None:
+    """Name the release that can finish a recipe of a removed method. The configuration need not be valid.
+
+    Raises:
+        SupError: a fine-tuning recipe selects a removed method.
+    """
+    recipes = config.get("finetuning")
+    if not isinstance(recipes, Mapping):
+        return
+    for name, recipe in recipes.items():
+        for method in REMOVED_METHODS:
+            if isinstance(recipe, Mapping) and recipe.get(method) is not None:
+                raise SupError(
+                    f"config key finetuning.{sanitized(name)}.{method}: this method was removed; finish its training "
+                    f"runs with {LAST_RELEASE} and list their weights files as bundled, or use alternating"
+                )
 
 
 def without_checkpoints(options: Mapping[str, Any]) -> dict[str, Any]:

@@ -12,8 +12,8 @@ from supcore.data import StereoDataset, find_pairs
 from supcore.errors import SupError
 from supcore.networks import build_network, save_weights
 from supcore.training import TrainingOptions, _check_budget
+from supcore.training._defaults import CHECKPOINT_EVERY, CROP_SIZES, FOR_LARGE, FOR_SMALL, THOROUGH, default_settings
 from supcore.training._defense import _training_options
-from supcore.training._methods import METHODS
 from supcore.utils.files.tensors import read_tensors
 from supcore.utils.validation.plausibility import noting_doubts
 from tests.configurations import REPOSITORY
@@ -94,7 +94,7 @@ class Interrupted(Model):
 
 
 def test_a_run_that_stops_during_an_attack_resumes_to_the_same_weights(items, tmp_path, monkeypatch):
-    monkeypatch.setattr("supcore.training._methods.STEPS_PER_ATTACK", 11)
+    monkeypatch.setattr("supcore.training._defaults.STEPS_PER_ATTACK", 11)
     monkeypatch.setattr("supcore.training._check_budget.SHORT_TRAINING", 10_000)
     # The attacks of 22 steps follow the training steps 11, 22 and 33, and the checkpoint follows step 30.
     settings = {"read": read, "steps": 44, "batch": 1, "checkpoint": tmp_path / "work"}
@@ -126,9 +126,7 @@ def test_a_network_without_image_gradients_is_trained_against_stripes_with_a_war
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        ({"method": "best"}, "method must be one of alternating, universal, stripes"),
-        ({"method": "stripes"}, "needs ground truth; add it to the pairs"),
-        ({"method": "universal", "fgsm": 0.5}, "fgsm needs method='stripes'"),
+        ({"method": "best"}, "method must be alternating, got 'best'"),
         ({"steps": 0}, "steps must be a positive integer"),
         ({"epsilons": 0.02}, "epsilons must be a list"),
         ({"held_out": 4}, "use a number from 0 to 3"),
@@ -146,10 +144,14 @@ def test_networks_that_cannot_be_trained_are_refused(items):
         defend(accelerate(load_pretrained("psmnet", "demo")), items, read=read)
 
 
+def test_a_thorough_training_is_longer():
+    assert default_settings(100, thorough=True).steps == THOROUGH * default_settings(100).steps
+
+
 def test_the_check_is_shortened_only_after_a_trial():
     network = build_toy()
-    for method in METHODS.values():
-        efforts = _check_budget.check_efforts(network, (256, 640), 10, method.small.steps)
+    for settings in (FOR_SMALL, FOR_LARGE):
+        efforts = _check_budget.check_efforts(network, (256, 640), 10, settings.steps)
         assert (efforts.result, efforts.is_shortened) == (1, False)
     trial = _check_budget.check_efforts(network, (256, 640), 10, 15)
     assert trial.is_shortened
@@ -161,8 +163,7 @@ def test_the_recipes_of_the_experiment_are_the_defaults(experiment):
     plan = plan_of(*RUNS[experiment])
     for network in plan.networks:
         recipe = plan.recipe(network, "tuned")
-        (method,) = (METHODS[name] for name in METHODS if name in recipe)
         count = sum(weight.numel() for weight in build_network(plan.architecture(network)).parameters())
-        defaults = method.defaults(count)
-        options = _training_options(build_toy(), method, defaults, method.crop_sizes[0], seed=0)
-        assert TrainingOptions.of_recipe(recipe | {"checkpoint_every": method.checkpoint_every}) == options
+        defaults = default_settings(count)
+        options = _training_options(build_toy(), defaults, CROP_SIZES[0], seed=0)
+        assert TrainingOptions.of_recipe(recipe | {"checkpoint_every": CHECKPOINT_EVERY}) == options

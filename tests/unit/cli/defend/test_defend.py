@@ -14,7 +14,6 @@ from supcore.data import read_disparity
 from supcore.data.manifest import StereoSample
 from supcore.errors import SupError
 from supcore.networks import load_pretrained, save_weights
-from supcore.training._methods import METHODS
 from supcore.utils.files.tensors import read_tensors
 from supcore.utils.runtime.progress import StepProgress
 from tests.toy_network import Toy, build_toy
@@ -25,13 +24,13 @@ pytestmark = pytest.mark.thorough
 
 TRUTH = ("--disparity", STREETS / "disparity")
 SMALL = (*PAIRS, "--image-size", "64x128", "--crop-size", "64x64")
-DEFEND = ("defend", *DEMO, *SMALL, *TRUTH, "--steps", 11, "--fgsm", 0.3)
-ON_TOY = ("defend", *TOY, *SMALL, *TRUTH, "--steps", 11, "--fgsm", 0.3)
+DEFEND = ("defend", *DEMO, *SMALL, *TRUTH, "--steps", 3)
+ON_TOY = ("defend", *TOY, *SMALL, *TRUTH, "--steps", 31, "--batch", 1)  # one step more than a checkpoint has
 
 
 @pytest.fixture(scope="module")
 def weights(tmp_path_factory):
-    """After eleven steps on small crops, one more than a checkpoint has."""
+    """After three steps on small crops."""
     path = tmp_path_factory.mktemp("weights") / "robust.safetensors"
     supcore(*DEFEND, "-o", path)
     return path
@@ -70,14 +69,14 @@ def test_an_interrupted_run_gives_the_same_bytes(tmp_path, tmp_path_factory, mon
         patch.setattr(StepProgress, "__call__", stop)
         assert run(*ON_TOY, "-o", made).exit_code == 1
     assert [file.name for file in tmp_path.iterdir()] == [".made.safetensors.unfinished"]
-    assert "resuming from step 10" in run(*ON_TOY, "-o", made).stderr
+    assert "resuming from step 30" in run(*ON_TOY, "-o", made).stderr
     assert made.read_bytes() == weights.read_bytes()
     assert [file.name for file in tmp_path.iterdir()] == ["made.safetensors"]
 
 
 def test_wrong_input_is_one_line(tmp_path):
     output = tmp_path / "made.safetensors"
-    assert "give --disparity" in run("defend", *DEMO, *PAIRS, "--method", "stripes", "-o", output).stderr
+    assert "--method must be alternating" in refused(*DEFEND, "--method", "best", "-o", output)
     line = refused(*DEFEND, "-o", output, "--crop-size", "512x512")
     assert "training crop 512x512 is larger than the images, 64x128; choose a smaller crop" in line
     matcher = ("--network", "supcore.networks.external:ExternalNetwork", "--option", 'command=["true"]')
@@ -86,54 +85,8 @@ def test_wrong_input_is_one_line(tmp_path):
     assert not list(tmp_path.iterdir())
 
 
-# ---- the choice of the method ----------------------------------------------------------------------------------------
-def first_line(*options, output, monkeypatch):
-    """Start a run, and interrupt it at its first checkpoint."""
-    signal.signal(signal.SIGINT, signal.default_int_handler)
-    with monkeypatch.context() as patch:
-        patch.setattr("supcore.training._defense.StepProgress", Interrupting)
-        done = run("defend", *TOY, *SMALL, "--despite-doubts", "--steps", 1, *options, "-o", output)
-    return done.stderr.splitlines()[0]
-
-
-class Interrupting(StepProgress):
-    def __call__(self, *_):
-        signal.raise_signal(signal.SIGINT)
-
-
-@pytest.mark.parametrize(
-    ("options", "method", "former"),
-    [
-        ((), "alternating", "universal"),
-        (TRUTH, "alternating", "stripes"),
-        ((*TRUTH, "--thorough"), "alternating", "universal"),
-        ((*TRUTH, "--fgsm", 0), "stripes", "stripes"),
-    ],
-)
-def test_the_first_line_names_the_method_and_the_former_default(options, method, former, tmp_path, monkeypatch):
-    line = first_line(*options, output=tmp_path / "made.safetensors", monkeypatch=monkeypatch)
-    assert line.startswith(f"Method: {method} (--method {former} selects")
-
-
-@pytest.mark.parametrize(("options", "former"), [((), "universal"), (TRUTH, "stripes")])
-def test_an_unfinished_run_of_the_former_default_resumes_with_it(options, former, tmp_path, monkeypatch):
-    made = tmp_path / "made.safetensors"
-    first_line(*options, "--method", former, output=made, monkeypatch=monkeypatch)
-    done = run("defend", *TOY, *SMALL, "--despite-doubts", "--steps", 1, *options, "-o", made)
-    assert f"Method: {former} (the unfinished run began with it" in done.stderr
-    assert "starting over" not in done.stderr
-    assert read_tensors(made)[1]["defense"] == former
-
-
-def test_options_of_different_methods_are_refused(tmp_path):
-    given = ("defend", *TOY, *PAIRS, *TRUTH, "-o", tmp_path / "made.safetensors")
-    assert "--fgsm needs --method stripes" in refused(*given, "--fgsm", 0, "--method", "alternating")
-    assert "--fgsm needs --method stripes" in refused(*given, "--fgsm", 0, "--thorough")
-
-
 # ---- it checks its own work ------------------------------------------------------------------------------------------
 SHORT = (*SMALL, "--steps", 4)
-STRIPES = ("--method", "stripes")
 
 
 def changed_truth(folder, change):
@@ -146,14 +99,14 @@ def changed_truth(folder, change):
 
 def test_the_clean_error_of_held_out_pairs_is_printed_and_a_ruin_is_named(tmp_path):
     output = ("-o", tmp_path / "made.safetensors")
-    gentle = run("defend", *DEMO, *SHORT, *TRUTH, *STRIPES, *output)
+    gentle = run("defend", *DEMO, *SHORT, *TRUTH, *output)
     assert "3 pairs, crops" in gentle.stderr
     assert re.match(
         r"On 1 pair, held out: errors against ground truth\n.*\n  D1 on clean images +[\d.]+ %", gentle.stdout
     )
     assert "much worse" not in gentle.stderr
     assert "WARNING the attacks were shortened, so the attacked error may be far too low" in gentle.stderr
-    rough = run("defend", *DEMO, *SHORT, *TRUTH, *STRIPES, *output, "--learning-rate", 0.1, "--held-out", 0)
+    rough = run("defend", *DEMO, *SHORT, *TRUTH, *output, "--learning-rate", 0.1, "--held-out", 0)
     assert "On 4 pairs, trained on" in rough.stdout
     assert "WARNING the network got much worse on clean images" in rough.stderr
 
@@ -164,22 +117,7 @@ def test_a_training_that_has_begun_with_all_pairs_goes_on_with_them(tmp_path, mo
     with monkeypatch.context() as patch:
         patch.setattr(StepProgress, "__call__", lambda *_: signal.raise_signal(signal.SIGINT))
         run(*ON_TOY, "--held-out", 0, "-o", made)
-    assert "resuming from step 10" in run(*ON_TOY, "-o", made).stderr
-
-
-@pytest.mark.parametrize(
-    ("change", "message"),
-    [
-        (
-            lambda truth, _: np.where(truth > 0, truth + 40, 0),
-            "all ground truth is beyond the network's range of 32 px",
-        ),
-        (lambda truth, _: 0 * truth, "none of the 3 training pairs has a valid pixel"),
-    ],
-)
-def test_ground_truth_that_teaches_nothing_is_refused(tmp_path, change, message):
-    truth = changed_truth(tmp_path, change)
-    assert message in refused("defend", *DEMO, *PAIRS, *truth, *STRIPES, "-o", tmp_path / "a.safetensors")
+    assert "resuming from step 30" in run(*ON_TOY, "-o", made).stderr
 
 
 def test_weights_that_are_not_finite_replace_no_file(small_network, tmp_path):
@@ -192,7 +130,7 @@ def test_weights_that_are_not_finite_replace_no_file(small_network, tmp_path):
 
 
 class AsPeopleWriteIt(Plain):
-    """With dropout, frozen weights, a map that only the training mode has, and a plain masked mean."""
+    """With dropout, frozen weights, and a map that only the training mode has."""
 
     def __init__(self):
         super().__init__()
@@ -203,14 +141,12 @@ class AsPeopleWriteIt(Plain):
         disparity = self.network(F.dropout(left, 0.01, self.training), right).disparity
         return [disparity, disparity] if self.training else [disparity]
 
-    def loss(self, output, target):
-        known = (target > 0).float()
-        return ((output.disparity + output.auxiliary[0] - 2 * target).abs() * known).sum() / known.sum()
-
 
 class Indifferent(Toy):
-    def loss(self, output, target):
-        return 0 * output.disparity.mean()
+    def __init__(self):
+        super().__init__()
+        for weight in self.parameters():
+            weight.register_hook(torch.zeros_like)
 
 
 @pytest.mark.slow
@@ -219,18 +155,14 @@ def test_a_network_as_people_write_it_is_trained_the_same_way_twice(tmp_path):
     files = [tmp_path / "a.safetensors", tmp_path / "b.safetensors"]
     for file in files:
         torch.seed()
-        done = run(
-            "defend", "--network", f"{__name__}:AsPeopleWriteIt", *SHORT, "--steps", 10, *truth, *STRIPES, "-o", file
-        )
+        done = run("defend", "--network", f"{__name__}:AsPeopleWriteIt", *SHORT, "--steps", 10, *truth, "-o", file)
         assert done.exit_code == 0, done.output
         assert "no weight has changed" not in done.stderr
     assert files[0].read_bytes() == files[1].read_bytes()
 
 
 def test_a_training_that_changes_no_weight_says_so(tmp_path):
-    done = run(
-        "defend", "--network", f"{__name__}:Indifferent", *SHORT, *TRUTH, *STRIPES, "-o", tmp_path / "a.safetensors"
-    )
+    done = run("defend", "--network", f"{__name__}:Indifferent", *SHORT, *TRUTH, "-o", tmp_path / "a.safetensors")
     assert "WARNING no weight has changed" in done.stderr
 
 
@@ -243,7 +175,7 @@ class OnlyForCrops(Toy):
 
 def test_the_weights_outlive_a_check_that_fails(tmp_path):
     made = tmp_path / "made.safetensors"
-    done = run("defend", "--network", f"{__name__}:OnlyForCrops", *SHORT, *TRUTH, "--method", "universal", "-o", made)
+    done = run("defend", "--network", f"{__name__}:OnlyForCrops", *SHORT, *TRUTH, "-o", made)
     assert done.exit_code != 0
     *_, line = done.stderr.splitlines()
     assert line.startswith(f"Error: {made} was written, but checking it failed: out of memory")
@@ -264,7 +196,7 @@ def test_every_stage_shows_its_progress_and_the_suggested_benchmark_runs_on_such
 
 
 def test_a_finished_file_gives_the_weights_and_the_printed_errors_of_any_other_share(tmp_path):
-    train = ("defend", *TOY, *SHORT, *TRUTH, "--method", "universal", "--learning-rate", 0.1)
+    train = ("defend", *TOY, *SHORT, *TRUTH, "--learning-rate", 0.1)
     plain, half, mixed = (tmp_path / f"{name}.safetensors" for name in ("plain", "half", "half_mixed"))
     first = run(*train, "-o", plain)
     second = run(*train, "--original-share", 0.5, "-o", half)
@@ -291,21 +223,10 @@ def test_of_too_many_pairs_the_header_records_those_that_were_trained_on(tmp_pat
     for module in ("labels", "_defense"):
         monkeypatch.setattr(f"supcore.training.{module}.MOST_PAIRS", 2)
     made = tmp_path / "made.safetensors"
-    supcore("defend", *TOY, *SHORT, *TRUTH, "--method", "universal", "--held-out", 0, "-o", made)
+    supcore("defend", *TOY, *SHORT, *TRUTH, "--held-out", 0, "-o", made)
     names = ["street_0.png", "street_2.png"]
     samples = [StereoSample(STREETS / "left" / name, STREETS / "right" / name) for name in names]
     assert read_tensors(made)[1]["seen_pairs"] == searched_pairs_header(samples)["seen_pairs"]
-
-
-@pytest.mark.slow
-def test_a_thorough_training_is_longer_and_has_stripes_also_with_ground_truth(tmp_path):
-    assert METHODS["universal"].defaults(100, thorough=True).steps == 4 * METHODS["universal"].defaults(100).steps
-    common = ("defend", *TOY, *SHORT, *TRUTH, "--clean-share", 0, "--method", "universal")
-    supcore(*common, "-o", tmp_path / "usual.safetensors")
-    supcore(*common, "--thorough", "-o", tmp_path / "thorough.safetensors")
-    (usual, _), (thorough, header) = (read_tensors(tmp_path / f"{name}.safetensors") for name in ("usual", "thorough"))
-    assert not all(torch.equal(usual[name], thorough[name]) for name in usual)
-    assert "--thorough" in header["command"]
 
 
 @pytest.mark.promise

@@ -100,14 +100,14 @@ def test_a_distilled_network_agrees_with_no_published_number(published):
     assert set(zip(refused["target"], refused["source"], strict=True)) == set(places[1:])
 
 
-def test_a_fine_tuning_against_stripes_gets_no_verdict_on_the_paper_s_fine_tuning(published):
+def test_a_fine_tuning_with_another_method_gets_no_verdict_on_the_paper_s_fine_tuning(published):
     """PSMNet was fine-tuned against stripes, AANet against SUPs."""
     rows = []
     for condition in ("finetuned_original", "finetuned_new"):
         for target, source in (("psmnet", "psmnet"), ("psmnet", "aanet"), ("aanet", "psmnet"), ("aanet", "aanet")):
             rows.append(transfer(condition=condition, target=target, source=source))
     original = numbers("transfer", transfer(target="psmnet", source="psmnet"))
-    found = compared(published, numbers("finetuning", *rows), original, against_stripes=["psmnet"])
+    found = compared(published, numbers("finetuning", *rows), original, finetuned_otherwise=["psmnet"])
 
     refused = found[found["verdict"] == "not comparable"]
     assert set(refused["reason"]) == {"not comparable: fine-tuned against stripes, the paper's networks against SUPs"}

@@ -19,7 +19,7 @@ def test_labels_lead_to_the_same_texture_and_never_into_the_padding():
 
     largest = set()
     for seed in range(20):
-        left, right, label, *_ = moved_crop(pair, options, 0.0, np.random.default_rng(seed))
+        left, right, label, *_ = moved_crop(pair, options, np.random.default_rng(seed))
         matches = (torch.arange(200) - label).long().expand_as(right)
         is_labeled = (label > 0).expand_as(left)
         assert torch.equal(left[is_labeled], right.gather(2, matches)[is_labeled])

@@ -15,17 +15,15 @@ from supcore.data.dataset import StereoDataset
 from supcore.perturbation import StereoPerturbation
 from supcore.training import (
     AdversarialFinetuning,
+    AlternatingFinetuning,
     Piecewise,
-    StripeFinetuning,
     TrainingOptions,
-    UniversalFinetuning,
     train_stereo,
 )
 from supcore.utils.runtime.progress import StepProgress, pair_progress
 from supcore.utils.runtime.resume import load_checkpoint, save_checkpoint
 from tests.toy_network import build_toy
 
-STRIPED = UniversalFinetuning(probability=1, stripe_share=1)
 TILES = torch.rand(2, 3, 4, 4)
 JOB = {"size": [4, 4], "betas": (0.9, 0.999), 3: None, "mapping": [["a", 1]], "tensor": "0"}
 STATE = {
@@ -123,16 +121,11 @@ def jobs(make_samples):
         ("train", 3, {"network": {"precision": "bfloat16"}}),
         ("train", 3, {"options": PUBLISHED}),
         ("train", 4, {"options": replace(TRAINING, steps=6), "validated": True}),
-        ("train", 3, {"options": PUBLISHED, "extension": StripeFinetuning(fgsm=0.5)}),
-        ("train", 4, {"options": replace(TRAINING, steps=6), "extension": UniversalFinetuning(probability=1)}),
-        ("train", 4, {"options": replace(TRAINING, steps=9), "extension": STRIPED}),
+        ("train", 4, {"options": replace(TRAINING, steps=6), "extension": AlternatingFinetuning(attacks=0)}),
     ],
 )
-def test_a_resumed_job_gives_the_same_bytes(jobs, tmp_path, monkeypatch, kill_after, job, killed_after, change):
+def test_a_resumed_job_gives_the_same_bytes(jobs, tmp_path, kill_after, job, killed_after, change):
     """Also if the resumed job loads its images with another number of workers."""
-    monkeypatch.setattr(
-        "supcore.training.finetuning._adversaries.LEADERS", 1
-    )  # so that the first stripes decide later ones
     kill_after(killed_after, jobs[job], tmp_path / "job.pt", **change)
     steps, options = [], change.get("options", TRAINING)
     helped = change | {"options": replace(options, workers=1), "progress": lambda step, row: steps.append(step)}
@@ -172,7 +165,7 @@ CHANGES = [
     ("train", {"size": (32, 64)}),
     ("train", {"pairs": 2}),
     ("train", {"extension": AdversarialFinetuning([SUP], probability=1)}),
-    ("train", {"extension": StripeFinetuning()}),
+    ("train", {"extension": AlternatingFinetuning(attacks=0)}),
     *((job, {"identity": {"code": "another version"}}) for job in ("optimize", "train")),
     *((job, {"network": {"precision": "bfloat16"}}) for job in ("optimize", "train")),
     *(("train", {"network": network}) for network in ({"align_corners": True}, {"channels": 6}, {"seed": 1})),

@@ -105,22 +105,6 @@ def test_a_training_costs_its_pairs_by_the_size_of_their_crops():
     assert cost.hours == pytest.approx(300 * 160 * PSMNET / 2 / 2 / 3.6e6, abs=0.01)
 
 
-def test_fgsm_costs_a_gradient_for_each_of_its_pairs():
-    """With a probability of 0.85, half of the perturbed pairs are 42.5 % of all."""
-    config = copy.deepcopy(CONFIG)
-    config["training"]["recipe"]["learning_rate"] = 0.001
-    config["networks"]["robust"] = {"architecture": "psmnet", "weights": {"tuned": {"finetune": "robust"}}}
-    config["sups"]["weights"] = config["evaluation"]["datasets"]["kitti"]["weights"] = ["mine", "tuned"]
-    recipe = config["training"]["recipe"] | {"start": {"network": "psmnet", "weights": "mine"}}
-    recipe["validation"] = recipe["validation"][0]
-    milliseconds = []
-    for share in (0, 0.5):
-        config["finetuning"] = {"robust": copy.deepcopy(recipe) | {"stripes": {"fgsm": share}}}
-        costs = {cost.stage: cost for cost in CostEstimate(planned(copy.deepcopy(config)), TIMES).rows()}
-        milliseconds.append(costs["fine-tuning networks"].milliseconds)
-    assert milliseconds[1] / milliseconds[0] == pytest.approx(1.425, abs=0.001)
-
-
 def test_weights_that_nothing_uses_cost_no_training():
     config = copy.deepcopy(CONFIG)
     config["networks"]["psmnet"]["weights"] |= {"first": {"train": "other"}, "spare": {"train": "recipe"}}

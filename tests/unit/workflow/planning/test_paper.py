@@ -8,7 +8,7 @@ import pytest
 from supcore.errors import SupError
 from supcore.reporting.reproduction.comparison import compare
 from supcore.reporting.reproduction.published import load_published
-from supcore.workflow.planning.paper import TABLES, claimed_names, finetuned_against_stripes, paper_cells, paper_plots
+from supcore.workflow.planning.paper import TABLES, claimed_names, finetuned_otherwise, paper_cells, paper_plots
 from supcore.workflow.planning.plan import Plan
 from supcore.workflow.planning.planned_studies import PlannedStudies
 from tests.configurations import CONFIG, REPOSITORY, merged, planned
@@ -129,11 +129,14 @@ def test_an_overlay_takes_data_sets_sources_and_studies_out():
     assert not set(missing.index) & (FINETUNED.keys() - {"P15"})
 
 
-def test_only_a_recipe_with_stripes_counts_as_a_fine_tuning_against_stripes():
-    with_stripes = [REPOSITORY / "config/paper_psmnet.yaml", REPOSITORY / "config/overlays/paper_psmnet/defense.yaml"]
-    with_sups = [PAPER, OVERLAYS / "finetuning.yaml"]
-    assert finetuned_against_stripes(PlannedStudies(planned(merged(with_stripes)))) == ["psmnet"]
-    assert finetuned_against_stripes(PlannedStudies(planned(merged(with_sups)))) == []
+def test_only_a_recipe_with_sups_counts_as_the_paper_s_fine_tuning():
+    config = merged([PAPER, OVERLAYS / "finetuning.yaml"])
+    assert finetuned_otherwise(PlannedStudies(planned(config))) == []
+    config = merged([PAPER, OVERLAYS / "finetuning.yaml"])
+    for name, recipe in config["finetuning"].items():
+        if recipe["start"]["network"] == "psmnet":
+            config["finetuning"][name] = recipe | {"sups": None, "alternating": {}, "crop_size": [256, 320]}
+    assert finetuned_otherwise(PlannedStudies(planned(config))) == ["psmnet"]
 
 
 def test_plots_are_those_of_the_evaluated_data_sets():

@@ -51,35 +51,35 @@ def complete_plan(**recipe):
     return planned(config | {"finetuning": {"robust": common | COMPLETE | recipe}})
 
 
-def test_a_recipe_perturbs_by_sups_or_by_stripes_which_need_none():
+def test_a_recipe_perturbs_by_sups_or_by_its_own_attacks():
     """The text of a recipe with SUPs stays as it is. Snakemake compares it, and would train again."""
-    plan = complete_plan(stripes={})
+    plan = complete_plan(alternating={}, crop_size=[32, 64])
     recipe = plan.recipe("tuned", "finetuned")
-    assert recipe["stripes"] == {"epsilons": [0.01, 0.02, 0.03], "fgsm": 0.5, "original_share": 0.25}
-    assert recipe["probability"] == 0.85
+    assert recipe["alternating"] == {}
+    assert "probability" not in recipe
     assert plan.recipe_sups(recipe) == []
 
     plan = complete_plan(sups=SUPS)
     recipe = plan.recipe("tuned", "finetuned")
     assert list(recipe.items())[-2:] == [("checkpoint_every", 250), ("probability", 0.5)]
-    assert "stripes" not in recipe
     assert [row["size"] for row in plan.recipe_sups(recipe)] == ["full"]
 
 
 @pytest.mark.parametrize(
     ("recipe", "line"),
     [
-        ({}, r"finetuning\.robust: give exactly one of sups, stripes"),
-        ({"sups": SUPS, "stripes": {}}, r"finetuning\.robust: give exactly one of sups, stripes"),
-        ({"stripes": None}, r"finetuning\.robust: give exactly one of sups, stripes"),
-        ({"stripes": {"epsilon": 0.02}}, r"finetuning\.robust\.stripes: unknown key epsilon; did you mean epsilons\?"),
-        ({"stripes": {"epsilons": [8]}}, r"finetuning\.robust\.stripes\.epsilons\[0\]: 8 is greater than the maximum"),
-        ({"stripes": {"fgsm": 2}}, r"finetuning\.robust\.stripes\.fgsm: 2 is greater than the maximum of 1"),
+        ({}, r"finetuning\.robust: give exactly one of sups, alternating"),
+        ({"sups": SUPS, "alternating": {}}, r"finetuning\.robust: give exactly one of sups, alternating"),
+        ({"alternating": None}, r"finetuning\.robust: give exactly one of sups, alternating"),
+        ({"alternating": {"epsilon": 0.02}}, r"robust\.alternating: unknown key epsilon; did you mean epsilons\?"),
+        ({"alternating": {"epsilons": [8]}}, r"robust\.alternating\.epsilons\[0\]: 8 is greater than the maximum"),
+        ({"stripes": {}}, r"finetuning\.robust\.stripes: this method was removed; .* supcore 0\.13\.0"),
+        ({"universal": {"gray_share": 1}}, r"finetuning\.robust\.universal: this method was removed; .* 0\.13\.0"),
     ],
 )
 def test_a_wrong_perturbation_of_a_recipe_names_its_key(recipe, line):
     with pytest.raises(SupError, match=line):
-        complete_plan(**recipe)
+        complete_plan(crop_size=[32, 64], **recipe)
 
 
 def test_recipes_count_if_their_weights_are_evaluated_or_attacked():

@@ -1,14 +1,13 @@
 """A short training as by `supcore defend` defends."""
 
 import pytest
-import torch
 
 from supcore import StereoPerturbation, UniversalAttack, load_pretrained
 from supcore.data import StereoDataset, find_pairs
 from supcore.data.augmentation import AugmentationOptions
 from supcore.data.dataset import stack_pairs
 from supcore.metrics import d1_error
-from supcore.training import TrainingOptions, UniversalFinetuning, train_stereo
+from supcore.training import AlternatingFinetuning, TrainingOptions, train_stereo
 from tests.configurations import REPOSITORY
 
 pytestmark = pytest.mark.thorough
@@ -41,18 +40,6 @@ def error_under_new_sup(network):
 def test_a_short_training_halves_the_error_under_a_new_sup(tmp_path):
     network = load_pretrained("psmnet", "demo")
     before = error_under_new_sup(network)
-    defense = UniversalFinetuning(probability=1.0)
+    defense = AlternatingFinetuning(probability=1.0)
     train_stereo(network, pairs_in("resources/streets"), OPTIONS, checkpoint=tmp_path / "work", extension=defense)
     assert error_under_new_sup(network.eval()) < before / 2
-
-
-def test_the_sups_of_the_training_learn_to_raise_its_loss():
-    defense = UniversalFinetuning(probability=1.0)
-    defense._begin(OPTIONS, None)
-    gray = torch.full((1, 3, *SIZE), 0.5)
-    for step in range(0, 60, 3):  # the steps that take a SUP as it is
-        left, right = defense.perturb(None, step, gray, gray, gray[:, :1])
-        loss = (left - right).mean()
-        loss.backward()
-        defense._after_backward()
-    assert loss > 0.02
