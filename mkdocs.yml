@@ -61,9 +61,7 @@ nav:
           - reference_results/distilled/README.md
           - reference_results/benchmark/README.md
           - reference_results/defense_kitti/README.md
-          - reference_results/sensor/README.md
           - reference_results/released/README.md
-          - reference_results/stripes/README.md
           - reference_results/exports/README.md
           - reference_results/speed/README.md
   - Reference:
@@ -81,7 +79,6 @@ nav:
           - NVTiny and ResNet-18 2D: reference/networks/redtail.md
           - RAFT small: reference/networks/raft_small.md
       - Conventions of your network: reference/conventions.md
-      - Older methods of the defense: reference/defense-methods.md
       - Dataset layouts: reference/layouts.md
       - Other runs: reference/runs.md
       - The paper's grid: reference/paper-grid.md

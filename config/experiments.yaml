@@ -6,7 +6,6 @@
 # time:    a rough estimate for one core.
 # files:   its configuration, by paths from this folder. Later files override earlier ones, and yours override all.
 # makes:   its results. Tables get their figures, too.
-# shares:  another experiment, whose weights and SUPs it uses.
 
 compare:
   about: The paper's table on four pretrained networks, computed with the template of `supcore init compare`
@@ -141,27 +140,6 @@ claims/step_rule:
   files: [claims.yaml, overlays/claims/step_rule.yaml]
   makes: [tables/sampling_efficiency.csv]
 
-claims/defense:
-  about: The defense on KITTI
-  data: KITTI 2015
-  time: 2 hours
-  files: [claims.yaml, overlays/claims/defense.yaml]
-  makes: [leaderboard.json, tables/transfer.csv, tables/corruptions.csv]
-
-claims/defense_thorough:
-  about: The thorough defense on KITTI
-  data: KITTI 2015
-  time: 2 hours
-  files: [claims.yaml, overlays/claims/defense.yaml, overlays/claims/defense_thorough.yaml]
-  makes: [tables/transfer.csv]
-
-defended_cost:
-  about: The clean error of the defended weights
-  data: KITTI 2015, and the weights that config/defense.yaml has trained
-  time: 15 minutes
-  files: [defense.yaml, overlays/defense/cost.yaml]
-  makes: [tables/transfer.csv]
-
 released_eth3d:
   about: The transfer heat map of pretrained networks on ETH3D
   data: only downloads
@@ -183,60 +161,9 @@ released/transfer:
   files: [released.yaml, overlays/released/kitti2015.yaml, overlays/released/kitti2012.yaml, overlays/released/flyingthings3d.yaml, ../reference_results/released/measured.yaml, ../reference_results/released/hitnet.yaml]
   makes: [tables/transfer.csv, tables/overlap.csv]
 
-released_across:
-  about: Transfer of SUPs between datasets
-  data: KITTI 2015
-  time: 1 hour
-  files: [released.yaml, overlays/released/open_data.yaml, overlays/released/kitti2015.yaml, overlays/released/across_datasets.yaml]
-  makes: [tables/across_datasets.csv, tables/transfer.csv]
-
-released_tiles:
-  about: Tile sizes on pretrained networks
-  data: KITTI 2015
-  time: half an hour
-  files: [released.yaml, overlays/released/open_data.yaml, overlays/released/kitti2015.yaml, overlays/released/tiles.yaml]
-  makes: [tables/transfer.csv]
-
-released_finetuning:
-  about: Fine-tuning of pretrained networks; not stored
-  data: KITTI 2015
-  time: half an hour
-  files: [released.yaml, overlays/released/kitti2015.yaml, overlays/released/finetuning.yaml]
-  makes: [tables/finetuning.csv, tables/transfer.csv]
-
-sensor:
-  about: Sensor faults
-  data: KITTI 2015
-  time: 15 minutes after released_finetuning
-  files: [released.yaml, overlays/released/kitti2015.yaml, overlays/released/finetuning.yaml, overlays/released/sensor.yaml]
-  makes: [tables/corruptions.csv]
-  shares: released_finetuning
-
-sensor/waves:
-  about: The search for the most damaging sensor interference
-  data: KITTI 2015
-  time: 15 minutes after released_finetuning
-  files: [released.yaml, overlays/released/kitti2015.yaml, overlays/released/finetuning.yaml, overlays/released/sensor_waves.yaml]
-  makes: [tables/corruptions.csv]
-  shares: released_finetuning
-
 demo:
   about: The demo with its studies
   data: none
   time: 1 hour
   files: [config.yaml, overlays/demo/studies.yaml]
   makes: [tables/transfer.csv, tables/classes.csv, tables/corruptions.csv, tables/finetuning.csv, tables/per_image.csv, tables/sampling_efficiency.csv]
-
-stripes:
-  about: Stripes on the demo's networks
-  data: none
-  time: half an hour
-  files: [config.yaml, overlays/demo/stripes.yaml]
-  makes: [tables/stripes.csv]
-
-defense:
-  about: The defense on the demo's networks
-  data: none
-  time: half an hour
-  files: [config.yaml, overlays/demo/defense.yaml]
-  makes: [tables/transfer.csv]

@@ -18,7 +18,6 @@
 #           or, for the networks of the paper, with `mode: as_published`.
 #           difference: path and sha256 of what a fine-tuning has added to the checkpoint, see resources/defended_weights.
 #           With original_share, the result is a mix that has this share of the checkpoint.
-#           The defended weights have seen ten scenes of MiddEval3, but their `trained_on` counts all.
 #           tensors: sha256 of the checkpoint's tensors, which then identify it in any file; and the network, weights, size,
 #           file and member of an entry that has them. That entry is used if it is in downloads/, but is not downloaded.
 #           student: path of packed weights, and sha256 of their tensors, see resources/distilled_weights. The checkpoint is
@@ -804,11 +803,6 @@ weights:
       options: {propagation: false}
       sha256: *anynet_sceneflow
       size: 575496
-    defended: &anynet_defended
-      <<: *anynet_pretrained
-      difference: &anynet_difference {path: resources/defended_weights/anynet.safetensors, sha256: "3097893dc8151154"}
-      trained_on: {kitti2015: ":", middlebury2006: ":", middeval3: ":"}
-    balanced: {<<: *anynet_defended, difference: {<<: *anynet_difference, original_share: 0.9}}
     defended_kitti:
       <<: *anynet_pretrained
       difference: {path: resources/defended_weights/anynet_kitti.safetensors, sha256: "dc446389e2c06ca2"}
@@ -837,33 +831,22 @@ weights:
       corrected: {disparity_factor: 605}  # the median ratio to the ground truth of KITTI 2015, 000001 to 000026
       sha256: *nvresnet2d
       size: 3570439
-    defended: &nvresnet2d_defended
+    defended_kitti:
       <<: *nvresnet2d_pretrained
-      difference: &nvresnet2d_difference {path: resources/defended_weights/nvresnet2d.safetensors, sha256: "3ffc6cd39b5a6d8e"}
+      difference: {path: resources/defended_weights/nvresnet2d_kitti.safetensors, sha256: "fc92ba2e1d3265be"}
       options: {disparity_factor: 605}
       corrected: {}
-      trained_on: {middlebury2006: ":", middeval3: ":"}
-    balanced: {<<: *nvresnet2d_defended, difference: {<<: *nvresnet2d_difference, original_share: 0.4}}
-    defended_kitti:
-      <<: *nvresnet2d_defended
-      difference: {path: resources/defended_weights/nvresnet2d_kitti.safetensors, sha256: "fc92ba2e1d3265be"}
       trained_on: {kitti2015: ":"}  # and KITTI raw
 
   # Optical flow of FlyingChairs and FlyingThings3D; it has seen no stereo pair.
   raft_small:
-    things: &raft_small_pretrained
+    things:
       file: raft_models.zip
       member: models/raft-small.pth
       mirrors: [{file: raft_small_third_party_copy.pth, same_bytes: true}]
       parameters: 990162
       sha256: *raft_small
       size: 3984814
-    defended: &raft_small_defended
-      <<: *raft_small_pretrained
-      difference: &raft_small_difference {path: resources/defended_weights/raft_small.safetensors, sha256: "729cadb512af79b4"}
-      options: {detach_flow: false}  # attacks get the true gradient; predictions are the same
-      trained_on: {middlebury2006: ":", middeval3: ":"}
-    balanced: {<<: *raft_small_defended, difference: {<<: *raft_small_difference, original_share: 0.5}}
 
   # Google released it for ETH3D, without the script of its training, so it may have seen further data sets.
   hitnet.onnx:

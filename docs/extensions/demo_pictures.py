@@ -1,4 +1,4 @@
-"""Draw docs/images/transfer_heatmap.png, stripes.png and step_rule.png from stored tables.
+"""Draw docs/images/transfer_heatmap.png and step_rule.png from stored tables.
 
 Run ``python -m docs.extensions.demo_pictures`` after one of these tables has changed.
 """
@@ -23,11 +23,6 @@ if __name__ == "__main__":
     table = read_table(STORED / "demo/transfer.csv")
     table = table[table["target"].isin(demo.networks) & table["source"].isin([CLEAN, NOISE, *demo.sources])]
     save_figure(transfer_heatmap(table, reference="clean"), [REPOSITORY / "docs/images/transfer_heatmap.png"])
-
-    print_networks_of("stripes")
-    study = make_study("stripes", plan_of(*RUNS["stripes"]).config["studies"]["stripes"])
-    rows = average_seeds(read_csv(STORED / "stripes/stripes.csv", study.columns()), study.labels)
-    save_figure(study.draw(rows, {}, dataset="synthetic_driving"), [REPOSITORY / "docs/images/stripes.png"])
 
     plan = plan_of(*RUNS["claims/step_rule"])
     print_networks_of("claims/step_rule")

@@ -168,13 +168,9 @@ MAKERS = {
     "defended": kitti_defense_tables.medians,
     "runs": kitti_defense_tables.each_run,
     "effects": kitti_defense_tables.effects,
-    "sensor": defense_tables.sensor,
     "benchmark": benchmark_tables.ranking,
     "details": benchmark_tables.details,
     "trials": benchmark_tables.trials,
-    "methods": defense_tables.methods,
-    "cost": defense_tables.cost,
-    "attacks": defense_tables.attacks,
     "speed": speed_table.table,
     "exports": export_table.table,
 }

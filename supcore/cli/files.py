@@ -29,7 +29,6 @@ TEMPLATES = {
     "compare": ("compare.yaml",),
     "own-pairs": ("own_pairs.yaml",),
     "own-network": ("own_network.yaml", "foreign_network.py"),
-    "own-row": ("own_row.yaml",),
     "paper": ("paper_data.yaml",),
 }
 
@@ -46,7 +45,6 @@ def init(template: str) -> None:
                  networks and your own. The only dataset needed is KITTI 2015.
     own-pairs    Optimize SUPs on your own stereo pairs (default).
     own-network  Attack your own PyTorch network.
-    own-row      Add a network to the stored table of our distilled networks.
     paper        Run all of the paper's experiments on your copies of KITTI
                  and FlyingThings3D.
     """  # noqa: D301

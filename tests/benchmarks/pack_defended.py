@@ -11,20 +11,19 @@ from supcore.data.download import load_registry
 from supcore.networks.loading.weight_differences import save_difference
 from supcore.utils.files import sha256
 from supcore.utils.files.tensors import read_tensors
-from supcore.utils.files.yaml_files import read_yaml
 
-RECIPES = Path("config/defense.yaml")
+PRETRAINED = {"anynet": "kitti15", "nvresnet2d": "kitti_raw"}
 
 
-def pack(file, cache, suffix):
+def pack(file, cache):
     _, header = read_tensors(file)
     name = header["architecture"]
-    start = read_yaml(RECIPES)["networks"][name]["weights"]["released"]["registry"]
+    start = PRETRAINED[name]
     checkpoint_hash = load_registry("config/weights.yaml").entry(name, start).sha256
     metadata = {"architecture": name, "seen_pairs": header["seen_pairs"], "before_rounding": sha256(file)}
     if "defense" in header:
         metadata["defense"] = header["defense"]
-    packed = Path(f"resources/defended_weights/{name}{suffix}.safetensors")
+    packed = Path(f"resources/defended_weights/{name}_kitti.safetensors")
     pretrained = load_pretrained(name, start, cache=cache)
     save_difference(load_pretrained(name, file), pretrained, checkpoint_hash, packed, metadata)
     print(packed, sha256(packed))
@@ -34,7 +33,6 @@ if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("weights", nargs="+", type=Path)
     parser.add_argument("--cache", default="downloads", help="folder with the pretrained checkpoints")
-    parser.add_argument("--suffix", default="", help="text after the network's name in the new file name")
     arguments = parser.parse_args()
     for weights in arguments.weights:
-        pack(weights, arguments.cache, arguments.suffix)
+        pack(weights, arguments.cache)

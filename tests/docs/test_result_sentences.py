@@ -7,10 +7,8 @@ from scipy import stats
 
 from docs.extensions import claim_table, paper_tables, stripe_tables
 from docs.extensions.stored_runs import EXPERIMENTS, REPOSITORY, RUNS, STORED, plan_of
-from supcore.data.download import load_registry
 from supcore.reporting.reproduction.published import KEY
-from supcore.workflow.planning.paper import claimed_names, miniatures
-from tests.configurations import merged, planned
+from supcore.workflow.planning.paper import miniatures
 
 
 @pytest.mark.promise
@@ -70,39 +68,9 @@ def test_the_papers_table_is_stored_at_all_four_epsilons():
     assert cells.groupby(["source", "target", "epsilon"]).ngroups == 4 * 4 * 4
 
 
-def test_the_balanced_weights_have_the_shares_that_their_rule_has_chosen():
-    tried = pd.read_csv(STORED / "benchmark/shares.csv")
-    registry = load_registry(REPOSITORY / "config/weights.yaml")
-    for network, share in tried.groupby("network")["original_share"].last().items():
-        assert registry.entry(network, "balanced").difference.original_share == share
-
-
 def test_the_narrow_designs_differ_from_the_published_ones_only_in_their_width():
     plan = plan_of("robust_design.yaml", "overlays/robust_design/full_depth.yaml")
     assert [list(miniatures(plan)[network]["options"]) for network in plan.networks] == 9 * [["base_channels"]]
-
-
-def test_the_run_on_tiles_has_what_its_claim_needs():
-    plan = plan_of(*RUNS["released_tiles"])
-    assert [len(plan.sups(source)) for source in plan.sources] == 3 * [5 * 3]
-    assert set(plan.evaluated) - set(claimed_names(plan)["seen"]) == {"eth3d"}
-
-
-@pytest.mark.parametrize(
-    ("folder", "files"),
-    [
-        ("defended_cost", ("defense.yaml", "overlays/defense/cost.yaml")),
-        (
-            "claims/defense_thorough",
-            ("claims.yaml", "overlays/claims/defense.yaml", "overlays/claims/defense_thorough.yaml"),
-        ),
-    ],
-)
-def test_the_stored_cost_of_a_defense_is_of_the_networks_and_data_sets_of_its_configuration(folder, files):
-    config = planned(merged([f"config/{file}" for file in files])).config
-    stored = pd.read_csv(STORED / folder / "transfer.csv")
-    assert set(stored["target"]) == set(config["networks"])
-    assert set(stored["dataset"]) == set(config["evaluation"]["datasets"])
 
 
 def test_every_experiment_makes_files_that_are_stored():
@@ -110,7 +78,7 @@ def test_every_experiment_makes_files_that_are_stored():
     tables = [file for file in made if file.suffix not in (".png", ".html")]
     elsewhere = {str(file.parent.relative_to(STORED)) for file in tables if not file.is_file()}
     not_stored = {name for name, entry in EXPERIMENTS.items() if entry["about"].endswith("; not stored")}
-    assert elsewhere == {"released/transfer", "sensor/waves", *not_stored}
+    assert elsewhere == {"released/transfer", *not_stored}
 
 
 OTHER_RESULTS = {
@@ -121,7 +89,6 @@ OTHER_RESULTS = {
     "paper_psmnet_longer",
     "released_eth3d",
     "claims/step_rule",
-    "claims/defense",
 }
 
 

@@ -85,7 +85,7 @@ def test_files_open_whole(release):
 @pytest.mark.parametrize(
     "release", [pytest.param("b26a94f2", marks=pytest.mark.slow), *in_ci("9171a4e5")], indirect=True
 )
-def test_an_interrupted_benchmark_and_defense_resume(release):
+def test_an_interrupted_benchmark_resumes_and_a_removed_defense_is_kept(release):
     """Their checkpoints name the class of a user's module."""
     given = ["--network", "plain.py:Plain", "--weights", "plain.pth", "--left", "left", "--right", "right"]
     given += ["--option", "values=per_image", "--option", "bgr=false"]
@@ -93,9 +93,15 @@ def test_an_interrupted_benchmark_and_defense_resume(release):
     assert benchmark.exit_code == 0, benchmark.output
     assert "finished: Auto-PGD" in benchmark.output
     assert "finished: gradients" not in benchmark.output
+
+    checkpoint = Path(".defended.safetensors.unfinished")
+    content = checkpoint.read_bytes()
     defense = run("defend", *given, "--steps", 45, "--batch", 1, "-o", "defended.safetensors")
-    assert defense.exit_code == 0, defense.output
-    assert "resuming from step 30" in defense.output
+    assert defense.exit_code != 0
+    assert "removed method universal; finish it with supcore 0.13.0" in defense.output
+    assert checkpoint.read_bytes() == content
+    original, unfinished = (load_pretrained("plain.py:Plain", file) for file in ("plain.pth", checkpoint))
+    assert not all(map(torch.equal, original.parameters(), unfinished.parameters()))
 
 
 @pytest.mark.workflow

@@ -60,10 +60,9 @@ def street():
     return *pair.views(), pair.disparity[None]
 
 
-# test_differences.py holds the defended weights to their stored rows.
 @pytest.mark.parametrize(
     ("name", "weights"),
-    [(name, weights) for name in FILES for weights in REGISTRY.weights[name] if weights != "defended"],
+    [(name, weights) for name in FILES for weights in REGISTRY.weights[name]],
 )
 def test_every_entry_of_the_registry_finds_its_copy_and_matches_a_street(name, weights, cache, street):
     left, right, truth = street
@@ -91,14 +90,6 @@ def test_align_corners_is_an_option(name, cache, street):
     assert (maps[0] - maps[1]).abs().mean() > 0.05
 
 
-@pytest.mark.parametrize(
-    ("name", "weights", "limit"),
-    [
-        *(("nvresnet2d", weights, 96) for weights in ("kitti_raw", "defended", "balanced")),
-        ("raft_small", "defended", 144),
-        ("raft_small", "balanced", 168),
-    ],
-)
-def test_weights_that_have_learned_a_limited_range_are_known(name, weights, limit, cache):
-    options = {"max_disparity": 192} if name == "nvresnet2d" else {}
-    assert disparity_limit(load_pretrained(name, weights, cache=cache, **options)) == limit
+@pytest.mark.parametrize("weights", ["kitti_raw", "defended_kitti"])
+def test_weights_that_have_learned_a_limited_range_are_known(weights, cache):
+    assert disparity_limit(load_pretrained("nvresnet2d", weights, cache=cache, max_disparity=192)) == 96

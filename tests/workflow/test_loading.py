@@ -90,7 +90,7 @@ CASES = {
     "module_with_its_weights": Case("mine.py:build_trained", None, {"untrained": True}, "6cec3fd4"),
     "onnx": Case("matcher.onnx", None, {"untrained": True}),
     "real_release": Case("nvresnet2d", "kitti_raw", {"registry": "kitti_raw"}, "377c11e1", is_real=True),
-    "real_difference": Case("anynet", "balanced", {"registry": "balanced"}, "8473cfdb", is_real=True),
+    "real_difference": Case("anynet", "defended_kitti", {"registry": "defended_kitti"}, "8473cfdb", is_real=True),
     "real_file": file(
         "nvresnet2d", f"downloads/{FILES['nvresnet2d']}", "5ebc04ad", warning="disparity_factor", is_real=True
     ),

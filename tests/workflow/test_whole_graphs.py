@@ -54,25 +54,6 @@ def test_the_studies_for_a_gpu_run_at_their_smallest(workspace):
     assert all(name in table for name in ("imagenet_c_fog", "raft_stereo"))
 
 
-def test_the_attacks_on_the_fine_tuned_network_run_at_their_smallest(workspace):
-    splits = {"sups": 2, "train": 2, "validation": 1, "test": 1}
-    small = {
-        "datasets": {"synthetic_driving": {"splits": splits}, "synthetic_things": {"splits": {"test": 1}}},
-        "finetuning": {"stripes": {"steps": 2}},
-        "sups": {"steps": 1, "further_steps": 1, "sources": {"long": {"steps": 2}, "stripes": {"stripes": 2}}},
-    }
-    (workspace.folder / "small.yaml").write_text(yaml.safe_dump(small))
-    table = "results/defense/tables/transfer.csv"
-    workspace.make(table, config=[DEMO, CONFIGS / "overlays/demo/defense.yaml", "small.yaml"])
-
-    def cells(text):
-        key = ("dataset", "target", "source", "size", "epsilon", "seed", "reference")
-        return {tuple(row[column] for column in key) for row in csv.DictReader(text.splitlines())}
-
-    stored = (REPOSITORY / "reference_results/defense/transfer.csv").read_text()
-    assert cells(workspace.read(table).decode()) == cells(stored)
-
-
 def test_the_workflow_and_the_command_give_the_same_row_of_the_benchmark(workspace):
     network = yaml.safe_load(DEMO.read_text())["networks"]["psmnet"]
     mine = {

@@ -21,7 +21,7 @@ _RANGES: dict[str, dict[str, int]] = {
     "psmnet_deform25": {"1e7165964170cef8": 48},  # hash of the demo weights
     # Hashes of the demo weights and the distilled weights.
     "psmnet_deform25_patchmatch": {"39258d00b084f5c8": 32, "a18ca31a662c5c45": 144},
-    "raft_small": {"8f599e2f7e1da789": 144, "c1867ea989d9a2dc": 168},  # hashes of the `defended` and `balanced` weights
+    "raft_small": {"8f599e2f7e1da789": 144, "c1867ea989d9a2dc": 168},  # hashes of fine-tuned weights of 0.13.0
     "raft_stereo": {"7b54a91db277a74b": 32},  # hash of the demo weights
 }
 

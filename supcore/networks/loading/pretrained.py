@@ -38,7 +38,7 @@ def load_pretrained(
     Args:
         name: see :func:`~supcore.networks.build_network`.
         weights: ``"demo"`` for the small networks that come with the library; the name of pretrained weights in
-            ``config/weights.yaml``, such as ``"kitti15"``, ``"balanced"`` or ``"distilled"``; a local file; or a file
+            ``config/weights.yaml``, such as ``"kitti15"``, ``"sceneflow"`` or ``"distilled"``; a local file; or a file
             on the Hugging Face Hub, as ``"hf://owner/name/model.safetensors"``, or with a branch, tag or commit,
             ``"hf://owner/name@v1/…"``. Files written by :func:`~supcore.networks.save_weights` include the options of
             their network. None for a network without weights.

@@ -122,7 +122,7 @@ def _add_source(config: dict[str, Any], network: str) -> None:
     """Add a source of white-box SUPs for a network, unless an existing source already provides them."""
     sources = config["sups"]["sources"]
     if EACH_NETWORK not in sources and network not in sources:
-        # Reuse the training pairs of the last single-network source, which the template own-row overrides, for example.
+        # Reuse the training pairs of the last single-network source, which a user's file may override.
         training = None
         for name, own_keys in sources.items():
             attacked = source_networks(name, own_keys)

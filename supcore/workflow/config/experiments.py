@@ -26,7 +26,6 @@ class Experiment:
     about: str = ""
     data: str = "unknown"
     time: str = "unknown"
-    shares: str | None = None
 
     @classmethod
     def named(cls, name: object) -> "Experiment":
@@ -51,10 +50,7 @@ class Experiment:
     @property
     def pathvars(self) -> dict[str, str]:
         """The experiment's output folders, in the format of the configuration key ``pathvars``."""
-        folders = {kind: f"{kind}/experiments/{self.name}" for kind in ("results", "logs", "benchmarks")}
-        if self.shares:
-            folders["shared"] = f"results/experiments/{self.shares}"
-        return folders
+        return {kind: f"{kind}/experiments/{self.name}" for kind in ("results", "logs", "benchmarks")}
 
     def _put_below(self, config: dict[str, Any]) -> list[Path]:
         """Merge the experiment's files into ``config`` without overriding user settings, and return their paths."""

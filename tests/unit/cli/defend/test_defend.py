@@ -1,7 +1,6 @@
 """``supcore defend`` fine-tunes a network, checks the result, and writes weights that other commands take."""
 
 import re
-import signal
 from types import SimpleNamespace
 
 import numpy as np
@@ -58,15 +57,19 @@ def test_other_options_give_other_weights(tmp_path):
     assert len(set(sums)) == 4
 
 
-def test_an_interrupted_run_gives_the_same_bytes(tmp_path, tmp_path_factory, monkeypatch):
-    def stop(self, step, note=""):
+class Interrupting(StepProgress):
+    """Stops the training at its first checkpoint."""
+
+    def __call__(self, *_):
         raise KeyboardInterrupt
 
+
+def test_an_interrupted_run_gives_the_same_bytes(tmp_path, tmp_path_factory, monkeypatch):
     weights = tmp_path_factory.mktemp("uninterrupted") / "made.safetensors"
     supcore(*ON_TOY, "-o", weights)
     made = tmp_path / "made.safetensors"
     with monkeypatch.context() as patch:
-        patch.setattr(StepProgress, "__call__", stop)
+        patch.setattr("supcore.training._defense.StepProgress", Interrupting)
         assert run(*ON_TOY, "-o", made).exit_code == 1
     assert [file.name for file in tmp_path.iterdir()] == [".made.safetensors.unfinished"]
     assert "resuming from step 30" in run(*ON_TOY, "-o", made).stderr
@@ -113,9 +116,8 @@ def test_the_clean_error_of_held_out_pairs_is_printed_and_a_ruin_is_named(tmp_pa
 
 def test_a_training_that_has_begun_with_all_pairs_goes_on_with_them(tmp_path, monkeypatch):
     made = tmp_path / "made.safetensors"
-    signal.signal(signal.SIGINT, signal.default_int_handler)  # which a shell sets to ignore for jobs in the background
     with monkeypatch.context() as patch:
-        patch.setattr(StepProgress, "__call__", lambda *_: signal.raise_signal(signal.SIGINT))
+        patch.setattr("supcore.training._defense.StepProgress", Interrupting)
         run(*ON_TOY, "--held-out", 0, "-o", made)
     assert "resuming from step 30" in run(*ON_TOY, "-o", made).stderr
 
@@ -143,8 +145,8 @@ class AsPeopleWriteIt(Plain):
 
 
 class Indifferent(Toy):
-    def __init__(self):
-        super().__init__()
+    def __init__(self, options):
+        super().__init__(options)
         for weight in self.parameters():
             weight.register_hook(torch.zeros_like)
 

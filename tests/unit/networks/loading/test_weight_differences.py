@@ -70,7 +70,7 @@ def test_a_difference_is_refused_alone_on_another_checkpoint_and_with_a_changed_
 
 
 def test_defended_weights_decide_no_claim_of_the_paper():
-    networks = {"anynet": {"weights": {"released": {"registry": "defended"}}}}
+    networks = {"anynet": {"weights": {"released": {"registry": "defended_kitti"}}}}
     claimed = claimed_run(planned(merged(["config/claims.yaml"], networks=networks)))["networks"]
     assert set(claimed) == {"rtstereonet", "raft_small", "nvresnet2d", "nvtiny"}
 

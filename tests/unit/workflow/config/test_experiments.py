@@ -12,10 +12,9 @@ from tests.configurations import REPOSITORY, merged, planned
 
 
 def test_own_settings_win_and_results_get_the_folder_of_the_name():
-    plan = read_plan({"experiment": "sensor/waves", "seed": 7})
-    assert (plan.config["seed"], plan.config["studies"]["corruptions"]["corruptions"]) == (7, "sensor_waves")
-    assert plan.config["pathvars"]["results"] == "results/experiments/sensor/waves"
-    assert plan.config["pathvars"]["shared"] == "results/experiments/released_finetuning"
+    plan = read_plan({"experiment": "claims/tiles", "seed": 7})
+    assert (plan.config["seed"], plan.config["precision"]) == (7, "float32")
+    assert plan.config["pathvars"]["results"] == "results/experiments/claims/tiles"
 
 
 def test_compare_has_three_seeds_at_its_main_epsilons_although_its_template_sets_one():

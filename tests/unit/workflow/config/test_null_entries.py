@@ -4,7 +4,6 @@ from copy import deepcopy
 
 import pytest
 
-from supcore.corruptions.registry import GROUPS
 from supcore.errors import SupError
 from supcore.workflow.config.configuration import read_plan
 from supcore.workflow.planning.paper import claimed_names
@@ -44,14 +43,11 @@ def test_sources_go_with_their_data_set_and_come_back_with_another():
 
 
 def test_the_removal_of_the_last_source_is_blamed_on_it_and_not_on_the_networks():
-    files = [
-        "config/distilled.yaml",
-        *(f"config/overlays/distilled/{name}.yaml" for name in ("one_seed", "corruptions")),
-    ]
-    config = merged(files, sups={"sources": {"psmnet_distilled_halfway": None}})
+    config = merged(["config/claims.yaml"], sups={"sources": {"each_network": None, "anynet": None}})
+    config["studies"] = {"corruptions": {"corruptions": "published"}}
     assert not planned(deepcopy(config)).sources  # the study of corruptions needs no SUP
     del config["studies"]
-    with pytest.raises(SupError, match=r"^sups.sources: without .*psmnet_distilled_halfway, no source is left"):
+    with pytest.raises(SupError, match=r"^sups.sources: without .*anynet.*, no source is left"):
         planned(config)
 
 
@@ -112,9 +108,8 @@ def test_a_study_loses_a_name_and_goes_with_its_last_one():
 
 
 def test_a_study_stays_if_a_removed_source_only_has_the_name_of_its_attack():
-    plan = planned(
-        merged(["config/config.yaml", "config/overlays/demo/defense.yaml"], sups={"sources": {"stripes": None}})
-    )
+    studies = {"per_image": {"sources": ["psmnet"], "attacks": ["stripes"]}}
+    plan = planned(merged(["config/config.yaml"], studies=studies, sups={"sources": {"stripes": None}}))
     assert "stripes" in plan.config["studies"]["per_image"]["attacks"]
 
 
@@ -131,18 +126,6 @@ def test_all_scenes_changes_the_measured_scenes_and_no_sup():
     some, every = (planned(merged([RELEASED, OPEN, *more])) for more in ([], [OVERLAY("all_scenes")]))
     assert some.dataset_entry("eth3d")["splits"]["test"] != every.dataset_entry("eth3d")["splits"]["test"] == ":"
     assert some.all_sups == every.all_sups
-
-
-def test_the_worst_wave_is_chosen_on_other_frames_than_it_is_measured_on():
-    def frames_and_waves(overlay):
-        plan = planned(merged([RELEASED, KITTI, OVERLAY("finetuning"), OVERLAY(overlay)]))
-        split = plan.config["evaluation"]["datasets"]["kitti2015"]["split"]
-        return plan.dataset_entry("kitti2015")["splits"][split], plan.config["studies"]["corruptions"]["corruptions"]
-
-    searched_frames, group = frames_and_waves("sensor_waves")
-    measured_frames, faults = frames_and_waves("sensor")
-    assert not set(searched_frames) & set(measured_frames)
-    assert set() < {fault for fault in faults if "ripple_" in fault} < set(GROUPS[group])
 
 
 def test_across_data_sets_no_sup_is_measured_on_its_own_scenes():

@@ -39,9 +39,7 @@ def test_options_override_those_of_the_release_as_on_the_command_line():
     assert plan.network_options("aanet", "kitti15") == {"align_corners": False}
 
 
-@pytest.mark.parametrize(
-    "file", ["config/config.yaml", "config/paper.yaml", "config/claims.yaml", "examples/own_row.yaml"]
-)
+@pytest.mark.parametrize("file", ["config/config.yaml", "config/paper.yaml", "config/claims.yaml"])
 def test_an_added_network_gets_a_row_and_a_column_and_changes_nothing_else(file):
     before = read_plan(merged([file]))
     plan = read_plan(merged([file], networks={"ours": {"architecture": "rtstereonet", "weights": "kitti15"}}))
@@ -50,8 +48,7 @@ def test_an_added_network_gets_a_row_and_a_column_and_changes_nothing_else(file)
     assert "ours" in plan.attacking(dataset, "ours")
     assert [used for used in plan.used_weights if used[0] != "ours"] == before.used_weights
     assert [sup for sup in plan.all_sups if sup["source"] != "ours"] == before.all_sups
-    neighbor = "mine" if "own_row" in file else before.sources[0]
-    assert plan.source("ours").training == before.source(neighbor).training
+    assert plan.source("ours").training == before.source(before.sources[0]).training
 
 
 def test_lists_that_would_exclude_a_network_from_the_whole_table_are_extended():

@@ -44,10 +44,9 @@ def test_settings_are_chosen_on_other_frames_and_the_teachers_frames_are_named(p
     assert ("training a teacher (psmnet/teacher)", "kitti2015/test", ":") in stated_overlaps(plan)
 
 
-@pytest.mark.parametrize(("overlay", "seeds"), [("one_seed", {0}), ("two_seeds", {0, 1})])
-def test_further_seeds_change_nothing_of_the_first(plan, overlay, seeds):
-    part = planned(merged([FILE, f"config/overlays/distilled/{overlay}.yaml"]))
-    assert {sup["seed"] for sup in part.all_sups} == seeds
+def test_further_seeds_change_nothing_of_the_first(plan):
+    part = planned(merged([FILE, "config/overlays/distilled/one_seed.yaml"]))
+    assert {sup["seed"] for sup in part.all_sups} == {0}
     assert part.perturbations("kitti2015", "design_distilled_0") == plan.perturbations(
         "kitti2015", "design_distilled_0"
     )
@@ -66,7 +65,8 @@ def test_a_data_set_may_have_fewer_seeds_and_a_network_fewer_epsilons():
 
 
 def test_the_options_of_a_teacher_are_part_of_the_recipe():
-    plan = planned(merged([FILE, "config/overlays/distilled/adam.yaml"]))
+    networks = {"psmnet": {"weights": {"teacher": {"options": {"max_disparity": 96}}}}}
+    plan = planned(merged([FILE], networks=networks))
     assert plan.recipe("aanet_distilled_1", "halfway")["teacher"]["built"]["options"]["max_disparity"] == 96
 
 

@@ -1,6 +1,5 @@
-"""The template own-row, edited as its comments say, beside a miniature of the stored experiment."""
+"""A user's network is added to a miniature of a stored experiment."""
 
-import re
 import shutil
 
 import numpy as np
@@ -11,11 +10,12 @@ import yaml
 from supcore.data import write_disparity, write_image
 from supcore.utils.files import sha256
 from tests.unit.data.download.conftest import server  # noqa: F401
-from tests.workflow.conftest import REPOSITORY, Plan, forked_snakemake, supcore
+from tests.workflow.conftest import forked_snakemake, supcore
 from tests.workflow.project import Project
 
 pytestmark = [pytest.mark.workflow, pytest.mark.promise]
 
+FITTING = ["000006_10", "000012_10"]
 MODULE = """
 import torch
 import torch.nn.functional as F
@@ -80,9 +80,7 @@ def store_miniature(folder, address):
     (folder / "config").mkdir()
     for name, content in files.items():
         (folder / f"config/{name}.yaml").write_text(yaml.safe_dump(content))
-    template = yaml.safe_load((REPOSITORY / "examples/own_row.yaml").read_text())
-    fitting = template["datasets"]["kitti2015"]["splits"]["fitting"]
-    write_kitti(folder / "kitti", [*splits["choosing"], *splits["test"], *fitting])
+    write_kitti(folder / "kitti", [*splits["choosing"], *splits["test"], *FITTING])
     (folder / "downloads").mkdir()
     shutil.copy(weights, folder / "downloads/teacher")
     done = run(folder, "store_results", "--config", "experiment=distilled")
@@ -95,22 +93,24 @@ def test_a_module_gets_its_column_and_row_and_the_teachers_cell_once_the_teacher
     for name in ("config", "code", "reference_results"):
         shutil.copytree(ours / name, theirs / name)
     (theirs / "mine.py").write_text(MODULE)
-    assert forked_snakemake(theirs, ["init", "own-row"], main=supcore).returncode == 0
-    edits = iter(["architecture: mine.py:build", "weights: {mine: {untrained: true}}", f"root: {ours / 'kitti'}"])
-    template = theirs / "own_row.yaml"
-    template.write_text(re.sub(r"\w.*# EDIT.*", lambda _: next(edits), template.read_text()))
     examined = {"networks": ["psmnet", "mine"]}
-    small = {
-        "sups": {"epsilons": [0.02]},
+    weights = ["distilled", "released", "mine"]
+    source = {"training": {"dataset": "kitti2015", "split": "fitting"}}
+    added = {
+        "experiment": "distilled",
+        "networks": {"mine": {"architecture": "mine.py:build", "weights": {"mine": {"untrained": True}}}},
+        "datasets": {"kitti2015": {"root": str(ours / "kitti"), "splits": {"fitting": FITTING}}},
+        "sups": {"weights": weights, "sources": {"mine": source}},
+        "evaluation": {"datasets": {"kitti2015": {"weights": weights}}},
         "studies": {"geometry": examined, "features": examined | {"stages": {"mine": ["encoder"]}}},
     }
-    (theirs / "small.yaml").write_text(yaml.safe_dump(small))
+    (theirs / "added.yaml").write_text(yaml.safe_dump(added))
     made = theirs / "results/experiments/distilled"
 
     def cells():
         return set(pd.read_csv(made / "tables/transfer.csv")[["source", "target"]].itertuples(index=False, name=None))
 
-    done = run(theirs, "--configfile", "own_row.yaml", "small.yaml")
+    done = run(theirs, "--configfile", "added.yaml")
     assert (done.returncode != 0, "psmnet under new SUPs" in done.stdout) == (True, True), done.stdout[-3000:]
     assert "Expect " in done.stdout
     stored = (ours / "reference_results/distilled/transfer.csv").read_text().splitlines()
@@ -123,18 +123,6 @@ def test_a_module_gets_its_column_and_row_and_the_teachers_cell_once_the_teacher
     assert 'href="tables/transfer.tex"' in (made / "index.html").read_text()
 
     server.serve("/teacher", (ours / "downloads/teacher").read_bytes())
-    done = run(theirs, "results/tables/transfer.csv", "--configfile", "own_row.yaml", "small.yaml")
+    done = run(theirs, "results/tables/transfer.csv", "--configfile", "added.yaml")
     assert (done.returncode, "train_sup" in done.stdout) == (0, False), done.stdout[-3000:]
     assert ("mine", "psmnet") in cells()
-
-
-def test_beside_the_real_experiment_it_repeats_no_stored_work_and_says_how_long_it_takes(tmp_path):
-    assert forked_snakemake(tmp_path, ["init", "own-row"], main=supcore).returncode == 0
-    done = run(tmp_path, "--configfile", "own_row.yaml", "-n", "--quiet", "host")
-    assert done.returncode == 0, done.stdout[-3000:]
-    planned = Plan(done.stdout).rules
-    assert (planned["train_sup"], planned["evaluate_clean"], planned["draw_scenes"]) == (6, 1, 1)
-    assert planned["evaluate_study"] == 3  # corruptions, geometry and features
-    said = run(tmp_path, "--configfile", "own_row.yaml", "-n").stdout
-    whole, part = re.search(r"Expect (\d+) to .* sups.epsilons set to \[0.02\], expect (\d+) to", said).groups()
-    assert int(whole) > int(part)
