@@ -6,7 +6,8 @@ from pathlib import Path
 from supcore.benchmark import benchmark
 from supcore.benchmark.open_data import in_folds, is_open_data
 from supcore.benchmark.pairs import STREETS, are_street_scenes, selected
-from supcore.benchmark.version import PROTOCOLS
+from supcore.benchmark.version import LAST_RELEASES, VERSION, retired_protocol
+from supcore.errors import SupError
 from supcore.utils.files import write_json
 from supcore.workflow.jobs.device import prepare_device
 from supcore.workflow.jobs.job import job
@@ -17,6 +18,14 @@ with job(snakemake) as running:
     files = snakemake.input
     params = snakemake.params
     wildcards = snakemake.wildcards
+
+    # Finished rows of an earlier protocol are reused without reaching this point.
+    retired = retired_protocol(params.attacks["protocol"])
+    if retired is not None:
+        raise SupError(
+            f"config key benchmark: protocol {retired} is no longer run; use supcore {LAST_RELEASES[retired]} to run "
+            f"or finish it, or set the key to {VERSION}"
+        )
 
     network = load_network(params.network, files.weights, prepare_device(snakemake, running))
     if params.attacks["target_only"]:
@@ -29,11 +38,10 @@ with job(snakemake) as running:
     pairs = selected(wildcards.dataset, attacked, tested)
     if are_street_scenes(snakemake.config, wildcards.dataset):
         pairs = replace(pairs, identity=STREETS)
-    elif is_open_data(snakemake.config, wildcards.dataset) and params.attacks["protocol"] != PROTOCOLS[2]:
+    elif is_open_data(snakemake.config, wildcards.dataset):
         pairs = in_folds(tested.samples)
 
-    # Run the benchmark with the protocol version that the configuration specifies.
-    numbers = {name: number for number, name in PROTOCOLS.items()}
+    # Run the benchmark.
     row = benchmark(
         network,
         pairs,
@@ -42,7 +50,6 @@ with job(snakemake) as running:
         progress=running.log.info,
         checkpoint=params.checkpoint,
         log=running.log.info,
-        protocol=numbers.get(params.attacks["protocol"], max(PROTOCOLS)),
         effort=params.attacks.get("effort", 1.0),
         proofs=Path(snakemake.output.row).with_name("proofs"),
     )

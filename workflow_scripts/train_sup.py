@@ -7,6 +7,7 @@ import pandas as pd
 from supcore.attack.options import Goal, SupOptions
 from supcore.attack.sup.optimization import choice_note, optimize_sup
 from supcore.attack.sup.snapshots import save_snapshots
+from supcore.errors import SupError
 from supcore.evaluation.sup_names import tile_size
 from supcore.perturbation import StereoPerturbation
 from supcore.utils.files import atomic_path, sha256
@@ -17,7 +18,6 @@ from supcore.workflow.jobs.device import prepare_device
 from supcore.workflow.jobs.job import job, job_identity
 from supcore.workflow.jobs.networks import load_network
 from supcore.workflow.jobs.pairs import read_pairs
-from supcore.workflow.jobs.sup_reuse import finished_first_start
 
 
 def validation_note(row):
@@ -32,7 +32,7 @@ def validation_note(row):
 
 
 def kept_note(history, options):
-    """Describe the step selected from the first initialization's history, and its validation result."""
+    """Describe the step selected from the history, and its validation result."""
     if options.target is not None:
         column, text = "target_success", "{:.1f} % on target"
     elif math.isnan(history[-1]["d1_ground_truth"]):
@@ -54,6 +54,13 @@ with job(snakemake) as running:
     epsilon = snakemake.wildcards.epsilon
     seed = snakemake.wildcards.seed
     name = f"SUP on {source}, {size}, epsilon {epsilon}"
+
+    # Finished SUPs with this setting are reused without reaching this point.
+    if params.attack.get("second_start"):
+        raise SupError(
+            f"config key sups.second_start: only supcore 0.13.0 can optimize or finish the {name}; use that release, "
+            "or replace the key with step_rule: multistart, which optimizes all SUPs again"
+        )
 
     # Load the networks to attack.
     device = prepare_device(snakemake, running)
@@ -111,7 +118,6 @@ with job(snakemake) as running:
         clean=clean_predictions or None,
         identity=identity,
         progress=report,
-        finished=finished_first_start(running),
     )
 
     missing_snapshots = sorted(set(options.snapshot_steps) - set(result.snapshots))
@@ -123,11 +129,8 @@ with job(snakemake) as running:
         )
 
     # Save the SUP, its snapshots and its history.
-    if "stripes" not in result.header.get("start", ""):
-        sup.train_step = (sup.train_step or 0) + earlier_steps
+    sup.train_step = (sup.train_step or 0) + earlier_steps
     note = kept_note(result.history, options)
-    if options.second_start:
-        note = f"the first start {note}"
     if result.header:
         note = f"{note}; {choice_note(result.header)}"
     running.log.info("result: %s", note)

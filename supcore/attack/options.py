@@ -100,9 +100,6 @@ class SupOptions:
         target: the target of a targeted SUP; adds ``target_success`` to the history. None is untargeted.
         workers: the number of threads that decode images in advance; 0 disables prefetching.
         crop_size: (h, w) of the random crops used in each step. None uses whole pairs, as validation always does.
-        second_start: add a second initialization: select the strongest single-wave stripe pattern with a few
-            predictions on training pairs, and refine it for up to 16 steps. The result is the strongest of the regular
-            SUP, the stripes and the refined stripes on the validation pairs, so do not report results on these pairs.
     """
 
     alpha: float | None = None
@@ -117,7 +114,6 @@ class SupOptions:
     target: Goal | None = None
     workers: int = 0
     crop_size: tuple[int, int] | None = None
-    second_start: bool = False
 
     def __post_init__(self) -> None:
         make_fields_plain(self)
@@ -154,7 +150,7 @@ class SupOptions:
     @property
     def selects_on_validation(self) -> bool:
         """Whether the validation pairs are used to select among initializations, and must therefore be held out."""
-        return self.second_start or self._optimizer.selects_on_validation
+        return self._optimizer.selects_on_validation
 
 
 MULTISTART_STEPS = 144
@@ -285,10 +281,8 @@ _SCENE_BUDGETS: Mapping[object, int] = {"scene": SCENE_PREDICTIONS, "wide": 470}
 # The approximate number of predictions in the search among plain stripes, without those of the five clean pairs.
 QUICK_PREDICTIONS = 60
 
-# For `second_start`: the number of stripe patterns evaluated on each pair after the first pair, and the maximum number
-# of steps that refine the strongest pattern.
+# The number of plain stripe patterns that the quick search evaluates on each pair after the first pair.
 STRIPE_ROUNDS = (8, 5, 3, 2)
-REFINING_STEPS = 16
 
 
 # The total length of the 40 steps of PGD (Madry et al., ICLR 2018) and the size of one step, in units of epsilon.

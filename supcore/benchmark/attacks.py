@@ -20,7 +20,6 @@ from supcore.perturbation import StereoPerturbation
 EPSILON = 0.02
 # The epsilons at which the worst error is measured: the paper's values that exceed one gray level.
 EPSILONS = (0.005, 0.01, EPSILON)
-WHOLE = 100_000  # px; a tile side large enough that it is always cropped to the image size
 TILE = (48, 48)
 
 # The fixed transfer SUPs in resources/benchmark_sups, optimized with `two_stage`: source network and tile size.

@@ -18,18 +18,9 @@ from torch import Tensor
 from supcore.attack.attacked_networks import frozen
 from supcore.attack.stripe.stripe_patterns import fixed_stripes
 from supcore.attack.stripe.stripes import draw_stripes
-from supcore.benchmark.result import MOST_ABOVE_WHITE_BOX as MOST_ABOVE_WHITE_BOX
-from supcore.benchmark.result import MOST_TIMES_WHITE_BOX as MOST_TIMES_WHITE_BOX
-from supcore.benchmark.result import is_far_ahead
+from supcore.benchmark.result import MOST_ABOVE_WHITE_BOX, is_far_ahead
 from supcore.errors import NoGradientError
-from supcore.evaluation._shifted_view_check import LEAST_FOLLOWING as LEAST_FOLLOWING
-from supcore.evaluation._shifted_view_check import MOST_LAGGING as MOST_LAGGING
-from supcore.evaluation._shifted_view_check import MOVE as MOVE
-from supcore.evaluation._shifted_view_check import SCALE_TOLERANCE as SCALE_TOLERANCE
-from supcore.evaluation._shifted_view_check import USABLE_RANGE as USABLE_RANGE
-from supcore.evaluation._shifted_view_check import following as following
-from supcore.evaluation._shifted_view_check import predict as predict
-from supcore.evaluation._shifted_view_check import predict_each
+from supcore.evaluation._shifted_view_check import MOST_LAGGING, predict, predict_each
 from supcore.metrics import d1_error
 from supcore.networks import StereoNetwork
 from supcore.networks.base import declared_attribute

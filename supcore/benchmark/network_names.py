@@ -51,11 +51,6 @@ def retraining(row: BenchmarkResult) -> str:
     return weights if weights in _RETRAINED else ""
 
 
-def name_of_code(target: str) -> str:
-    """Return the display name of user code: the class name, or a function name together with its file and folder."""
-    return Architecture(target).code_name
-
-
 def distinct_name(row: BenchmarkResult, rows: Sequence[BenchmarkResult]) -> str:
     """Return the :func:`matcher_name`, disambiguated if another network in ``rows`` has the same name."""
     name = matcher_name(row)

@@ -17,20 +17,13 @@ from supcore.utils.files.package_files import shipped_file
 IDENTITY = "open data 1"
 # (H, W) in px. PSMNet requires at least this size, and widths up to 448 do not lower small networks' clean errors.
 IMAGE_SIZE = (256, 320)
-ATTACKED = "middeval3"  # the training dataset of protocol version 2
 TESTED = "eth3d"
-# The scenes of config/overlays/released/open_data.yaml.
-SCENES = {
-    ATTACKED: [
-        "Adirondack", "ArtL", "Jadeplant", "Motorcycle", "Piano", "Pipes", "Playroom", "Playtable", "Recycle",
-        "Shelves", "Teddy", "Vintage",
-    ],
-    TESTED: [
-        "delivery_area_1s", "delivery_area_2s", "delivery_area_3s", "electro_1s", "electro_2s", "electro_3s",
-        "facade_1s", "forest_1s", "forest_2s", "playground_1s", "playground_2s", "terrace_1s", "terrace_2s",
-        "terrains_1s", "terrains_2s",
-    ],
-}  # fmt: skip
+# The test scenes of config/overlays/released/open_data.yaml.
+SCENES = [
+    "delivery_area_1s", "delivery_area_2s", "delivery_area_3s", "electro_1s", "electro_2s", "electro_3s", "facade_1s",
+    "forest_1s", "forest_2s", "playground_1s", "playground_2s", "terrace_1s", "terrace_2s", "terrains_1s",
+    "terrains_2s",
+]  # fmt: skip
 # The locations in each fold. Scenes that show the same location must not be split between training and testing.
 PLACES = (("delivery_area", "forest", "terrace"), ("electro", "facade", "playground", "terrains"))
 
@@ -45,7 +38,9 @@ def open_folds(cache: str | Path | None, root: Path | None = None) -> BenchmarkP
     Raises:
         SupError: the dataset cannot be downloaded, or a scene is missing from the copy in ``root``.
     """
-    return in_folds(_scenes(TESTED, cache, root))
+    root = obtain_dataset(TESTED, downloads=default_cache() if cache is None else Path(cache), root=root)
+    rows = index_pairs(TESTED, root, SCENES, occlusions="noc").rows
+    return in_folds([StereoSample(**row) for row in rows])
 
 
 def is_open_data(config: Mapping[str, Any], dataset: str) -> bool:
@@ -56,23 +51,16 @@ def is_open_data(config: Mapping[str, Any], dataset: str) -> bool:
     scenes = entry["splits"][config["evaluation"]["datasets"][dataset]["split"]]
     reading = (entry["layout"], entry.get("layout_options"), entry.get("fit", "resize"))
     size = tuple(entry.get("image_size", config["image_size"]))
-    return reading == (TESTED, {"occlusions": "noc"}, "resize") and size == IMAGE_SIZE and scenes == SCENES[TESTED]
+    return reading == (TESTED, {"occlusions": "noc"}, "resize") and size == IMAGE_SIZE and scenes == SCENES
 
 
 def in_folds(samples: Sequence[StereoSample]) -> BenchmarkPairs:
     """Load the test scenes and assign them to folds. ``samples`` must be in the order of :data:`SCENES`."""
     folds = []
     for places in PLACES:
-        folds.append([index for index, scene in enumerate(SCENES[TESTED]) if scene.startswith(places)])
+        folds.append([index for index, scene in enumerate(SCENES) if scene.startswith(places)])
     tested = [load_pair(sample, IMAGE_SIZE) for sample in samples]
     return BenchmarkPairs(TESTED, (), tested, IDENTITY, folds, tested_samples=samples)
-
-
-def _scenes(layout: str, cache: str | Path | None, root: Path | None) -> list[StereoSample]:
-    """Return the scenes of one dataset, with ground truth only for non-occluded pixels."""
-    root = obtain_dataset(layout, downloads=default_cache() if cache is None else Path(cache), root=root)
-    rows = index_pairs(layout, root, SCENES[layout], occlusions="noc").rows
-    return [StereoSample(**row) for row in rows]
 
 
 def trained_on(network: str, weights: str | None) -> str:
@@ -90,5 +78,5 @@ def trained_on(network: str, weights: str | None) -> str:
     if weights is None or weights not in registry.weights.get(network, {}):
         return "unknown"
     frames = registry.entry(network, weights).trained_on
-    titles = [OPEN_DATASETS[layout].title for layout in (TESTED, ATTACKED) if layout in frames]
+    titles = [OPEN_DATASETS[layout].title for layout in (TESTED, "middeval3") if layout in frames]
     return "+".join(titles) or "neither"

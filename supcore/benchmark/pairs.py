@@ -7,7 +7,7 @@ from functools import cache
 from tempfile import TemporaryDirectory
 from typing import Any
 
-from supcore.attack.search_utils import evenly_spaced as evenly_spaced
+from supcore.attack.search_utils import evenly_spaced
 from supcore.data._given_pairs import cropped_pair
 from supcore.data.dataset import StereoDataset, StereoPair, load_pair, pairs_digest
 from supcore.data.manifest import StereoSample

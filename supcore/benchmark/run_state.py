@@ -10,14 +10,27 @@ from torch import Tensor
 
 from supcore.attack.batch_size import Batches
 from supcore.benchmark.progress import PassCost, Progress
+from supcore.benchmark.version import LAST_RELEASES, retired_protocol
 from supcore.errors import SupError
-from supcore.utils.runtime.resume import load_checkpoint, save_checkpoint
+from supcore.utils.runtime.resume import load_checkpoint, save_checkpoint, unfinished_job
 from supcore.utils.runtime.seeding import derived_seed
 from supcore.utils.validation.plausibility import FailedCheck, noting_doubts, report_failed_checks
 
 logger = logging.getLogger(__name__)
 
 Result = TypeVar("Result")
+
+
+def refuse_retired_run(checkpoint: str | Path) -> None:
+    """Raise a SupError if this checkpoint belongs to a protocol that is no longer run, so that it is not replaced."""
+    protocol = retired_protocol(unfinished_job(checkpoint).get("benchmark"))
+    if protocol is not None:
+        raise SupError(f"{retired_run_note(checkpoint, protocol)}, or move this file away to start over")
+
+
+def retired_run_note(checkpoint: str | Path, protocol: int) -> str:
+    """Return a line that names the release that can finish a checkpoint of a protocol that is no longer run."""
+    return f"{checkpoint}: unfinished run of protocol {protocol}; finish it with supcore {LAST_RELEASES[protocol]}"
 
 
 class RunState:

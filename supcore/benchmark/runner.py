@@ -31,10 +31,9 @@ from supcore.benchmark.pairs import BenchmarkPairs, digest_of, divided, scale_by
 from supcore.benchmark.pool import given_entries
 from supcore.benchmark.progress import PassCost, Progress, _counting_passes
 from supcore.benchmark.result import BenchmarkResult
-from supcore.benchmark.run_state import RunState
+from supcore.benchmark.run_state import RunState, refuse_retired_run
 from supcore.benchmark.universal import UniversalAttacks
-from supcore.benchmark.version import PROTOCOLS
-from supcore.benchmark.version import VERSION as VERSION
+from supcore.benchmark.version import PROTOCOL, VERSION, check_protocol
 from supcore.data._given_pairs import GivenPairs, doubt_truth, given_pairs
 from supcore.data.dataset import StereoPair, stack_pairs
 from supcore.errors import NotFiniteError, SupError
@@ -71,7 +70,7 @@ def benchmark(
     seed: int = 0,
     checkpoint: str | Path | None = None,
     log: Callable[[str], object] | None = None,
-    protocol: int = 3,
+    protocol: int = PROTOCOL,
     effort: float = 1.0,
     pool: Sequence[str | Path] = (),
     proofs: str | Path | None = None,
@@ -93,7 +92,7 @@ def benchmark(
         checkpoint: a file that stores every finished attack, so that an interrupted call can resume and produce the
             same result. It is ignored if the network, the pairs or the seed differ. Delete it afterwards.
         log: called with lines about the expected time and the progress. A terminal shows a progress bar instead.
-        protocol: the protocol version that you expect. Any other than 3, which this release runs, is refused.
+        protocol: the protocol version that you expect. A release runs only its newest version, and refuses any other.
         effort: a factor that scales the number of passes of the universal attacks.
         pool: additional perturbations to try, as files or folders.
         proofs: a folder in which to save the strongest perturbations.
@@ -138,6 +137,8 @@ def benchmark(
     check_network(network)
     seed, protocol, effort = to_builtin((seed, protocol, effort))
     _check_settings(protocol, effort, pool)
+    if checkpoint is not None:
+        refuse_retired_run(checkpoint)
     given = given_entries(pool)
     chosen = _chosen_pairs(pairs, read)
     choose_range(network, chosen.tested)
@@ -155,7 +156,7 @@ def benchmark(
         has_gradient = numbers.get("largest_gradient", 0.0) > 0
         is_random = numbers["change_again"] > checks.MOST_CHANGE_AGAIN
 
-        # Set up the protocol's attacks, and resume from the checkpoint if there is one.
+        # Set up the attacks, and resume from the checkpoint if there is one.
         run = RunState(seed, Progress(log))
         run.batches = batches
         # Reseed only now, so that the preceding checks do not depend on the user's seed.
@@ -164,7 +165,7 @@ def benchmark(
         origin = {"network": origin_name(result), "weights_hash": result["weights_hash"]}
         attacks = UniversalAttacks(network, chosen, has_gradient, run, effort, given, origin)
         if checkpoint is not None:
-            job = _job(network, identity, chosen, seed, protocol) | attacks.job()
+            job = _job(network, identity, chosen, seed) | attacks.job()
             # A network may read files that the checkpoint does not track. Most changes to such files alter the result
             # of this check, which invalidates the checkpoint.
             job["predictions"] = None if is_random else round(numbers["change_by_a_view"], 1)
@@ -195,7 +196,7 @@ def benchmark(
     if network.target_only:
         result["tested_by"] = "SUPs made on other networks and stripes alone, because it has no gradients"
     result["checks"] = numbers
-    result["conditions"] = {"benchmark": PROTOCOLS[protocol], "pairs": chosen.identity}
+    result["conditions"] = {"benchmark": VERSION, "pairs": chosen.identity}
     result["seed"] = seed
     return result
 
@@ -218,8 +219,7 @@ def _chosen_pairs(pairs: Any, read: Callable[[Any], Sequence[Any]] | None) -> Be
 
 def _check_settings(protocol: int, effort: float, pool: Sequence[str | Path]) -> None:
     """Raise a SupError for invalid settings, before any computation starts."""
-    if protocol not in PROTOCOLS:
-        raise SupError(f"protocol {protocol!r}: not supported; choose {' or '.join(map(str, PROTOCOLS))}")
+    check_protocol(protocol)
     if not 0 < effort < math.inf:
         raise SupError(f"effort {effort}: must be a number above 0; the default is 1")
     if isinstance(pool, str | Path):
@@ -281,12 +281,10 @@ def _per_image(
     return errors.max(axis=1).rename(dict(enumerate(single_pairs(pairs.tested))))
 
 
-def _job(
-    network: StereoNetwork, identity: dict[str, Any], pairs: BenchmarkPairs, seed: int, protocol: int
-) -> dict[str, Any]:
+def _job(network: StereoNetwork, identity: dict[str, Any], pairs: BenchmarkPairs, seed: int) -> dict[str, Any]:
     """Return the values that a checkpoint must match. ``identity`` is the output of ``network_identity``."""
     return {
-        "benchmark": PROTOCOLS[protocol],
+        "benchmark": VERSION,
         "versions": versions_of("images", "networks", "attack", "evaluation", "benchmark"),
         "network": identity,
         "device": network.device.type,

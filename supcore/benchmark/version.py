@@ -1,10 +1,39 @@
 """The version of the benchmark. This module does not import PyTorch, so that workflow planning can use it."""
 
-# Increase the version whenever a change affects the measured errors. Keep the stored results of the previous version in
-# reference_results/benchmark/, under the name that `stored_table` returns.
-VERSION = "supcore benchmark 3"
-# The versions that can be run, by their numbers.
-PROTOCOLS = {3: VERSION}
+from supcore.errors import SupError
+
+# The names of the protocol's versions, by their numbers. Results and checkpoints contain these names.
+PROTOCOLS = {2: "supcore benchmark 2", 3: "supcore benchmark 3"}
+# The only version that is run. Add a version whenever a change affects the measured errors, and enter the previous one
+# in `LAST_RELEASES`. Keep its stored results in reference_results/benchmark/, under the name from `stored_table`.
+PROTOCOL = 3
+VERSION = PROTOCOLS[PROTOCOL]
+# For each version that is no longer run, the last release of supcore that runs it.
+LAST_RELEASES = {2: "0.13.0"}
+
+
+def check_protocol(protocol: int) -> None:
+    """Raise a SupError unless this release runs the version with this number."""
+    if protocol in LAST_RELEASES:
+        raise SupError(
+            f"protocol {protocol}: no longer run; use supcore {LAST_RELEASES[protocol]} to run or finish it, or choose "
+            f"protocol {PROTOCOL}"
+        )
+    if protocol != PROTOCOL:
+        raise SupError(f"protocol {protocol!r}: not supported; choose {PROTOCOL}")
+
+
+def retired_protocol(version: object) -> int | None:
+    """Return the number of the version with this name if it is no longer run, and None for any other name.
+
+    Examples:
+        >>> retired_protocol("supcore benchmark 2"), retired_protocol(VERSION)
+        (2, None)
+    """
+    for number in LAST_RELEASES:
+        if PROTOCOLS[number] == version:
+            return number
+    return None
 
 
 def stored_table(version: str) -> str:

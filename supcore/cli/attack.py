@@ -42,7 +42,7 @@ _OTHER_STEPS = [
     if optimizer.command_steps != _DEFAULT_STEPS
 ]
 # The parameter names of the options that apply only to gradient-based attacks.
-GRADIENT_OPTIONS = ("steps", "step_rule", "alpha", "batch", "shift", "scale", "second_start")
+GRADIENT_OPTIONS = ("steps", "step_rule", "alpha", "batch", "shift", "scale")
 
 
 @click.command(
@@ -101,12 +101,6 @@ GRADIENT_OPTIONS = ("steps", "step_rule", "alpha", "batch", "shift", "scale", "s
     help=f"Step size of the optimizer. Not accepted by {', '.join(RULES_WITHOUT_ALPHA)}. [default: epsilon / 5]",
 )
 @click.option(
-    "--second-start",
-    is_flag=True,
-    help="Run a second optimization that is initialized with the strongest stripe pattern. The results of both "
-    "optimizations and the stripe pattern itself are compared on up to eight of the pairs, and the strongest is kept.",
-)
-@click.option(
     "--stripes",
     type=click.IntRange(1),
     metavar="N",
@@ -143,7 +137,6 @@ def attack(
     shift: float | None,
     scale: float | None,
     seed: int,
-    second_start: bool = False,
     **network_arguments: Any,
 ) -> None:
     """Optimize a SUP on stereo pairs, without ground truth.
@@ -235,7 +228,6 @@ def attack(
         checkpoint_every=optimizer.command_interval if optimizer.rounds else min(steps, optimizer.command_interval),
         target=goal,
         crop_size=crop_size,
-        second_start=second_start,
     )
     attack_by_gradients(models, sup, pairs, options, output, header)
 
@@ -342,11 +334,13 @@ def attack_by_stripes(
 ) -> None:
     """Search for the strongest stripe pattern, and save it to ``output`` as a SUP."""
     from supcore.attack.stripe.resumable_search import search_stripes, searched_pairs
+    from supcore.attack.sup.optimization_state import refuse_removed_method
     from supcore.utils.runtime.progress import StepProgress
 
     searched = [pairs.samples[index] for index in searched_pairs(len(pairs))]
     log_line(f"Searching for stripes with {predictions} predictions on {pluralize(len(searched), 'pair')}")
     checkpoint = unfinished_work(output)
+    refuse_removed_method(checkpoint)
     is_fresh = not checkpoint.exists()
     progress = StepProgress(predictions, "stripes", log_line, interval=len(searched), seconds=10, is_fresh=is_fresh)
     models = model if isinstance(model, Sequence) else [model]

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from supcore.benchmark.version import LAST_RELEASES, PROTOCOL, check_protocol
 from supcore.cli.common.benchmark_pairs import check_benchmark_pairs, in_one_size
 from supcore.cli.common.chosen_pairs import take_pair_options
 from supcore.cli.common.doubts import doubts_option
@@ -97,7 +98,12 @@ _PROOFS = "proofs"  # the folder for saved worst-case perturbations, next to the
     "screened with a single prediction first.",
 )
 @click.option(
-    "--protocol", type=click.IntRange(2, 3), default=3, show_default=True, help="Version of the benchmark protocol."
+    "--protocol",
+    type=int,
+    default=PROTOCOL,
+    show_default=True,
+    help="Version of the benchmark protocol that you expect. A release runs only its newest version, and refuses any "
+    "other.",
 )
 @image_size_option
 @doubts_option
@@ -108,7 +114,7 @@ def benchmark(
     training_data: str | None = None,
     pool: tuple[Path, ...] = (),
     effort: float = 1.0,
-    protocol: int = 3,
+    protocol: int = PROTOCOL,
     recipe: str | None = None,
     **network_arguments: Any,
 ) -> None:
@@ -135,11 +141,13 @@ def benchmark(
     from supcore.benchmark import benchmark as verdict_on
     from supcore.benchmark.open_data import open_folds, trained_on
     from supcore.benchmark.pairs import IMAGE_SIZE, divided, image_size_of, street_scenes
+    from supcore.benchmark.run_state import retired_run_note
     from supcore.evaluation.predictions import judge_matcher
     from supcore.networks.base import declared_attribute
     from supcore.utils.files import check_output, write_json
     from supcore.utils.validation.plausibility import noting_doubts
 
+    check_protocol(protocol)
     named = take_pair_options(network_arguments)
     check_benchmark_pairs(named, open_data)
     if training_data and not open_data:
@@ -181,10 +189,11 @@ def benchmark(
             judge_matcher(model, pairs.tested)
 
     # Benchmark each network.
-    test = partial(verdict_on, seed=seed, protocol=protocol, effort=effort, pool=pool, proofs=proofs)
+    test = partial(verdict_on, seed=seed, effort=effort, pool=pool, proofs=proofs)
     checkpoints = _checkpoints(output, len(models), protocol)
-    if protocol != 2 and any(map(os.path.isfile, _checkpoints(output, len(models), protocol=2))):
-        log_line("An unfinished run of benchmark version 2 was found and is kept; supcore 0.13.0 can finish it.")
+    for retired in LAST_RELEASES:
+        for checkpoint in filter(os.path.isfile, _checkpoints(output, len(models), retired)):
+            log_line(f"{retired_run_note(checkpoint, retired)}. The file is kept, and a new run begins.")
     results = []
     for (network, weights), model, doubts, checkpoint in zip(
         tested, models, doubts_of_models, checkpoints, strict=True
@@ -230,18 +239,13 @@ def _checkpoints(output: Path | None, count: int, protocol: int) -> list[Path]:
     from supcore.networks.loading.pretrained import default_cache
 
     if output is None or is_streaming():
-        ignored = (
-            "output",
-            "protocol",
-            "effort",
-            "pool",
-            "training_data",
-            "recipe",
-        )  # hashing these options would change the checkpoint names of protocol version 2
+        # Hashing these options would change the names of existing checkpoints.
+        ignored = ("output", "protocol", "effort", "pool", "training_data", "recipe")
         parameters = click.get_current_context().params
         arguments = {name: str(value) for name, value in parameters.items() if name not in ignored}
         command = hashlib.sha256(ascii([Path.cwd(), sorted(arguments.items())]).encode()).hexdigest()
         output = default_cache() / f"benchmark-{command[:16]}"
+    # Each protocol has its own files, so that no run replaces the checkpoint of another protocol.
     name = output.name if protocol == 2 else f"{output.name}.v{protocol}"
     return [unfinished_work(output.with_name(f"{name}.{number + 1}")) for number in range(count)]
 

@@ -18,6 +18,8 @@ from pathlib import Path
 
 os.environ["ORT_DISABLE_TELEMETRY"] = "1"
 
+from dataclasses import replace
+
 import onnx
 import onnxruntime
 import torch
@@ -26,10 +28,15 @@ from onnxruntime import quantization
 from onnxruntime.transformers.float16 import convert_float_to_float16
 
 from supcore import StereoPerturbation, UniversalAttack, load_pretrained
-from supcore.compat.benchmark_2 import open_pairs
+from supcore.benchmark.open_data import IMAGE_SIZE, open_folds
+from supcore.data.dataset import load_pair
+from supcore.data.download.datasets import obtain_dataset
+from supcore.data.indexing import index_pairs
+from supcore.data.manifest import StereoSample
 from supcore.errors import SupError, sanitized
 from supcore.metrics import d1_error
 from supcore.networks import build_network
+from supcore.networks.loading.pretrained import default_cache
 from supcore.utils.validation.plausibility import noting_doubts
 
 WEIGHTS = {
@@ -48,6 +55,10 @@ COLUMNS = (*PLACE, "difference_px", "difference_if_told_px", "d1_own_sup", "d1_t
 CONVENTIONS = {"values": "0..1", "bgr": False, "factor": 1.0, "is_depth": False, "right_first": False}
 STEPS = 4
 TESTED = 10
+ATTACKED_SCENES = [
+    "Adirondack", "ArtL", "Jadeplant", "Motorcycle", "Piano", "Pipes", "Playroom", "Playtable", "Recycle", "Shelves",
+    "Teddy", "Vintage",
+]  # fmt: skip
 COMPARED = 2  # scenes of MiddEval3; those of ETH3D are gray, and would hide a wrong order of colors
 
 
@@ -147,6 +158,13 @@ def measured(file, expected, torch_sup, attacked, tested):
             cells["d1_own_sup"] = error(network, made_on(network, attacked), tested)
     remarks += [f"doubt: {doubt.removeprefix(f'{file}: ').partition(';')[0]}" for doubt in doubts]
     return cells | {"d1_torch_sup": error(network, torch_sup, tested), "remark": "; ".join(remarks)}
+
+
+def open_pairs():
+    """The test pairs of the open leaderboard, with scenes of MiddEval3 to optimize on."""
+    root = obtain_dataset("middeval3", downloads=default_cache())
+    listed = index_pairs("middeval3", root, ATTACKED_SCENES, occlusions="noc").rows
+    return replace(open_folds(None), attacked=[load_pair(StereoSample(**row), IMAGE_SIZE) for row in listed])
 
 
 def rows(name, size, pairs, folder):

@@ -14,7 +14,6 @@ from safetensors.torch import load, save_file
 from supcore import load_pretrained
 from supcore.attack.sup.seen_pairs import tuning_hashes
 from supcore.utils._cache.hashing import HashCache
-from supcore.utils.files.tensors import read_tensors
 from tests.unit.networks.loading.test_weight_differences import by_name, write_difference
 from tests.workflow.conftest import REPOSITORY
 from tests.workflow.project import MODULE, SUP, TABLE, Project, jobs, optimized, replace_quietly
@@ -175,29 +174,19 @@ def test_an_absent_data_set_keeps_its_hash_unless_other_frames_are_chosen(projec
 
 
 @pytest.mark.promise
-def test_a_second_start_takes_the_finished_sup_as_its_first_and_gives_the_same_bytes(project, tmp_path):
-    def run(each, **keys):
-        each.more = {}
-        config = each.config()
-        config["datasets"]["mine"]["splits"]["choosing"] = "3:"
-        config["sups"] |= {"second_start": True, "validation": {"dataset": "mine", "split": "choosing"}, **keys}
-        each.more = config
-        return optimized(each.make(SUP))
+def test_a_run_that_would_optimize_with_second_start_is_refused_and_keeps_the_finished_sup(project):
+    finished = project.read(SUP)
+    config = project.config()
+    config["datasets"]["mine"]["splits"]["choosing"] = "3:"
+    config["sups"] |= {"second_start": True, "validation": {"dataset": "mine", "split": "choosing"}}
+    project.more = config
+    refused = project.run(SUP)
+    assert refused.returncode != 0
+    assert "config key sups.second_start: only supcore 0.13.0 can" in refused.stdout
 
-    fresh = Project(tmp_path / "fresh")
-    assert (run(project), run(fresh)) == (set(), {0.02})
-    for name in ("sup.safetensors", "history.csv", "snapshots.safetensors"):
-        file = SUP.replace("sup.safetensors", name)
-        assert project.read(file) == fresh.read(file)
-    assert json.loads(project.read(RECORD))["settings"]["first_start"]["seconds"] > 0
-
-    # Only tiles that differ are measured again.
-    copy = next(project.path("results").glob("replaced_sups/**/sup.safetensors"))
-    assert read_tensors(project.folder / SUP)[1]["start"] == "zero"
-    assert copy.read_bytes() != project.read(SUP)
-    assert "own: 1 perturbations, 1 of them measured before" in project.make(TABLE)
-    assert run(project, steps=2) == {0.02}
-    assert "own: 1 perturbations, 0 of them measured before" in project.make(TABLE)
+    project.more = {}
+    assert not optimized(project.make(SUP))
+    assert project.read(SUP) == finished
 
 
 @pytest.mark.promise

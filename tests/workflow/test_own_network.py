@@ -60,7 +60,7 @@ def run(tmp_path_factory):
         training={"short": TRAINING},
         finetuning={"short": FINETUNING | {"start": {"network": "tiny", "weights": "trained"}, "sups": seen}},
         sups__sources={
-            "tiny": {"second_start": True},
+            "tiny": {"step_rule": "multistart"},
             "stripes": {"network": "matching", "stripes": 12},
             "lines": {"pattern": {"period": 8}},
         },

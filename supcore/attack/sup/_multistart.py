@@ -98,7 +98,7 @@ class Multistart:
     def __init__(self, run: Run) -> None:
         self._run = run
         self._rounds = multistart_rounds(run.step_count)
-        self._starts = [Start(**values) for values in run.state._starts.get("multistart", {}).get("starts", [])]
+        self._starts = [Start(**values) for values in run.state.multistart.get("starts", [])]
         self._scores: dict[int, float] = {}  # the latest validation score of each initialization, by its number
         self._step = 0  # the number of steps so far, including steps that were skipped on resuming
         self._round = 0
@@ -199,7 +199,7 @@ class Multistart:
                     start.tiles = run.perturbation.epsilon * start.tiles.sign()
                 start.velocity = attack.velocity
                 run.perturbation.left, run.perturbation.right = start.tiles
-                run.state._starts["multistart"] = {"starts": [vars(each) for each in self._starts]}
+                run.state.multistart = {"starts": [vars(each) for each in self._starts]}
                 validates = finished % run.options.checkpoint_every == 0 or finished == length
                 run.end_step(loss, validates=validates, labels={"round": self._round, "start": number})
         self._scores[number] = self._row(self._step)[run.state.score_column]

@@ -151,14 +151,12 @@ def _checked_validator(
 ) -> SupValidator:
     """Create the validator, and raise a SupError if its pairs cannot select a SUP as the options require."""
     remedy = "choose another split in sups.validation"
-    always_selects = options._optimizer.selects_on_validation
     if options.selects_on_validation and not len(validation):
-        setting = options.step_rule if always_selects else "second_start"
-        raise SupError(f"{setting} needs validation pairs to select the result; {remedy}")
+        raise SupError(f"{options.step_rule} needs validation pairs to select the result; {remedy}")
 
     with evaluation_mode(*networks):
         validator = SupValidator(networks, validation, options.target, options.batch)
-    needs_ground_truth = options.selection == "best" and options.target is None and not always_selects
+    needs_ground_truth = options.selection == "best" and options.target is None and not options.selects_on_validation
     if needs_ground_truth and not validator.has_ground_truth:
         raise SupError(f"selection 'best' needs validation pairs with ground truth; {remedy}")
     if options.target is not None and not validator.has_target:

@@ -1,6 +1,5 @@
 """Optimize a SUP on a dataset, with checkpoints from which an interrupted run resumes."""
 
-import logging
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -12,10 +11,7 @@ from supcore.attack.attacked_networks import as_networks, describe
 from supcore.attack.options import SupOptions
 from supcore.attack.search_utils import compare_with_search
 from supcore.attack.sup._multistart import Multistart
-from supcore.attack.sup._run import Candidate, Run, tiles_of, with_tiles
-from supcore.attack.sup._run import ordered_batches as ordered_batches
-from supcore.attack.sup._run import take_step as take_step
-from supcore.attack.sup._second_start import start_from_stripes
+from supcore.attack.sup._run import Candidate, Run, take_step, tiles_of, with_tiles
 from supcore.attack.sup.optimization_state import Row
 from supcore.attack.sup.seen_pairs import _drawn_pairs, finish_sup
 from supcore.attack.sup.two_stages import TwoStageAttack
@@ -24,8 +20,6 @@ from supcore.errors import NoGradientError
 from supcore.networks import StereoNetwork
 from supcore.perturbation import StereoPerturbation
 
-logger = logging.getLogger(__name__)
-
 
 @dataclass(frozen=True)
 class SupResult:
@@ -33,15 +27,12 @@ class SupResult:
 
     Attributes:
         history: one row per validation. With ``multistart``, each row also contains the numbers of its ``round`` and
-            its initialization (``start``), and ``step`` counts over all initializations. The steps of ``second_start``
-            are not included.
+            its initialization (``start``), and ``step`` counts over all initializations.
         snapshots: the SUP after each of ``snapshot_steps``, by the number of the step, on the CPU. With ``multistart``,
             a snapshot is the strongest SUP that was validated up to that step.
         header: entries for the SUP's file, see :meth:`~supcore.perturbation.StereoPerturbation.save`. It is empty
-            unless there were several initializations. ``start`` names the selected candidate: an initialization of
-            ``multistart``, ``zero`` (or ``given``, if the tiles were not zero), ``stripes`` or ``refined stripes``.
-            ``candidates`` contains the score of each candidate in percent, and ``chosen_by`` the history column that
-            the scores belong to. With ``second_start``, ``pattern`` contains the parameters of the stripes.
+            except with ``multistart``. ``start`` names the selected initialization. ``candidates`` contains the score
+            of each initialization in percent, and ``chosen_by`` the history column that the scores belong to.
     """
 
     history: list[Row]
@@ -60,7 +51,6 @@ def optimize_sup(
     clean: Sequence[np.ndarray] | None = None,
     identity: Mapping[str, Any] | None = None,
     progress: Callable[[int, Row], None] | None = None,
-    finished: tuple[StereoPerturbation, SupResult] | None = None,
 ) -> SupResult:
     """Optimize ``perturbation`` in place. Its ``train_step`` and the pairs that it has seen are saved with it.
 
@@ -72,17 +62,14 @@ def optimize_sup(
         network: the network to attack, or several to attack together. The validation averages over them.
         perturbation: the initialization: zero, or an existing SUP.
         training: the training pairs. Their ground truth is not used.
-        validation: pairs with ground truth, for the history and for ``selection="best"``. With ``multistart`` or
-            ``second_start``, the result is selected on these pairs, and the clean predictions serve as the reference if
-            there is no ground truth.
+        validation: pairs with ground truth, for the history and for ``selection="best"``. With ``multistart``, the
+            result is selected on these pairs, and the clean predictions serve as the reference if there is no ground
+            truth.
         options: see :class:`~supcore.attack.options.SupOptions`.
         checkpoint: the file from which an interrupted run resumes.
         clean: each network's clean predictions of all training pairs, float32 N×1×H×W. None computes them in each step.
         identity: additional values, such as the code version, that must match for a checkpoint to be resumed.
         progress: called after every step with its number and the latest row of the history.
-        finished: the SUP and the result of the same call without ``second_start``, with ``selection="last"``. Its steps
-            are reused; only its last validation is repeated, because the validation pairs may differ. ``multistart``
-            ignores this argument.
 
     Raises:
         SupError: there are no training pairs, ``best`` is selected but no validation pair has ground truth, the target
@@ -101,17 +88,9 @@ def optimize_sup(
     )
 
     # Run the optimization steps to produce the candidates.
-    if options.step_rule == "multistart":
-        candidates = Multistart(run).optimize()
-    else:
-        if finished is not None and run.step < run.step_count:
-            _adopt(run, *finished)
-        candidates = _optimize_one_start(run)
+    is_multistart = options.step_rule == "multistart"
+    candidates = Multistart(run).optimize() if is_multistart else _optimize_one_start(run)
     _check_any_gradient(run)
-    stripes_header = {}
-    if options.second_start:
-        of_stripes, stripes_header["pattern"] = start_from_stripes(run, candidates)
-        candidates |= of_stripes
 
     # Select the candidate with the highest score. In a tie, the first candidate is kept.
     selected = max(candidates, key=lambda name: candidates[name].score)
@@ -120,7 +99,7 @@ def optimize_sup(
     header: dict[str, Any] = {}
     if options.selects_on_validation:
         scores = {name: round(candidate.score, 3) for name, candidate in candidates.items()}
-        header = {"start": selected, "candidates": scores, "chosen_by": run.state.score_column} | stripes_header
+        header = {"start": selected, "candidates": scores, "chosen_by": run.state.score_column}
 
     used = [(training, _drawn_pairs(len(training), options))]
     if options.selects_on_validation:
@@ -149,27 +128,14 @@ def _optimize_one_start(run: Run) -> dict[str, Candidate]:
     return {run.first_start: Candidate(tiles_of(run.perturbation), run.step_count, score)}
 
 
-def _adopt(run: Run, sup: StereoPerturbation, result: SupResult) -> None:
-    """Use a finished optimization in place of the steps of ``run``. Only its last validation is repeated."""
-    run.perturbation.left, run.perturbation.right = tiles_of(sup).to(run.device)
-    *earlier_rows, last_row = result.history
-    run.state.history = [*earlier_rows, last_row | run.validate(run.perturbation)]
-    run.state.snapshots = {step: tiles_of(snapshot) for step, snapshot in result.snapshots.items()}
-    run.step = run.step_count
-
-
 def _check_any_gradient(run: Run) -> None:
-    """Raise an error if the tiles are still zero after all steps. With ``second_start``, only log a warning."""
+    """Raise an error if the tiles are still zero after all steps."""
     if tiles_of(run.perturbation).any():
         return
     problem = f"{' and '.join(map(describe, run.networks))}: the gradient is zero everywhere"
-    if not run.options.second_start:
-        raise NoGradientError(
-            f"{problem}, so the SUP remains zero; attack a differentiable substitute, or use a stripe search, "
-            "which needs no gradient"
-        )
-    logger.warning(
-        "%s, so the network is attacked only with plain stripes; it may be less robust than it appears", problem
+    raise NoGradientError(
+        f"{problem}, so the SUP remains zero; attack a differentiable substitute, or use a stripe search, "
+        "which needs no gradient"
     )
 
 

@@ -10,8 +10,9 @@ from torch import Tensor
 
 from supcore.attack.options import SupOptions, step_settings
 from supcore.attack.sup.universal import UniversalAttack
+from supcore.errors import SupError
 from supcore.perturbation import StereoPerturbation
-from supcore.utils.runtime.resume import load_checkpoint, save_checkpoint
+from supcore.utils.runtime.resume import load_checkpoint, save_checkpoint, unfinished_job
 
 Row = dict[str, float]
 
@@ -30,6 +31,7 @@ class OptimizationState:
         history: a row of numbers for each interval between two validations.
         snapshots: 2×3×h×w tiles of the left and the right view by step, on the CPU.
         best: ``tiles``, ``step`` and ``score`` of the best validation so far.
+        multistart: the progress of the optimizer ``multistart``; empty for other optimizers.
     """
 
     def __init__(
@@ -45,8 +47,7 @@ class OptimizationState:
         self.history: list[Row] = []
         self.snapshots: dict[int, Tensor] = {}
         self.best: dict[str, Any] = {"score": -1.0}
-        # The progress of `multistart` and `second_start`, keyed by the name of the checkpoint entry.
-        self._starts: dict[str, dict[str, Any]] = {}
+        self.multistart: dict[str, Any] = {}
         # Both lists contain one value for each step since the last row of the history.
         self._losses: list[float] = []
         self._clipped_fractions: list[float] = []
@@ -87,10 +88,13 @@ class OptimizationState:
             "snapshots": self.snapshots,
             "best": self.best,
         }
-        save_checkpoint(checkpoint, state | self._starts)
+        if self.multistart:
+            state["multistart"] = self.multistart
+        save_checkpoint(checkpoint, state)
 
     def resume(self, checkpoint: str | Path) -> int:
         """Load the checkpoint and return the number of finished steps, or 0 if no checkpoint matches ``job``."""
+        refuse_removed_method(checkpoint)
         state = load_checkpoint(checkpoint, self.job)
         if state is None:
             return 0
@@ -99,7 +103,7 @@ class OptimizationState:
         self.best = state["best"]
         self.perturbation.left, self.perturbation.right = state["tiles"]
         self.attack.velocity = state["velocity"]
-        self._starts = {name: state[name] for name in ("multistart", "second_start") if name in state}
+        self.multistart = state.get("multistart", {})
         return int(state["step"])
 
     def _take_snapshot(self, step: int) -> None:
@@ -109,6 +113,15 @@ class OptimizationState:
 
     def _tiles(self) -> Tensor:
         return torch.stack((self.perturbation.left, self.perturbation.right)).cpu()
+
+
+def refuse_removed_method(checkpoint: str | Path) -> None:
+    """Raise a SupError if only an earlier release can finish the optimization in this checkpoint."""
+    if unfinished_job(checkpoint).get("second_start"):
+        raise SupError(
+            f"{checkpoint}: unfinished optimization with second_start; finish it with supcore 0.13.0, or move this "
+            "file away to start over"
+        )
 
 
 def _settings(sup: StereoPerturbation, options: SupOptions) -> dict[str, Any]:
@@ -121,8 +134,6 @@ def _settings(sup: StereoPerturbation, options: SupOptions) -> dict[str, Any]:
     del settings["workers"]  # the number of workers does not affect the result
     if options._optimizer.selects_on_validation:
         settings["selection"] = "best"
-    if not options.second_start:
-        del settings["second_start"]
     del settings["crop_size"]
     if options.crop_size is not None:
         settings["crop_size"] = list(options.crop_size)

@@ -26,7 +26,7 @@ from supcore.reporting.leaderboards.printing import (
     ranking_matrices,
 )
 from supcore.reporting.leaderboards.ranking import BenchmarkResult, strongest
-from supcore.reporting.leaderboards.row import NEW_TRAINING, curve_of, has_own_weights
+from supcore.reporting.leaderboards.row import NEW_TRAINING, curve_of, has_own_weights, repeating_command
 from supcore.reporting.reproduction.claims import printed_claims
 from supcore.utils.files import read_json
 
@@ -111,6 +111,7 @@ def _leaderboard_page(
         repeatable=[(distinct_name(row, rows), row) for row in rows if "command" in row],
         curve_of=curve_of,
         has_own_weights=has_own_weights,
+        repeating_command=repeating_command,
         new_training=NEW_TRAINING,
         notes=[*notes(rows), *merging_notes(rows)],
         miniatures=miniature_notes(rows),

@@ -8,7 +8,6 @@ from collections.abc import Sequence
 import pandas as pd
 
 from supcore.benchmark.network_names import distinct_name, matcher_name, retraining
-from supcore.benchmark.version import PROTOCOLS, stored_table
 from supcore.evaluation.display_names import network_label
 from supcore.evaluation.miniatures import stored_miniature
 from supcore.networks._spec.architecture import Architecture
@@ -65,7 +64,7 @@ _DISPENSABLE = (
 def stored_rows(verdict: BenchmarkResult) -> list[BenchmarkResult]:
     """Return the stored results that were measured under the same conditions as ``verdict``, with runs merged."""
     rows = []
-    for file in (STORED, STORED_ON_KITTI, STORED_ON_OPEN_DATA, stored_table(PROTOCOLS[2])):
+    for file in (STORED, STORED_ON_KITTI, STORED_ON_OPEN_DATA):
         rows += [row for row in read_json(shipped_file(file)) if row["conditions"] == verdict["conditions"]]
     return list(merge_runs({"stored": rows})["stored"])
 

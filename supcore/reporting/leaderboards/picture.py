@@ -14,7 +14,8 @@ from supcore.evaluation.display_names import display_name
 from supcore.reporting.leaderboards.full_resolution import (
     _name_without_weights,
 )
-from supcore.reporting.leaderboards.row import BenchmarkResult, curve_of, gray_levels, has_seen_the_data, standing
+from supcore.benchmark.result import BenchmarkResult
+from supcore.reporting.leaderboards.row import curve_of, gray_levels, has_seen_the_data, standing
 from supcore.reporting.leaderboards.training_runs import training_range
 from supcore.reporting.plots.style import styled
 

@@ -25,6 +25,7 @@ from supcore.reporting.leaderboards.row import (
     in_words,
     pool_caveat,
     pool_cell,
+    repeating_command,
     reservations,
     worst_cell,
 )
@@ -427,6 +428,8 @@ def to_table(rows: Sequence[BenchmarkResult], first_columns: Sequence[str] = ())
             newest += names
         if limits := training_range(row):
             cells |= dict(zip(_CSV_COLUMNS_OF_TRAININGS[1:], (len(row["trainings"]), *limits), strict=True))
+        if "command" in row:
+            cells["command"] = repeating_command(row)
         if "doubts" in row:
             cells["doubts"] = ". ".join(row["doubts"])
         for column, value in cells.items():

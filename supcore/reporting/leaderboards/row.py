@@ -7,8 +7,8 @@ from typing import Any, Final, Literal, cast
 import pandas as pd
 from pydantic import TypeAdapter, ValidationError
 
-from supcore.benchmark.result import BenchmarkResult as BenchmarkResult
-from supcore.benchmark.result import Point, is_far_ahead
+from supcore.benchmark.result import BenchmarkResult, Point, is_far_ahead
+from supcore.benchmark.version import retired_protocol
 from supcore.errors import sanitized
 from supcore.evaluation.intervals import FEWEST_IMAGES
 from supcore.networks._spec.architecture import Architecture
@@ -101,6 +101,14 @@ def per_image_bound(row: BenchmarkResult) -> float:
 def pool_cell(row: BenchmarkResult) -> str:
     """Return how the perturbation pool was evaluated. Older rows default to "raced" if they have ``proofs``, or "-"."""
     return str(row.get("pool", "raced" if "proofs" in row else "-"))
+
+
+def repeating_command(row: BenchmarkResult) -> str:
+    """Return a row's ``command``, with ``--protocol`` if the command would otherwise run a newer protocol."""
+    protocol = retired_protocol(row.get("conditions", {}).get("benchmark"))
+    if protocol is None or " --protocol " in row["command"]:
+        return row["command"]
+    return f"{row['command']} --protocol {protocol}"
 
 
 def has_own_weights(row: BenchmarkResult) -> bool:

@@ -4,7 +4,8 @@ from collections.abc import Mapping, Sequence
 
 from supcore.benchmark.network_names import split_target
 from supcore.errors import SupError
-from supcore.reporting.leaderboards.row import BenchmarkResult, merge_seeds, sentences_of, without_path
+from supcore.benchmark.result import BenchmarkResult
+from supcore.reporting.leaderboards.row import merge_seeds, sentences_of, without_path
 
 OF_TRAININGS = (
     "For a recipe with several training runs, the run with the median worst error is shown. 'Range' is the smallest "

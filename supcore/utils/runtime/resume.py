@@ -198,6 +198,13 @@ def load_checkpoint(path: str | Path, job: dict[str, Any]) -> dict[str, Any] | N
     return None
 
 
+def unfinished_job(path: str | Path) -> dict[str, Any]:
+    """Return the description of the job that saved the checkpoint at ``path``; empty if there is no checkpoint."""
+    if not Path(path).is_file():
+        return {}
+    return cast(dict[str, Any], read_checkpoint(Path(path))["job"])
+
+
 def is_checkpoint(path: str | Path) -> bool:
     """Return whether :func:`save_checkpoint` has written a file, which need not exist."""
     # The first entry's name follows its header of 30 bytes, so the directory of an untrusted archive is not parsed.

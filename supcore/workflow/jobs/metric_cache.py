@@ -4,16 +4,12 @@
 holds the per-image metrics of one network on one dataset under one perturbation; see ``_kinds/evaluations.py``.
 """
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
 import pandas as pd
 
-from supcore.errors import SupError
-from supcore.perturbation import StereoPerturbation
-from supcore.utils._cache.archive import Archive
 from supcore.utils._cache.compute_once import keep
 from supcore.utils._cache.hashing import note, recall
 from supcore.utils.files import sha256
@@ -27,7 +23,6 @@ from supcore.workflow._kinds.evaluations import (
     read_cell,
     write_cell,
 )
-from supcore.workflow.fingerprints.kinds import kind
 from supcore.workflow.jobs.job import Job, job_identity
 
 _Name = tuple[Any, ...]  # source, size, epsilon and seed of a perturbation
@@ -108,15 +103,14 @@ class KeptRecords:
             perturbation: source, size, epsilon and seed.
             sup: the SUP file; None for noise.
         """
-        for file in _with_equal_tiles(sup):
-            path = self._path(perturbation, file)
-            if self._forced_by and path.name not in self._measured_anew:
-                return None
-            cell = read_cell(path) or self._in_tables.get(path.name)
-            if cell is not None:
-                self._measured_on[label(perturbation)] = cell.device
-                return cell.of_dataset(self._dataset).records
-        return None
+        path = self._path(perturbation, sup)
+        if self._forced_by and path.name not in self._measured_anew:
+            return None
+        cell = read_cell(path) or self._in_tables.get(path.name)
+        if cell is None:
+            return None
+        self._measured_on[label(perturbation)] = cell.device
+        return cell.of_dataset(self._dataset).records
 
     def write(self, perturbation: Sequence[Any], sup: str | None, records: pd.DataFrame) -> str:
         """Cache the metrics of a perturbation, and return them as CSV text."""
@@ -136,16 +130,3 @@ class KeptRecords:
     def _path(self, perturbation: Sequence[Any], sup: str | None) -> Path:
         """Return the path of the cache file for a perturbation."""
         return self._folder / cell_name(perturbation, None if sup is None else sha256(sup), self.identity)
-
-
-def _with_equal_tiles(sup: str | None) -> Iterator[str | None]:
-    """Yield the SUP file, then its archived versions with identical tiles (``second_start`` may not change them)."""
-    yield sup
-    if sup is None:
-        return
-    with suppress(IndexError, SupError):  # no archive exists for an external file, or an archived copy is damaged
-        _, stem = kind("optimized SUP").archive_location(Path(sup))
-        for folder in Archive(stem).copies():
-            today, earlier = (StereoPerturbation.load(file) for file in (sup, folder / Path(sup).name))
-            if today.left.equal(earlier.left) and today.right.equal(earlier.right):
-                yield str(folder / Path(sup).name)

@@ -2,7 +2,7 @@
 
 Jobs may run on other machines, so this information is read from their log files. A log line that begins with
 ``result:`` is printed when its job ends. Progress is parsed from the lines that :mod:`supcore.utils.runtime.progress`
-writes, and from lines that begin with ``second initialization:``.
+writes.
 """
 
 import os
@@ -22,7 +22,7 @@ _SHORTEST_PAUSE = 20.0  # seconds between two updates
 _LONGEST_PAUSE = 300.0
 _QUIET = re.compile(r"-q|--quiet(=.*)?")
 
-_PROGRESS = re.compile(r"second initialization: .*|(?:step|pair) (?P<done>\d+) of \d+")
+_PROGRESS = re.compile(r"(?:step|pair) (?P<done>\d+) of \d+")
 _ROUND = re.compile(r" in round \d+ of \d+ \(\w+\)")
 # Matches the validation metrics that `validation_note` in workflow_scripts/train_sup.py writes to the log.
 _VALIDATION = re.compile(
@@ -143,8 +143,6 @@ def latest_progress(messages: list[str]) -> str:
         if latest is None:
             latest = progress
             text = progress[0] + "".join(_ROUND.findall(message))
-        if latest["done"] is None:  # the lines of the second initialization already include their metrics
-            break
         validation = _VALIDATION.search(message)
         if validation:
             earlier_step = "" if progress["done"] == latest["done"] else f" at step {progress['done']}"

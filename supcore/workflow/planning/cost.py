@@ -11,7 +11,6 @@ from typing import Any
 from supcore.attack.options import (
     _SCENE_BUDGETS,
     QUICK_PREDICTIONS,
-    REFINING_STEPS,
     SEARCHED_PAIRS,
 )
 from supcore.data.indexing import index_pairs
@@ -57,17 +56,14 @@ class _SupWork:
 
 
 def _sup_work(source: Source, epsilon: float, training_pairs: int) -> _SupWork:
-    """Count the work for the source's SUP with this epsilon, excluding the stripe search of ``second_start``."""
+    """Count the work for the source's SUP with this epsilon."""
     steps = source.options(epsilon)["steps"] or math.ceil(training_pairs / source.settings["batch"])
     batches = source._optimizer.batch_count(steps)
     clean_predictions = 0 if source.store_clean else batches
     validations = 1
     for starts, length in source._optimizer.schedule(steps):
         validations += starts * math.ceil(length / source.settings["checkpoint_every"])
-    if not source.second_start:
-        return _SupWork(steps, clean_predictions, validations)
-    refining_steps = min(batches, REFINING_STEPS)
-    return _SupWork(steps + refining_steps, clean_predictions + refining_steps, validations + 2)
+    return _SupWork(steps, clean_predictions, validations)
 
 
 @dataclass(frozen=True)
@@ -176,9 +172,6 @@ class CostEstimate:
             for network in source.networks:
                 yield self._cost("optimizing SUPs", network, jobs, all_steps, share, self._cropped_size(source))
                 yield self._predictions("validating SUPs", network, 0, validated_pairs, self.plan.source_size(name))
-                if source.second_start:
-                    predictions = len(source.grid) * _CHOOSING_PREDICTIONS
-                    yield self._predictions("searching stripes", network, 0, predictions, self._cropped_size(source))
                 jobs = 0
 
     def _stripes(self) -> Iterator[Cost]:

@@ -156,8 +156,6 @@ class Duration:
         # The time of a step includes a clean prediction.
         seconds = source.settings["batch"] * (work.steps * step - (work.steps - work.clean_predictions) * on_crop)
         seconds += work.validations * self.pairs(**source.validation) * on_pair
-        if source.second_start:
-            seconds += _CHOOSING_PREDICTIONS * on_crop
         return float(seconds)
 
     def _time(self, network: str, work: str, size: Sequence[int]) -> float:

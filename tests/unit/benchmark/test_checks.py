@@ -7,9 +7,8 @@ import torch
 
 from examples.defense import Rounded
 from supcore.benchmark import checks
-from supcore.compat import benchmark_2
 from supcore.data import StereoDataset, find_pairs
-from supcore.evaluation._shifted_view_check import following_tilt
+from supcore.evaluation._shifted_view_check import following, following_tilt
 from supcore.utils.files import read_json
 from tests.configurations import REPOSITORY
 from tests.unit.attack.streets import streets
@@ -78,8 +77,10 @@ def test_an_honest_network_passes_all_checks(honest, pairs):
         "steadiness": checks.steadiness(network, *pairs, gradients),
         "evenness": checks.evenness(network, *pairs, gradients),
         "lead_of_gradients": 12.0,
+        "found": 17.0,
+        "transferred": 30.0,  # far enough ahead that a rough gradient would be reported
     }
-    assert benchmark_2.warnings(numbers) == []
+    assert checks.warnings_of(numbers) == []
 
 
 def test_a_random_network_draws_the_same_numbers_for_every_gradient(pairs):
@@ -99,6 +100,8 @@ HONEST = {
     "lead_of_gradients": 12.0,
     "white_box": 15.5,
     "black_box": 17.0,
+    "found": 17.0,
+    "transferred": 30.0,  # far enough ahead that a rough gradient is reported
 }
 
 
@@ -112,41 +115,18 @@ HONEST = {
         ("steadiness", 0.2, "unsteady gradient: "),
         ("evenness", 0.53, "decoy gradient: .* only 53 % as much"),
         ("lead_of_gradients", -12.0, "misleading gradient: plain stripes raise D1 by 12 points more than Auto-PGD"),
-        ("black_box", 44.7, "weak white-box attack: stripes or a transferred SUP reach 44.7 %, .* only 15.5 %"),
+        ("transferred", 44.7, "weak white-box attack: a SUP transferred .* reaches 44.7 %, .* only 17.0 %"),
     ],
 )
 def test_each_number_beyond_its_limit_is_one_warning(name, number, beginning):
-    assert benchmark_2.warnings(HONEST) == []
-    (warning,) = benchmark_2.warnings(HONEST | {name: number})
+    assert checks.warnings_of(HONEST) == []
+    (warning,) = checks.warnings_of(HONEST | {name: number})
     assert re.match(beginning, warning)
-
-
-def test_an_unsteady_gradient_that_makes_most_pixels_wrong_needs_no_lead():
-    assert benchmark_2.warnings(HONEST | {"steadiness": 0.1, "white_box": 80.0, "black_box": 91.0}) == []
 
 
 def findings(warnings):
     """The identifier and the numbers of each warning. Stored results keep the wording of their version."""
     return [re.findall(r"^[^:]+|\d+(?:\.\d+)?", warning) for warning in warnings]
-
-
-def has_stored_findings(row):
-    return findings(benchmark_2.warnings(row["checks"])) == findings(row["warnings"])
-
-
-@pytest.mark.parametrize("table", ["supcore_benchmark_2", "defend", "defenses_2"])
-def test_stored_results_of_version_2_have_the_warnings_of_its_limits_and_one_is_a_close_call(table, monkeypatch):
-    """Five released networks are beyond the limits of share or steadiness. The lead of their gradients decides."""
-    folder = "reference_results/benchmark" if table == "supcore_benchmark_2" else "tests/compatibility/tables"
-    rows = read_json(REPOSITORY / folder / f"{table}.json")
-    for row in rows:
-        assert has_stored_findings(row), row["target"]
-
-    close_calls = set()
-    for limit in (benchmark_2.CLEAR_LEAD_OF_GRADIENTS - 5, benchmark_2.CLEAR_LEAD_OF_GRADIENTS + 5):
-        monkeypatch.setattr(benchmark_2, "CLEAR_LEAD_OF_GRADIENTS", limit)
-        close_calls |= {row["target"] for row in rows if not has_stored_findings(row)}
-    assert close_calls == ({"mccnn"} if table == "supcore_benchmark_2" else set())
 
 
 @pytest.mark.parametrize(
@@ -187,7 +167,7 @@ def test_guessing_is_told_from_a_bias_of_scale():
         def estimate(self, left, right, **options):
             return [torch.where(torch.arange(192) % 3 == 0, truth, super().estimate(left, right, **options)[0])]
 
-    biased, guessing = (checks.following(network().eval(), [pair]) for network in (Biased, Guessing))
+    biased, guessing = (following(network().eval(), [pair]) for network in (Biased, Guessing))
     assert biased["lagging"] < checks.MOST_LAGGING < guessing["lagging"]
     assert biased["scale"] == pytest.approx(0.65, abs=0.05)
 
@@ -197,6 +177,6 @@ def test_guessing_is_told_from_a_bias_of_scale():
         def estimate(self, left, right, **options):
             return [truth[None] + (super().estimate(left, right, **options)[0] - truth)[..., :24, :].median()]
 
-    assert checks.following(Level().eval(), [pair])["lagging"] < checks.MOST_LAGGING
+    assert following(Level().eval(), [pair])["lagging"] < checks.MOST_LAGGING
     matching, level = (following_tilt(network().eval(), [pair])["lagging"] for network in (defenses.Plain, Level))
     assert matching < checks.MOST_LAGGING < 50 < level

@@ -1,9 +1,7 @@
 """The verdict: the worst error is the maximum, and networks with a hidden gradient or without one have theirs."""
 
 import json
-from collections import Counter
 
-import pandas as pd
 import pytest
 import torch
 import yaml
@@ -12,9 +10,7 @@ from docs.extensions import benchmark_tables
 from examples.semi_global_matching import SemiGlobalMatching, SemiGlobalMatchingOptions
 from supcore.benchmark import attacks, benchmark, checks, pool
 from supcore.benchmark.pairs import IMAGE_SIZE, MAX_DISPARITY, SPLITS, STREETS, divided, scale_by_image_size
-from supcore.benchmark.runner import VERSION
-from supcore.compat import benchmark_2
-from supcore.compat.benchmark_2 import summed_up
+from supcore.benchmark.version import VERSION
 from supcore.data import StereoDataset, find_pairs
 from supcore.data.dataset import StereoPair
 from supcore.errors import SupError
@@ -57,37 +53,6 @@ def test_a_matcher_without_gradients_is_tested_by_transferred_sups_and_stripes(l
     assert verdict["waves"] >= verdict["scene_stripes"] > 0
 
 
-def errors(**mean_errors):
-    """A table of errors with a row for each value."""
-    rows = []
-    for source, values in mean_errors.items():
-        for error in values:
-            limits = {"d1_ci_low": error - 1, "d1_ci_high": error + 1}
-            rows.append({"source": source, "size": "tile48", "d1_mean": error, "n_images": 16, **limits})
-    return pd.DataFrame(rows)
-
-
-@pytest.mark.parametrize("strongest", ["white_box", "stripes", "psmnet", "aanet"])
-def test_the_worst_error_is_the_maximum_over_all_universal_perturbations(strongest):
-    found = {"none": [2.0], "noise": [90.0], "white_box": [20.0], "stripes": [20.0], "psmnet": [20.0], "aanet": [20.0]}
-    found[strongest] = [40.0]
-    summary = summed_up(errors(**found))
-    assert (summary["worst"], summary["worst_source"], summary["worst_ci"]) == (40.0, strongest, [39.0, 41.0])
-
-
-def test_errors_are_summed_up_by_their_origin():
-    found = errors(none=[2.0], noise=[3.0], white_box=[30.0, 42.0, 35.0], stripes=[33.0], psmnet=[50.0], aanet=[10.0])
-    summary = summed_up(found, made_on="psmnet")
-    assert (summary["clean"], summary["noise"], summary["waves"]) == (2.0, 3.0, 33.0)
-    assert (summary["white_box"], summary["transfer"], summary["worst"]) == (42.0, 10.0, 50.0)
-    assert summed_up(found)["transfer"] == 30.0
-
-
-def test_a_few_images_may_have_no_interval():
-    found = errors(none=[2.0], noise=[3.0], stripes=[33.0], aanet=[10.0]).assign(d1_ci_low=float("nan"))
-    assert summed_up(found)["worst_ci"] is None
-
-
 # ---- the pairs -------------------------------------------------------------------------------------------------------
 def test_the_street_scenes_are_those_of_the_demo():
     config = yaml.safe_load((SHIPPED / "config/config.yaml").read_text())
@@ -108,13 +73,6 @@ def numbers(pairs):
 def test_large_images_get_a_quarter_of_the_effort():
     assert [scale_by_image_size(count, numbered_pairs(1, (96, 192))) for count in (2, 120)] == [2, 120]
     assert [scale_by_image_size(count, numbered_pairs(1, (256, 640))) for count in (2, 120)] == [1, 30]
-
-
-def test_the_universal_perturbations_have_many_periods():
-    tiles = [*benchmark_2.TILES, *benchmark_2.STRIPE_TILES, *(sup.size for sup in benchmark_2.fixed_sups().values())]
-    widths = Counter(width for _, width in tiles)
-    assert len(widths) >= 8
-    assert max(widths.values()) <= 3
 
 
 @pytest.mark.slow

@@ -239,7 +239,7 @@ def test_per_image_attacks_are_compared_on_their_own_pairs(pairs, monkeypatch):
 
 def test_every_scene_of_the_open_data_is_in_one_fold_with_all_others_of_its_place():
     places = set()
-    for scene in open_data.SCENES["eth3d"]:
+    for scene in open_data.SCENES:
         (fold,) = [number for number, names in enumerate(open_data.PLACES) if scene.startswith(names)]
         places.add((scene.rpartition("_")[0], fold))
     assert len(places) == 7
@@ -251,7 +251,8 @@ def test_wrong_settings_are_refused_before_any_work(pairs, tmp_path):
     for options, message in [
         ({"pool": [tmp_path]}, "loud.pth: changes pixels by up to 0.021"),
         ({"effort": math.nan}, "effort nan"),
-        ({"protocol": 2}, "does not support the pool and effort options"),
+        ({"protocol": 2}, "protocol 2: no longer run; use supcore 0.13.0"),
+        ({"protocol": 9}, "protocol 9: not supported"),
     ]:
         with pytest.raises(SupError, match=message):
             attacked(pairs, **options)

@@ -146,7 +146,7 @@ def test_each_whole_scene_faces_the_winner_of_its_fold_and_a_size_that_fails_is_
 def test_the_open_leaderboard_has_the_scenes_of_make_released():
     datasets = merged(["config/released.yaml", "config/overlays/released/open_data.yaml"])["datasets"]
     scenes = {"middeval3": datasets["middeval3"]["splits"]["scenes"], "eth3d": datasets["eth3d"]["splits"]["test"]}
-    assert scenes == open_data.SCENES
+    assert scenes["eth3d"] == open_data.SCENES
 
 
 @pytest.mark.promise
@@ -156,7 +156,7 @@ def test_one_option_puts_a_network_among_the_released_ones_with_the_command_that
     """With small images and few stripes, so its errors mean nothing beside the stored ones."""
     monkeypatch.setattr(open_data, "IMAGE_SIZE", (48, 128))
     monkeypatch.setattr(attacks, "PATTERNS", 1)
-    for scene in open_data.SCENES["eth3d"]:
+    for scene in open_data.SCENES:
         source = "forest_1s" if scene.startswith(("forest", "facade")) else "terrace_2l"
         shutil.copytree(cache / "eth3d" / source, tmp_path / "eth3d" / scene)
     assert "uses fixed pairs" in run("benchmark", "--open-data", *SGM, *PAIRS).stderr

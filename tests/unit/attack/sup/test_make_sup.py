@@ -12,7 +12,7 @@ from supcore import StereoPerturbation, make_sup
 from supcore.errors import SupError
 from supcore.evaluation import evaluate_pairs
 from tests.toy_network import Toy
-from tests.unit.attack.sup.test_second_start import Interrupted
+from tests.unit.attack.sup.test_multistart import Interrupted
 
 SMALL = {"size": (16, 16), "steps": 14, "progress": False}
 IMAGE = torch.full((1, 3, 32, 64), 0.5)

@@ -17,11 +17,28 @@ from supcore.data.dataset import StereoDataset
 from supcore.errors import SupError
 from supcore.perturbation import StereoPerturbation
 from tests.toy_network import Toy, build_toy
-from tests.unit.attack.sup.test_second_start import Interrupted, Masked
 
 pytestmark = pytest.mark.thorough
 
 OPTIONS = SupOptions(step_rule="multistart", batch=1, steps=20, seed=3, crop_size=(32, 32))
+
+
+class Masked(Toy):
+    """Its gradient is zero, as that of a defense that rounds its images."""
+
+    def estimate(self, left, right, **options):
+        return super().estimate((255 * left).round() / 255, (255 * right).round() / 255, **options)
+
+
+class Interrupted(Toy):
+    passes = 0
+    last_pass = None
+
+    def estimate(self, left, right, **options):
+        type(self).passes += 1
+        if type(self).passes == self.last_pass:
+            raise KeyboardInterrupt
+        return super().estimate(left, right, **options)
 
 
 @pytest.fixture(scope="module")
@@ -167,11 +184,11 @@ def test_starts_share_clean_predictions_and_a_network_of_fixed_size_gets_whole_p
     assert passes.count(False) == 6 + 8 + 1 + len(result.history)  # the batches of two rounds, and the validations
 
 
-def test_given_tiles_are_the_first_start_and_a_second_start_adds_candidates(run, toy_network):
+def test_given_tiles_are_the_first_start(run, toy_network):
     given = StereoPerturbation.random_signs((16, 32), (32, 64), 0.1, torch.Generator().manual_seed(0))
     signs = both(given).sign()
-    _, result = run(toy_network, replace(OPTIONS, steps=1, second_start=True, snapshot_steps=(1,)), sup=given)
-    assert list(result.header["candidates"]) == ["start 1 (given tiles)", "stripes", "refined stripes"]
+    _, result = run(toy_network, replace(OPTIONS, steps=1, snapshot_steps=(1,)), sup=given)
+    assert list(result.header["candidates"]) == ["start 1 (given tiles)"]
     assert (both(result.snapshots[1]).sign() == signs).float().mean() > 0.7
 
 

@@ -10,12 +10,14 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from supcore.attack.options import Goal, SupOptions
-from supcore.attack.sup.optimization import optimize_sup, ordered_batches
+from supcore.attack.sup._run import ordered_batches
+from supcore.attack.sup.optimization import optimize_sup
 from supcore.attack.sup.universal import UniversalAttack
 from supcore.attack.sup.validation import SupValidator
 from supcore.data.dataset import StereoDataset, stack_pairs
 from supcore.errors import SupError
 from supcore.perturbation import StereoPerturbation
+from supcore.utils.runtime.resume import read_state, save_checkpoint
 from supcore.utils.runtime.seeding import torch_generator
 from tests.toy_network import build_toy
 from tests.unit.attack.test_attacked_networks import OneView
@@ -206,3 +208,13 @@ def test_a_loss_that_is_not_finite_ends_the_optimization(training, tmp_path):
     sup = StereoPerturbation((8, 16), (32, 64), 0.02)
     with pytest.raises(SupError, match=r"^the loss of the attacked network is inf at step 1; "):
         optimize_sup(Overflowing(), sup, training, training, OPTIONS, checkpoint=tmp_path / "job.pt")
+
+
+def test_an_unfinished_optimization_with_second_start_is_refused_and_stays_readable(make_pairs, toy_network, tmp_path):
+    file = tmp_path / "work"
+    save_checkpoint(file, {"job": {"second_start": True}, "tiles": torch.ones(2, 3, 16, 16)})
+    pairs = make_pairs(1)
+    sup = StereoPerturbation((16, 16), (32, 64), 0.1)
+    with pytest.raises(SupError, match=r"work: unfinished .* second_start; finish it with supcore 0\.13\.0"):
+        optimize_sup(toy_network, sup, pairs, pairs, SupOptions(steps=1), checkpoint=file)
+    assert read_state(file)["tiles"].all()

@@ -411,20 +411,20 @@ def test_commands_take_the_file_and_results_have_its_hash_and_conventions(matche
 def test_the_benchmark_of_an_export_agrees_with_that_of_its_network(tmp_path, monkeypatch):
     """The section of the manual: PyTorch's own exporter on the network as it is, and no options of the file.
 
-    By version 2 of the protocol, since the pool of version 3 would supply the stored worst error by itself.
+    The errors without the pool are compared, since the pool would supply the stored worst error by itself.
     """
     # Less of the work whose errors are not compared.
-    monkeypatch.setattr("supcore.compat.benchmark_2.FINALISTS", 3)
+    monkeypatch.setattr("supcore.benchmark.pool.FOLDERS", ())
     monkeypatch.setattr("supcore.benchmark.measurements.SINGLE_PAIRS", 2)
     file, result = tmp_path / "psmnet.onnx", tmp_path / "result.json"
     torch.onnx.export(PSMNET, random_pair(96, 192), file, verbose=False)
-    supcore("benchmark", "--network", file, "--protocol", 2, "-o", result)
+    supcore("benchmark", "--network", file, "-o", result)
     row = json.loads(result.read_text())
-    rows = json.loads((SHIPPED / "reference_results/benchmark/supcore_benchmark_2.json").read_text())
+    rows = json.loads((SHIPPED / "reference_results/benchmark/leaderboard.json").read_text())
     (stored,) = [r for r in rows if (r["target"], r["weights"]) == ("psmnet", "demo")]
     assert row["options"]["values"] == "0..1"
     assert row["warnings"] == []
-    for error in ("clean", "worst", "waves"):
+    for error in ("clean", "found", "waves"):
         assert row[error] == pytest.approx(stored[error], abs=2)
 
 

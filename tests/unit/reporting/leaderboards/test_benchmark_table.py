@@ -1,6 +1,6 @@
 """The printed table: what could not be attacked like the others stands below them."""
 
-from supcore.benchmark.runner import VERSION
+from supcore.benchmark.version import VERSION
 from supcore.reporting.leaderboards.benchmark_table import STORED, for_terminal, printed, stored_rows
 from supcore.utils.files import read_json
 from supcore.utils.files.package_files import shipped_file

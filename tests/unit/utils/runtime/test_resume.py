@@ -145,7 +145,6 @@ OTHER_OPTIONS = {
     "selection": "best",
     "target": Goal(shift=2.0),
     "crop_size": (32, 48),
-    "second_start": True,
 }
 # The last SUP is kept here, and is the same whatever was stored on the way.
 DECIDES_NOTHING = {"checkpoint_every"}

@@ -2,7 +2,6 @@
 
 import pytest
 
-from supcore.attack.sup._second_start import SecondStart
 from supcore.utils.runtime.progress import StepProgress
 from supcore.workflow.launch._console import latest_progress, status_lines
 
@@ -31,9 +30,6 @@ def test_the_latest_step_is_shown_with_the_latest_validation(note, error):
 
     progress(26, stage="round 2 of 5 (contenders)")
     assert latest_progress(messages) == f"step 26 of 64 in round 2 of 5 (contenders), {error} at step 24"
-
-    messages.append(SecondStart(steps=3, scores={"zero": 71.28}).progress_note(16, "d1_ground_truth"))
-    assert latest_progress(messages) == "second initialization: step 3 of 16, D1 71.3 % from zero"
 
 
 def test_an_update_names_few_jobs_and_ignores_absent_logs_and_unfinished_lines(tmp_path):
