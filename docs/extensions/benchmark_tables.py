@@ -6,8 +6,8 @@ import pandas as pd
 
 from docs.extensions.stored_runs import REPOSITORY, STORED
 from supcore.benchmark.network_names import matcher_name
+from supcore.benchmark.result import BenchmarkResult
 from supcore.reporting.leaderboards.row import (
-    BenchmarkResult,
     caveats,
     curve_cells,
     error_cells,

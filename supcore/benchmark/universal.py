@@ -10,7 +10,6 @@ from supcore.attack.search_utils import compare_with_search, evenly_spaced
 from supcore.attack.sup.seen_pairs import tuning_hashes
 from supcore.benchmark.aggregation import OWN, constant_error, outcome, transferred_errors, winners, winners_by_epsilon
 from supcore.benchmark.checks import warnings_of
-from supcore.evaluation._shifted_view_check import following
 from supcore.benchmark.fold_attacks import Effort, FoldAttacks, takes_whole_pool
 from supcore.benchmark.folds import folds_of
 from supcore.benchmark.measurements import _per_image_work
@@ -19,6 +18,7 @@ from supcore.benchmark.pool import PoolEntry, names_its_pairs, shipped_entries
 from supcore.benchmark.progress import PassCost
 from supcore.benchmark.result import BenchmarkResult
 from supcore.benchmark.run_state import RunState
+from supcore.evaluation._shifted_view_check import following
 from supcore.networks import StereoNetwork
 from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 

@@ -1,5 +1,5 @@
-# AnyNet and RTStereoNet, fine-tuned three times with each of two methods of `supcore defend`, and attacked with the
-# template `compare` and the benchmark. The recipes contain the defaults of the command, and use no ground truth.
+# AnyNet and RTStereoNet, fine-tuned three times with the method of `supcore defend`, and attacked with the template
+# `compare` and the benchmark. The recipes contain the defaults of the command, and use no ground truth.
 #   snakemake --cores all --config experiment=defense_kitti
 
 benchmark: supcore benchmark 3
@@ -21,51 +21,35 @@ networks:
     weights: {tuned: {finetune: anynet_alternating, seed: 0}, pretrained: {registry: kitti15}}
   anynet_alternating1: {architecture: anynet, weights: {tuned: {finetune: anynet_alternating, seed: 1}}}
   anynet_alternating2: {architecture: anynet, weights: {tuned: {finetune: anynet_alternating, seed: 2}}}
-  anynet_universal0: {architecture: anynet, weights: {tuned: {finetune: anynet_universal, seed: 0}}}
-  anynet_universal1: {architecture: anynet, weights: {tuned: {finetune: anynet_universal, seed: 1}}}
-  anynet_universal2: {architecture: anynet, weights: {tuned: {finetune: anynet_universal, seed: 2}}}
   rtstereonet_alternating0:
     architecture: rtstereonet
     weights: {tuned: {finetune: rtstereonet_alternating, seed: 0}, pretrained: {registry: kitti15}}
   rtstereonet_alternating1: {architecture: rtstereonet, weights: {tuned: {finetune: rtstereonet_alternating, seed: 1}}}
   rtstereonet_alternating2: {architecture: rtstereonet, weights: {tuned: {finetune: rtstereonet_alternating, seed: 2}}}
-  rtstereonet_universal0: {architecture: rtstereonet, weights: {tuned: {finetune: rtstereonet_universal, seed: 0}}}
-  rtstereonet_universal1: {architecture: rtstereonet, weights: {tuned: {finetune: rtstereonet_universal, seed: 1}}}
-  rtstereonet_universal2: {architecture: rtstereonet, weights: {tuned: {finetune: rtstereonet_universal, seed: 2}}}
 
 finetuning:
   anynet_alternating: &alternating
-    <<: &common
-      start: {network: anynet_alternating0, weights: pretrained}
-      datasets:
-        - {dataset: kitti2015, split: train}
-        - {dataset: kitti2015, split: validation}
-        - {dataset: kitti_raw, split: train}
-      validation: {dataset: kitti2015, split: validation}  # only for the history; it selects nothing
-      image_size: [256, 640]
-      crop_size: [128, 320]
-      augmentation: {vertical_flip: 0, color: 0, view_color: 0}
-      freeze_batch_norm_from: 0
-      gradient_clip: 1.0
-      batch: 2
-      checkpoint_every: 300
+    start: {network: anynet_alternating0, weights: pretrained}
+    datasets:
+      - {dataset: kitti2015, split: train}
+      - {dataset: kitti2015, split: validation}
+      - {dataset: kitti_raw, split: train}
+    validation: {dataset: kitti2015, split: validation}  # only for the history; it selects nothing
+    image_size: [256, 640]
+    crop_size: [128, 320]
+    augmentation: {vertical_flip: 0, color: 0, view_color: 0}
+    freeze_batch_norm_from: 0
+    gradient_clip: 1.0
+    batch: 2
+    checkpoint_every: 300
     optimizer: soap
     steps: 4000
     learning_rate: 0.006
     alternating: {ground_truth: false}
-  anynet_universal: &universal
-    <<: *common
-    steps: 2100
-    learning_rate: 0.0008
-    universal: {ground_truth: false}
   rtstereonet_alternating:
     <<: *alternating
-    start: &rtstereonet {network: rtstereonet_alternating0, weights: pretrained}
+    start: {network: rtstereonet_alternating0, weights: pretrained}
     learning_rate: 0.008
-  rtstereonet_universal:
-    <<: *universal
-    start: *rtstereonet
-    learning_rate: 0.001
 
 sups:
   weights: [tuned]

@@ -23,15 +23,9 @@ datasets:
         - "2018-07-09-16-11-56_2018-07-09-16-33-15-274"
 
 networks:
-  anynet_universal0: null
-  anynet_universal1: null
-  anynet_universal2: null
   rtstereonet_alternating0: null
   rtstereonet_alternating1: null
   rtstereonet_alternating2: null
-  rtstereonet_universal0: null
-  rtstereonet_universal1: null
-  rtstereonet_universal2: null
 
 finetuning:
   anynet_alternating:

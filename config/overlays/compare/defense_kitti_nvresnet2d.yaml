@@ -5,15 +5,9 @@ networks:
   anynet_alternating0: null
   anynet_alternating1: null
   anynet_alternating2: null
-  anynet_universal0: null
-  anynet_universal1: null
-  anynet_universal2: null
   rtstereonet_alternating0: null
   rtstereonet_alternating1: null
   rtstereonet_alternating2: null
-  rtstereonet_universal0: null
-  rtstereonet_universal1: null
-  rtstereonet_universal2: null
   nvresnet2d_alternating0:
     architecture: nvresnet2d
     weights: {tuned: {finetune: nvresnet2d_alternating, seed: 0}, pretrained: {registry: kitti_raw}}

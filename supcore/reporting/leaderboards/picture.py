@@ -10,11 +10,11 @@ from matplotlib.lines import Line2D
 from matplotlib.patches import Patch
 
 from supcore.benchmark.network_names import distinct_name, matcher_name
+from supcore.benchmark.result import BenchmarkResult
 from supcore.evaluation.display_names import display_name
 from supcore.reporting.leaderboards.full_resolution import (
     _name_without_weights,
 )
-from supcore.benchmark.result import BenchmarkResult
 from supcore.reporting.leaderboards.row import curve_of, gray_levels, has_seen_the_data, standing
 from supcore.reporting.leaderboards.training_runs import training_range
 from supcore.reporting.plots.style import styled

@@ -6,11 +6,11 @@ from typing import Any
 
 import pandas as pd
 
+from supcore.benchmark.result import BenchmarkResult
 from supcore.evaluation.columns import CLEAN, NOISE
 from supcore.evaluation.intervals import without_few_images
 from supcore.evaluation.sup_names import epsilon_text
 from supcore.reporting.leaderboards._sources import source_roles
-from supcore.benchmark.result import BenchmarkResult
 from supcore.reporting.leaderboards.row import HEADINGS, standing
 from supcore.reporting.tabular.selection import average_seeds, by_best_reference, groups, is_attack
 

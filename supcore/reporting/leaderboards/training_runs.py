@@ -3,8 +3,8 @@
 from collections.abc import Mapping, Sequence
 
 from supcore.benchmark.network_names import split_target
-from supcore.errors import SupError
 from supcore.benchmark.result import BenchmarkResult
+from supcore.errors import SupError
 from supcore.reporting.leaderboards.row import merge_seeds, sentences_of, without_path
 
 OF_TRAININGS = (

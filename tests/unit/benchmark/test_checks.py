@@ -78,7 +78,7 @@ def test_an_honest_network_passes_all_checks(honest, pairs):
         "evenness": checks.evenness(network, *pairs, gradients),
         "lead_of_gradients": 12.0,
         "found": 17.0,
-        "transferred": 30.0,  # far enough ahead that a rough gradient would be reported
+        "transferred": 21.0,  # far enough ahead that a rough gradient would be reported
     }
     assert checks.warnings_of(numbers) == []
 
@@ -101,7 +101,7 @@ HONEST = {
     "white_box": 15.5,
     "black_box": 17.0,
     "found": 17.0,
-    "transferred": 30.0,  # far enough ahead that a rough gradient is reported
+    "transferred": 21.0,  # far enough ahead that a rough gradient is reported
 }
 
 

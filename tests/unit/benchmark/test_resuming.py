@@ -128,9 +128,7 @@ def save_unfinished(file, protocol):
 def test_a_checkpoint_of_an_earlier_protocol_is_refused_and_stays_readable(protocol, release, pairs, tmp_path):
     file = tmp_path / "work"
     saved = save_unfinished(file, protocol)
-    with pytest.raises(
-        SupError, match=f"work: .* protocol {protocol}; finish it with supcore {release}"
-    ):
+    with pytest.raises(SupError, match=f"work: .* protocol {protocol}; finish it with supcore {release}"):
         benchmark(Toy().eval(), pairs, effort=EFFORT, checkpoint=file)
     assert file.read_bytes() == saved
     assert read_state(file)["finished"]["stripes 1 of 3"]["result"].tolist() == [1, 1]
