@@ -12,7 +12,7 @@ from supcore.data.layouts import DatasetLayout, check_layout_options, find_layou
 from supcore.data.layouts.datasets import frame_number
 from supcore.data.layouts.own import ListedPair
 from supcore.data.pairing import Paths, below, by_number, is_readable_folder
-from supcore.errors import SupError
+from supcore.errors import SupError, file_errors
 from supcore.utils.files.package_files import resolve_path
 from supcore.utils.files.tables import read_lines
 
@@ -89,7 +89,8 @@ def index_pairs(
         )
     check_layout_options(layout, options)
     dataset_layout = find_layout(layout)
-    pairs = dataset_layout.pairs(root, **options)
+    with file_errors(f"{root}: cannot be read", "fix its permissions"):
+        pairs = dataset_layout.pairs(root, **options)
     expected = dataset_layout.expected(options)
 
     # Exclusions are applied first, because a slice indexes the remaining pairs.

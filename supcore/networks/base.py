@@ -17,8 +17,7 @@ from supcore.networks._invalid_pixels import find_marker
 from supcore.networks.third_party import ThirdPartyState
 from supcore.ops.convolution_kernels import faster_precision
 from supcore.utils.runtime.device import at_least_float32
-from supcore.utils.validation.inputs import IMAGENET_MEAN as IMAGENET_MEAN
-from supcore.utils.validation.inputs import PairCheck
+from supcore.utils.validation.inputs import IMAGENET_MEAN, PairCheck
 
 # Defaults of the integer and boolean attributes that `declared_attribute` reads. Any other attribute is a (height,
 # width) pair.

@@ -232,7 +232,9 @@ def test_the_lines_about_the_files_of_a_report(folder):
 
 
 def test_a_refusal_is_printed_without_a_place_in_the_rules(tmp_path):
-    (tmp_path / "Snakefile").write_text(f"from {internals.__name__} import refusal\nraise refusal('seeds: no list')\n")
+    (tmp_path / "Snakefile").write_text(
+        f"from {internals.__name__} import workflow_error\nraise workflow_error('seeds: no list')\n"
+    )
     finished = forked_snakemake(tmp_path, ["--cores", "1"])
     assert (finished.returncode, finished.stdout.splitlines()[-2:]) == (1, ["WorkflowError:", "seeds: no list"])
 

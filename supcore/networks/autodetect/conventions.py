@@ -9,9 +9,10 @@ from torch import Tensor
 
 from supcore.errors import SupError
 from supcore.networks.autodetect.inputs import Input, Probed
-from supcore.networks.base import IMAGENET_MEAN, IMAGENET_STD
+from supcore.networks.base import IMAGENET_STD
 from supcore.networks.options import OnnxPacking, OnnxValues
 from supcore.networks.semi_global import fill_from_background
+from supcore.utils.validation.inputs import IMAGENET_MEAN
 
 # For each input range, the mean and divisor that normalize RGB images in [0, 1]. The most common ranges come first.
 RANGES: dict[OnnxValues, tuple[Sequence[float], Sequence[float]]] = {

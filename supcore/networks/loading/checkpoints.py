@@ -27,7 +27,6 @@ from supcore.networks.loading._load_hooks import has_load_hooks, hook_attempts, 
 from supcore.networks.loading._non_tensor_entries import header_for
 from supcore.networks.loading._verification import Attempt, Initial, Outcome, holds, load_first
 from supcore.networks.loading.state_dicts import _read_saved_state, _SavedState, _without_data_parallel
-from supcore.networks.loading.state_dicts import read_state_dict as read_state_dict
 from supcore.networks.loading.weight_differences import BASE
 from supcore.networks.registry import is_own
 from supcore.networks.third_party import ThirdPartyState

@@ -14,8 +14,7 @@ import torch
 from torch import Tensor
 
 from supcore.errors import SupError, sanitized
-from supcore.networks.autodetect.inputs import FREE_SIZE as FREE_SIZE
-from supcore.networks.autodetect.inputs import Input as Input
+from supcore.networks.autodetect.inputs import FREE_SIZE, Input
 from supcore.networks.onnx import load_check
 from supcore.networks.onnx.onnx_content import content_hash, read_graph
 

@@ -11,7 +11,7 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from supcore.errors import SupError, lack_of_memory, sanitized
-from supcore.networks.base import IMAGENET_MEAN, IMAGENET_STD, StereoNetwork, StereoOutput
+from supcore.networks.base import IMAGENET_STD, StereoNetwork, StereoOutput
 from supcore.networks.layers.losses import sequence_loss
 from supcore.networks.options import (
     CREStereoOptions,
@@ -22,6 +22,7 @@ from supcore.networks.options import (
 )
 from supcore.networks.registry import INSTALL
 from supcore.networks.zoo import unimatch
+from supcore.utils.validation.inputs import IMAGENET_MEAN
 
 LARGE_ENOUGH = 128  # px; on smaller images, an exception from a network is reported as images that are too small
 

@@ -220,14 +220,13 @@ def _ranking_note(
     return " ".join(sentences)
 
 
-def to_text(rows: Sequence[BenchmarkResult], first_columns: Sequence[str] = ()) -> str:
+def to_text(rows: Sequence[BenchmarkResult]) -> str:
     """Format the rankings and their notes as plain text, using the names that appear in commands and files.
 
     Except for names, the text is pure ASCII, because some terminals cannot display other characters.
 
     Args:
         rows: rows of the leaderboard.
-        first_columns: columns to print before the others.
     """
     blocks = []
     for board in _sorted_boards(rows):
@@ -239,7 +238,7 @@ def to_text(rows: Sequence[BenchmarkResult], first_columns: Sequence[str] = ()) 
         cells = pd.DataFrame([_cells(row, name=str) for row in board]).replace("–", "-", regex=True)
         # Remove the commas, so that scripts can split the cell at spaces.
         cells["from"] = cells["from"].str.replace(",", "")
-        table = cells.rename(columns={"worst SUP": "worst"})[list(dict.fromkeys([*first_columns, *_TEXT_COLUMNS]))]
+        table = cells.rename(columns={"worst SUP": "worst"})[list(_TEXT_COLUMNS)]
         table = _with_curve(_with_seeds_and_data(table, board, rows), board, rows, "eps={}")
         table = table.replace({column: {"–": "-"} for column in table if str(column).startswith("eps=")})
         table = _with_whole_scenes(_with_trainings(table, board, rows), board, rows, missing="-")
@@ -411,8 +410,8 @@ def _cells(row: BenchmarkResult, name: Callable[[str], str] = display_name) -> d
     return cells
 
 
-def to_table(rows: Sequence[BenchmarkResult], first_columns: Sequence[str] = ()) -> pd.DataFrame:
-    """Return the leaderboard as a flat table for CSV export, starting with ``first_columns``.
+def to_table(rows: Sequence[BenchmarkResult]) -> pd.DataFrame:
+    """Return the leaderboard as a flat table for CSV export.
 
     Text cells are escaped, because a spreadsheet could execute a name from a third-party leaderboard as a formula.
     """
@@ -444,4 +443,4 @@ def to_table(rows: Sequence[BenchmarkResult], first_columns: Sequence[str] = ())
     further = [column for column in _FURTHER_CSV_COLUMNS if column in table]
     further += [column for column in table.columns if column not in last]
     further += [column for column in last if column in table]
-    return table.reindex(columns=list(dict.fromkeys([*first_columns, *_CSV_COLUMNS, *further])))
+    return table.reindex(columns=list(dict.fromkeys([*_CSV_COLUMNS, *further])))

@@ -249,7 +249,6 @@ def test_the_frozen_transformer_of_foundation_stereo_passes_gradients_to_images(
             {},
             r"unknown network 'stereo_matching/s2m2-xxl'; did you mean stereo_matching/s2m2-xl\? Known: ",
         ),
-        ("aanet", {"num_iters": 3}, r"network aanet: unknown option num_iters; known: "),
         (
             "crestereo",
             {"num_iters": 3},

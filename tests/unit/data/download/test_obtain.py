@@ -19,7 +19,7 @@ from huggingface_hub import constants
 from supcore.data.download import Origin, RemoteFile, Retry, extract_member, fetch, load_registry, unpack
 from supcore.data.download.registry import DriveSource, HubSource, PypiSource
 from supcore.errors import SupError
-from supcore.networks.loading.checkpoints import read_state_dict
+from supcore.networks.loading.state_dicts import read_state_dict
 from supcore.utils.files.package_files import shipped_file
 from supcore.workflow.launch.downloads import MissingFilesError, Need, fetch_all
 from tests.refusal import check_refusal

@@ -11,7 +11,7 @@ from safetensors.torch import save_file
 
 from supcore.errors import SupError
 from supcore.networks import build_network, load_pretrained, load_weights, save_weights
-from supcore.networks.loading.checkpoints import read_state_dict
+from supcore.networks.loading.state_dicts import read_state_dict
 from supcore.utils.validation.plausibility import noting_doubts
 from tests.unit.networks.small import untrained
 

@@ -16,11 +16,12 @@ from supcore import StereoPerturbation, load_pretrained
 from supcore.benchmark.checks import change_again
 from supcore.errors import SupError
 from supcore.networks import build_network
-from supcore.networks.base import IMAGENET_MEAN, IMAGENET_STD
+from supcore.networks.base import IMAGENET_STD
 from supcore.networks.onnx.normalization import stated_conventions
 from supcore.utils.files import sha256
 from supcore.utils.files.package_files import SHIPPED
 from supcore.utils.files.tensors import read_tensors
+from supcore.utils.validation.inputs import IMAGENET_MEAN
 from supcore.utils.validation.plausibility import noting_doubts
 from tests.benchmarks.quantize import quantize
 from tests.refusal import check_refusal

@@ -412,6 +412,7 @@ def places():
             (folder / name).chmod(0)
     unpack(make_zip(folder / "good.zip", {"a": b"content"}), folder / "unpacked")  # imports what is closed to others
     load_registry(Path(__file__).parents[4] / "config/weights.yaml")  # likewise
+    find_pairs(folder / "read only/training/image_2", folder / "read only/training/image_3")  # likewise
     (folder / "closed folder").mkdir(mode=0)
     (folder / "closed images/training/image_2").chmod(0)
     for path in (folder / "read only", *(folder / "read only").rglob("*"), folder):
