@@ -30,7 +30,7 @@ class PlannedStudies:
         """
         sections = self.plan.config.get("studies", {})
         names = dict.fromkeys([*STUDIES, *sections])
-        studies = {}
+        studies: dict[str, StudyPlan] = {}
         for name in names:
             study_class = find_study(name, sections.get(name, {}))
             settings = study_class.settings_in(name, self.plan)
