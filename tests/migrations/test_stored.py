@@ -18,6 +18,7 @@ from supcore.reporting.leaderboards.merging import merged_leaderboard
 from supcore.reporting.sharing import card
 from supcore.reporting.tabular.stored_tables import read_records
 from supcore.utils.imports import code_of
+from supcore.utils.runtime.resume import read_checkpoint, save_checkpoint
 from tests.unit.cli.command import run
 from tests.workflow.conftest import Workspace
 
@@ -85,8 +86,8 @@ def test_files_open_whole(release):
 @pytest.mark.parametrize(
     "release", [pytest.param("b26a94f2", marks=pytest.mark.slow), *in_ci("9171a4e5")], indirect=True
 )
-def test_an_interrupted_benchmark_resumes_and_a_removed_defense_is_kept(release):
-    """Their checkpoints name the class of a user's module."""
+def test_an_interrupted_benchmark_resumes(release):
+    """Its checkpoint names the class of a user's module."""
     given = ["--network", "plain.py:Plain", "--weights", "plain.pth", "--left", "left", "--right", "right"]
     given += ["--option", "values=per_image", "--option", "bgr=false"]
     benchmark = run("benchmark", *given, "--effort", 0.1, "-o", "row.json")
@@ -94,6 +95,10 @@ def test_an_interrupted_benchmark_resumes_and_a_removed_defense_is_kept(release)
     assert "finished: Auto-PGD" in benchmark.output
     assert "finished: gradients" not in benchmark.output
 
+
+@pytest.mark.parametrize("release", ["b26a94f2", "9171a4e5"], indirect=True)
+def test_the_checkpoint_of_a_removed_defense_is_kept_and_loads(release):
+    given = ["--network", "plain.py:Plain", "--weights", "plain.pth", "--left", "left", "--right", "right"]
     checkpoint = Path(".defended.safetensors.unfinished")
     content = checkpoint.read_bytes()
     defense = run("defend", *given, "--steps", 45, "--batch", 1, "-o", "defended.safetensors")
@@ -190,6 +195,20 @@ def test_an_alternating_training_and_a_wide_search_resume(release, tmp_path):
     assert finished_jobs(said) == {"finetune_stereo": 1, "search_stripes": 1}
     assert "starting over" not in said
     assert "resuming from step 6" in Path("logs/finetune_stereo/own/robust.log").read_text()
+
+
+@pytest.mark.workflow
+@pytest.mark.parametrize("release", in_ci("0.13.0"), indirect=True)
+def test_a_changed_recipe_does_not_replace_the_checkpoint_of_a_removed_method(release, tmp_path):
+    checkpoint = Path("results/checkpoints/finetune_stereo/own/robust.pt")
+    state = read_checkpoint(checkpoint)
+    state["job"]["universal"] = state["job"].pop("alternating")
+    save_checkpoint(checkpoint, state)
+    content = checkpoint.read_bytes()
+    done = Workspace(tmp_path).snakemake(WEIGHTS.format("robust"), config=["stored.yaml", "alternating.yaml"])
+    assert done.returncode != 0
+    assert "removed method universal; finish it with supcore 0.13.0" in done.stdout
+    assert checkpoint.read_bytes() == content
 
 
 @pytest.mark.workflow

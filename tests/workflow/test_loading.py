@@ -53,7 +53,7 @@ class Case:
     """A network as the library takes it, and its weights as a configuration gives them.
 
     Attributes:
-        converted: the first digits of the hash of the converted weights in version 0.9.0, if the input is fixed.
+        converted: the first digits of the hash of the converted weights in version 0.13.0, if the input is fixed.
         warning: a part of the warning that all three routes give.
         unapplied: options that only the library and the commands apply. The workflow must name them in a warning.
     """
@@ -90,7 +90,7 @@ CASES = {
     "module_with_its_weights": Case("mine.py:build_trained", None, {"untrained": True}, "6cec3fd4"),
     "onnx": Case("matcher.onnx", None, {"untrained": True}),
     "real_release": Case("nvresnet2d", "kitti_raw", {"registry": "kitti_raw"}, "377c11e1", is_real=True),
-    "real_difference": Case("anynet", "defended_kitti", {"registry": "defended_kitti"}, "8473cfdb", is_real=True),
+    "real_difference": Case("anynet", "defended_kitti", {"registry": "defended_kitti"}, "c4167bf8", is_real=True),
     "real_file": file(
         "nvresnet2d", f"downloads/{FILES['nvresnet2d']}", "5ebc04ad", warning="disparity_factor", is_real=True
     ),

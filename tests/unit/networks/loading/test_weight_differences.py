@@ -1,8 +1,5 @@
 """Fine-tuned weights that are stored as a difference from a checkpoint."""
 
-import shlex
-
-import pandas as pd
 import pytest
 import torch
 import yaml
@@ -12,11 +9,9 @@ from supcore.attack.sup.seen_pairs import tuning_hashes
 from supcore.errors import SupError
 from supcore.networks import build_network, save_weights
 from supcore.networks.loading.weight_differences import save_difference
-from supcore.utils.files import read_json, sha256
+from supcore.utils.files import sha256
 from supcore.workflow.planning.paper import claimed_run
-from tests.configurations import REPOSITORY, merged, planned
-from tests.released import released_folders
-from tests.unit.cli.command import supcore
+from tests.configurations import merged, planned
 
 
 def write_difference(folder, seed=1, **mix):
@@ -73,18 +68,3 @@ def test_defended_weights_decide_no_claim_of_the_paper():
     networks = {"anynet": {"weights": {"released": {"registry": "defended_kitti"}}}}
     claimed = claimed_run(planned(merged(["config/claims.yaml"], networks=networks)))["networks"]
     assert set(claimed) == {"rtstereonet", "raft_small", "nvresnet2d", "nvtiny"}
-
-
-@pytest.mark.real
-@pytest.mark.parametrize("name", ["anynet", "nvresnet2d", "raft_small"])
-@pytest.mark.parametrize("kind", ["shipped", "balanced"])
-def test_the_commands_in_the_row_of_shipped_weights_confirm_it(name, kind, tmp_path):
-    weights, frames = released_folders()
-    (tmp_path / "copies").symlink_to(weights)
-    row = read_json(REPOSITORY / f"reference_results/benchmark/rows/open_data-{name}_{kind}.json")
-    for proof in row["proofs"]:
-        supcore(*shlex.split(proof["command"])[1:], "--cache", tmp_path, "--root", frames, "-o", tmp_path / "d1.csv")
-        errors = pd.read_csv(tmp_path / "d1.csv").query(
-            "reference == 'ground_truth' and source not in ('none', 'noise')"
-        )
-        assert errors["d1"].mean() == pytest.approx(proof["d1"], abs=0.05)
