@@ -18,9 +18,9 @@ properties:
   benchmark:
     description: >-
       Name and version of the benchmark for which a leaderboard is written. Only leaderboards with the same value can be
-      merged. With `supcore benchmark 3` or `supcore benchmark 2`, the networks are tested with that version of the
-      protocol of `supcore benchmark`. With any other value, or without this key, the leaderboard is derived from the
-      transfer table.
+      merged. With `supcore benchmark 3`, the networks are tested with the protocol of `supcore benchmark`. With the
+      name of an earlier protocol, finished results are reused, but no network is tested. With any other value, or
+      without this key, the leaderboard is derived from the transfer table.
     type: string
   benchmark_effort:
     description: >-
@@ -178,8 +178,8 @@ properties:
       validation:
         description: >-
           `{dataset, split}` on which each SUP is validated during its optimization. The errors are written to the SUP's
-          `history.csv`. These pairs also select the final SUP if `step_rule` is `multistart`, `second_start` is `true`,
-          or `selection` is `best`.
+          `history.csv`. These pairs also select the final SUP if `step_rule` is `multistart` or
+          `selection` is `best`.
         $ref: "#/$defs/split_reference"
       weights:
         description: >-
@@ -346,7 +346,7 @@ properties:
       step_rule:
         description: >-
           Optimizer that updates the SUP. `multistart` is the most reliable: it optimizes several initializations, and
-          keeps the SUP that is strongest on the validation pairs. As with `second_start`, these must not be reported
+          keeps the SUP that is strongest on the validation pairs. These must not be reported
           pairs. `spectral` takes a few dozen steps from a single initialization. `two_stage` is the
           optimizer of `supcore benchmark`. It is designed for 40 steps on a tile as tall as the images. `clip` is the
           paper's optimizer. `sign`, `clipped_sign` and `normalized` are simpler optimizers for short runs. The default
@@ -428,11 +428,9 @@ properties:
         registry: selections
       second_start:
         description: >-
-          If `true`, a short search finds the strongest plain stripes, which are then refined for up to 16 steps. Of the
-          regular SUP, the plain stripes and the refined stripes, the candidate that is strongest on the validation
-          pairs is kept. For an optimization of 64 steps, this can double the run time. Except in mode `as_published`,
-          the validation pairs must not be among the pairs on which results are reported. Such an overlap is an error if
-          SUPs still have to be optimized, and a warning if they are already finished.
+          Identifies finished SUPs that version 0.13.0 or earlier optimized with a second initialization from plain
+          stripes, so that a run reuses them. A job that would have to optimize such a SUP is refused. For new SUPs, use
+          `step_rule: multistart`.
         type: boolean
       snapshots:
         description: >-

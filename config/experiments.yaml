@@ -15,35 +15,35 @@ compare:
   makes: [tables/transfer.csv, tables/image_errors.csv, tables/overlap.csv, index.html]
 
 worst:
-  about: The ranking of four pretrained and three defended networks, with the tall tiles of that template
+  about: The ranking of four pretrained networks, with the tall tiles of that template
   data: none; KITTI 2015 to recompute it
   time: 1 minute; 4 hours to recompute it
   files: [../examples/compare.yaml, overlays/compare/measured.yaml, overlays/compare/worst.yaml]
   makes: [tables/transfer.csv, tables/ranking.csv, tables/overlap.csv, index.html]
 
 defense_kitti:
-  about: Two methods of `supcore defend` on AnyNet and RTStereoNet, attacked with that template and the benchmark
+  about: The method of `supcore defend` on AnyNet and RTStereoNet, attacked with that template and the benchmark
   data: KITTI raw and 2015
   time: 2 hours
   files: [../examples/compare.yaml, overlays/compare/measured.yaml, overlays/frames/kitti_raw.yaml, overlays/compare/defense_kitti.yaml]
   makes: [tables/transfer.csv, tables/ranking.csv, tables/overlap.csv, leaderboard.json]
 
 defense_kitti/nvresnet2d:
-  about: The default method on ResNet-18 2D, attacked in the same way
+  about: The same method on ResNet-18 2D, attacked in the same way
   data: KITTI raw and 2015
   time: 3 hours
   files: [../examples/compare.yaml, overlays/compare/measured.yaml, overlays/frames/kitti_raw.yaml, overlays/compare/defense_kitti.yaml, overlays/compare/defense_kitti_nvresnet2d.yaml]
   makes: [tables/transfer.csv, tables/ranking.csv, tables/overlap.csv, leaderboard.json]
 
 defense_kitti/driving_stereo:
-  about: The default method on AnyNet, with additional pairs from another camera
+  about: The same method on AnyNet, with additional pairs from another camera
   data: KITTI raw and 2015, DrivingStereo
   time: 40 minutes
   files: [../examples/compare.yaml, overlays/compare/measured.yaml, overlays/frames/kitti_raw.yaml, overlays/compare/defense_kitti.yaml, overlays/compare/defense_kitti_driving.yaml]
   makes: [tables/transfer.csv, tables/ranking.csv, tables/overlap.csv, leaderboard.json]
 
 rig:
-  about: Seven stereo methods under simulated faults of the right camera
+  about: Six stereo methods under simulated faults of the right camera
   data: KITTI 2015
   time: 1 to 2 hours
   files: [../examples/compare.yaml, overlays/compare/measured.yaml, overlays/compare/rig.yaml]
@@ -65,7 +65,7 @@ paper_psmnet_longer:
 
 distilled:
   about: The paper's table and claims 5 and 6 on the bundled distilled networks
-  data: none; KITTI raw and 2015 and DrivingStereo to recompute it
+  data: none; KITTI 2015 and DrivingStereo to measure it again
   time: 5 minutes; 5 hours to measure it again
   files: [shipped_students.yaml, overlays/frames/kitti_raw.yaml]
   makes: [tables/transfer.csv, tables/corruptions.csv, tables/offsets.csv, tables/image_errors.csv, tables/overlap.csv, tables/geometry.csv, tables/features.csv, figures/paper_summary.png, leaderboard.html, index.html]

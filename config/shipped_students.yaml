@@ -59,7 +59,7 @@ networks:
 sups:
   training: {dataset: kitti_raw, split: train}
   validation: {dataset: kitti2015, split: choosing}
-  second_start: true
+  second_start: true  # identifies the stored SUPs; optimizing them again requires supcore 0.13.0
   weights: [distilled, released]
   sizes: [tile64]
   epsilons: [0.02, 0.01, 0.005, 0.002]

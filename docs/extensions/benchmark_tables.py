@@ -80,7 +80,7 @@ def details(name: str) -> str:
     printed = []
     rows = read_json(FOLDER / f"{name}.json")
     for row in rows:
-        cells = {"network": matcher_name(row) + (" (shipped)" if row.get("shipped") else "")}
+        cells = {"network": matcher_name(row)}
         cells |= error_cells(row, ["clean", "noise", "waves", "white_box", "found"])
         cells["worst"] = f"{row['worst']:.1f}"
         cells["worst bad-1"] = f"{row['worst_bad1']:.1f}"
@@ -93,28 +93,17 @@ def details(name: str) -> str:
 
 
 def trials(name: str) -> str:
-    """The error ``found`` with other seeds and more effort, for the mark ``<!-- trials: NAME -->``.
-
-    A table entry lists all training runs of a recipe.
-    """
+    """The error ``found`` with other seeds and more effort, for the mark ``<!-- trials: NAME -->``."""
     tried = [read_json(file) for file in FOLDER.glob(f"trials/{name}-*.json")]
-    runs = sorted([*rows_of(name), *tried], key=lambda row: str(row["weights"]))
-    runs = [row for row in runs if not row.get("shipped")]
+    runs = [*rows_of(name), *tried]
     cells = pd.DataFrame(
         {
-            "network": [_tried_name(row) for row in runs],
+            "network": [matcher_name(row) for row in runs],
             INITIALIZATIONS: [initializations_cell(row["checks"]) for row in runs],
             "run": [f"effort {row['effort']:g}, seed {row['seed']}" for row in runs],
             "found": [f"{row['found']:.1f}" for row in runs],
         }
     )
-    cells = cells[cells["network"].isin(map(_tried_name, tried))]
+    cells = cells[cells["network"].isin(map(matcher_name, tried))]
     table = cells.pivot_table("found", ["network", INITIALIZATIONS], "run", aggfunc=" / ".join, fill_value="")
     return str(table.reset_index().to_markdown(index=False, disable_numparse=True))
-
-
-def _tried_name(row: BenchmarkResult) -> str:
-    """The name that all trainings of a recipe share, with the gradient if that is not the one of the ranked row."""
-    name = matcher_name(row).rstrip("0123456789") if "recipe" in row else matcher_name(row)
-    is_cut = row["target"] == "raft_small" and row["options"].get("detach_flow", True)
-    return f"{name}, detached gradient" if is_cut else name

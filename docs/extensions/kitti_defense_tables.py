@@ -20,7 +20,6 @@ PRETRAINED = "none"  # the method of the pretrained weights
 # The label of each method, in the order of the tables.
 METHODS = {
     PRETRAINED: PRETRAINED,
-    "universal": "`universal`",
     "alternating": "`alternating`",
     "driving_stereo": "`alternating` with DrivingStereo",
 }

@@ -68,12 +68,19 @@ def training_command(network: Any, weights: str | None) -> str | None:
         if origin.command is None:
             command = _workflow_command(weights)
         elif origin.defense == METHOD or "--finished" in shlex.split(origin.command):  # a blend needs no training
-            command = f"{origin.command} -o {shlex.quote(weights)}"
+            command = f"{_with_method(origin.command)} -o {shlex.quote(weights)}"
         else:
             return None
         if command.isprintable() and command.startswith(("supcore defend ", "snakemake ")):
             return shlex.join(shlex.split(command))  # quote each word, so that a shell cannot run a second command
     return None
+
+
+def _with_method(command: str) -> str:
+    """Add ``--method`` to a training command, so that it runs the same method whatever a release's default is."""
+    if {"--method", "--finished"}.isdisjoint(shlex.split(command)):
+        return f"{command} --method {METHOD}"
+    return command
 
 
 def _workflow_command(weights: str) -> str:

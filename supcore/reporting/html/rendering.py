@@ -26,7 +26,13 @@ from supcore.reporting.leaderboards.printing import (
     ranking_matrices,
 )
 from supcore.reporting.leaderboards.ranking import BenchmarkResult, strongest
-from supcore.reporting.leaderboards.row import NEW_TRAINING, curve_of, has_own_weights, repeating_command
+from supcore.reporting.leaderboards.row import (
+    NEW_TRAINING,
+    curve_of,
+    has_own_weights,
+    repeating_command,
+    retraining_command,
+)
 from supcore.reporting.reproduction.claims import printed_claims
 from supcore.utils.files import read_json
 
@@ -112,6 +118,7 @@ def _leaderboard_page(
         curve_of=curve_of,
         has_own_weights=has_own_weights,
         repeating_command=repeating_command,
+        retraining_command=retraining_command,
         new_training=NEW_TRAINING,
         notes=[*notes(rows), *merging_notes(rows)],
         miniatures=miniature_notes(rows),

@@ -111,6 +111,14 @@ def repeating_command(row: BenchmarkResult) -> str:
     return f"{row['command']} --protocol {protocol}"
 
 
+def retraining_command(row: BenchmarkResult) -> str:
+    """Return a row's ``made_by``; empty if it names no method, because the default method differs between releases."""
+    command = row.get("made_by", "")
+    if command.startswith("supcore defend ") and " --method " not in command and " --finished " not in command:
+        return ""
+    return command
+
+
 def has_own_weights(row: BenchmarkResult) -> bool:
     """Return whether a row's weights are a local file of the submitter, which other users cannot download."""
     weights = str(row.get("weights") or "")

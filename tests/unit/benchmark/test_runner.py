@@ -104,9 +104,8 @@ def test_stored_rows_have_one_seed_their_effort_todays_warnings_and_their_proofs
     assert rows == benchmark_tables.rows_of(name), "run `make result-tables`"
     shipped = {entry.file_name for entry in pool.shipped_entries()}
     for row in rows:
-        effort = 3 if row["weights"] in ("balanced", "defended") else 1
-        assert (row["conditions"]["benchmark"], row["seed"], row["effort"]) == (VERSION, 0, effort)
-        assert (benchmark_tables.initializations_cell(row["checks"]) == "yes") == row.get("shipped", False)
+        assert (row["conditions"]["benchmark"], row["seed"], row["effort"]) == (VERSION, 0, 1)
+        assert benchmark_tables.initializations_cell(row["checks"]) != "yes", "the manual says that no row has them"
         assert findings(row["warnings"]) == findings(checks.warnings_of(row["checks"]))
         assert " /" not in row["command"], "run the command without --root, so that it works on any machine"
         for point in (row, *row.get("curve", [])):

@@ -168,7 +168,7 @@ def test_one_option_puts_a_network_among_the_released_ones_with_the_command_that
     lines = [line.strip() for line in done.stdout.splitlines()]
     (hitnet,) = (line for line in lines if line.startswith("HITNet ") and "int8" not in line)
     assert "ETH3D" in hitnet.split()
-    assert sum(line.startswith("AnyNet, defended") for line in lines) == 1
+    assert sum(line.startswith("AnyNet ") for line in lines) == 1
     row = json.loads((tmp_path / "mine.json").read_text())
     assert shlex.split(row["command"]) == ["supcore", "benchmark", "--open-data", *mine, "--seed", "2"]
     assert (row["dataset"], row["trained_on"], row["recipe"]) == ("eth3d", "unknown", "my training")

@@ -90,7 +90,7 @@ def test_a_retraining_command_is_given_only_if_it_runs_the_same_method(method, t
     network = build_toy()
     save_weights(network, file, {"defense": method, "command": "supcore defend --steps 3"})
     load_weights(network, file)
-    expected = f"supcore defend --steps 3 -o {file}" if method == "alternating" else None
+    expected = f"supcore defend --steps 3 --method alternating -o {file}" if method == "alternating" else None
     assert training_command(network, str(file)) == expected
 
 

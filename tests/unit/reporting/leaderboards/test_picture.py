@@ -11,15 +11,16 @@ from supcore.reporting.leaderboards.picture import bars_from_clean_to_worst, cur
 from supcore.utils.files.package_files import SHIPPED
 
 ROWS = merged_leaderboard([SHIPPED / "reference_results/benchmark/open_data.json"])
-ANYNET = next(row for row in ROWS if row["target"] == "anynet (kitti15)")
+ANYNET = next(row for row in ROWS if row["target"] == "anynet")
+TUNED = ANYNET | {"weights": "defended_kitti", "weights_hash": "other", "worst": 20.0}
 LONG = ANYNET | {"target": f"{3 * 'a_folder_with_a_long_name_'}/$x_1$.onnx", "weights": None}
 
 
 def test_a_bar_goes_from_the_clean_error_along_the_curve_and_a_defense_stands_under_its_original():
-    (axes,) = bars_from_clean_to_worst(ROWS).axes
+    (axes,) = bars_from_clean_to_worst([*ROWS, TUNED]).axes
     names = [label.get_text() for label in axes.get_yticklabels()]
     place = names.index("AnyNet")
-    assert names[place + 1] == "↳ defended"
+    assert names[place + 1] == "↳ defended_kitti"
     parts = [bar.get_bbox() for bar in axes.patches if round(bar.get_center()[1]) == place]
     assert [parts[0].x0, *(part.x1 for part in parts)] == pytest.approx(
         [ANYNET["clean"], *(point["worst"] for point in ANYNET["curve"])]

@@ -114,3 +114,9 @@ def test_tables_page_and_picture_show_the_range(merged):
     (axes,) = bars_from_clean_to_worst(rows).axes
     assert [name.get_text() for name in axes.get_yticklabels()] == ["AnyNet", "↳ tuned"]
     assert [[20, 1], [70, 1]] in [line.get_xydata().tolist() for line in axes.lines]
+
+
+@pytest.mark.parametrize(("method", "is_shown"), [("", False), (" --method alternating", True)])
+def test_the_page_shows_a_training_command_only_if_it_names_its_method(method, is_shown, merged):
+    rows = merged(training(20, made_by=f"supcore defend --network anynet{method} -o run20.safetensors"))
+    assert ("supcore defend --network anynet" in to_html(rows, {})) == is_shown
