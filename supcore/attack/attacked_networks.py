@@ -2,7 +2,7 @@
 
 import logging
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager, nullcontext
+from contextlib import ExitStack, contextmanager, nullcontext
 from functools import cache
 
 import torch
@@ -12,6 +12,7 @@ from supcore.errors import NoGradientError, NotFiniteError, SupError
 from supcore.networks import StereoNetwork, StereoOutput, masked_smooth_l1
 from supcore.networks._spec.architecture import Architecture
 from supcore.networks._spec.bare_modules import check_network
+from supcore.networks.acceleration import kernels_for_attack
 from supcore.networks.eval_mode import evaluation_mode
 from supcore.networks.fast.saved_tensors import MemorySavingBackward
 
@@ -119,7 +120,8 @@ def gradients_of(loss: Tensor, images: Sequence[Tensor], network: StereoNetwork)
 def frozen(*networks: StereoNetwork, pixels: int = 0) -> Iterator[None]:
     """Freeze the weights and batch-norm statistics of networks within the context.
 
-    Gradients with respect to the images are enabled, even inside ``torch.no_grad()``.
+    Gradients with respect to the images are enabled, even inside ``torch.no_grad()``. A user's network runs with
+    the compiled kernels, see :func:`~supcore.accelerate`.
 
     For large inputs, the backward pass saves memory with
     :class:`~supcore.networks.fast.saved_tensors.MemorySavingBackward`. This optimization is skipped for small inputs,
@@ -141,7 +143,15 @@ def frozen(*networks: StereoNetwork, pixels: int = 0) -> Iterator[None]:
     saves_memory = are_ours and pixels >= _MANY_PIXELS
     try:
         backward = MemorySavingBackward() if saves_memory else nullcontext()
-        with evaluation_mode(*networks), torch.inference_mode(False), torch.enable_grad(), backward:
+        with (
+            evaluation_mode(*networks),
+            torch.inference_mode(False),
+            torch.enable_grad(),
+            backward,
+            ExitStack() as stack,
+        ):
+            for network in networks:
+                stack.enter_context(kernels_for_attack(network))
             yield
     finally:
         for parameter in trainable:

@@ -24,7 +24,7 @@ TILE_WIDTH = 64  # px
 
 
 def attack_target(network: StereoNetwork) -> StereoNetwork:
-    """Return an accelerated copy of a built-in network. Other networks may not support copying, and are returned."""
+    """Return an accelerated copy of a built-in network. Other networks are returned: attacks accelerate them."""
     if network.architecture not in NETWORKS:
         return network
     return accelerate(deepcopy(network).eval().requires_grad_(False))

@@ -6,6 +6,8 @@ networks keep their layers: ``third_party_kernels`` checks whether our compiled 
 """
 
 from collections.abc import Iterator
+from contextlib import contextmanager
+from weakref import WeakKeyDictionary
 
 from torch import nn
 
@@ -20,6 +22,9 @@ from supcore.networks.output_checks import network_name
 from supcore.networks.registry import NETWORKS
 from supcore.ops.allocation import CHANNELS_LAST
 
+# The kernels of networks that were attacked without `accelerate`. Keeping them avoids repeating their trial runs.
+_KERNELS_OF_ATTACKS: WeakKeyDictionary[StereoNetwork, ForeignKernels] = WeakKeyDictionary()
+
 
 def accelerate(network: StereoNetwork) -> StereoNetwork:
     """Run a network's convolutions on the CPU with our compiled kernels. Results change only by rounding.
@@ -33,7 +38,7 @@ def accelerate(network: StereoNetwork) -> StereoNetwork:
     Other networks keep their layers, their state dict, and the memory layout of every tensor. They use the kernels only
     to compute gradients and to rank candidate perturbations in attacks; ``predict`` uses plain PyTorch. Each new input
     shape is first run with and without the kernels. If the kernels change the result or are slower, they are disabled
-    for that shape, with a warning.
+    for that shape, with a warning. Attacks use the kernels in this way even without this function.
 
     Returns:
         The same network.
@@ -44,14 +49,42 @@ def accelerate(network: StereoNetwork) -> StereoNetwork:
     if network.device.type != "cpu":
         return network
 
-    known_parameters: set[nn.Parameter] = set()
     for part in networks_of_library(network):
         _compile(part)
-        known_parameters.update(part.parameters())
-    if any(weight.dim() in CHANNELS_LAST and weight not in known_parameters for weight in network.parameters()):
+    if _has_foreign_convolutions(network):
         network._foreign.kernels = ForeignKernels(network_name(network))
         network._foreign.search_options = {"is_search": True}
     return network
+
+
+@contextmanager
+def kernels_for_attack(network: StereoNetwork) -> Iterator[None]:
+    """Within the block, run a user's network as if it had been passed to :func:`accelerate`, without changing it."""
+    state = network._foreign
+    if state.kernels is not None or network.device.type != "cpu" or not _has_foreign_convolutions(network):
+        yield
+        return
+
+    if network not in _KERNELS_OF_ATTACKS:
+        _KERNELS_OF_ATTACKS[network] = ForeignKernels(network_name(network))
+    search_options = state.search_options
+    state.kernels = _KERNELS_OF_ATTACKS[network]
+    state.search_options = {**search_options, "is_search": True}
+    try:
+        yield
+    finally:
+        state.kernels = None
+        state.search_options = search_options
+
+
+def _has_foreign_convolutions(network: StereoNetwork) -> bool:
+    """Return whether a network has convolution weights that do not belong to a built-in network."""
+    if network.architecture in NETWORKS:
+        return False
+    known_parameters: set[nn.Parameter] = set()
+    for part in networks_of_library(network):
+        known_parameters.update(part.parameters())
+    return any(weight.dim() in CHANNELS_LAST and weight not in known_parameters for weight in network.parameters())
 
 
 def _fold(network: StereoNetwork) -> None:

@@ -9,7 +9,7 @@ import torch
 from torch import nn
 from torch.nn.utils import parametrizations, prune
 
-from supcore import accelerate
+from supcore import accelerate, make_sup
 from supcore.errors import SupError
 from supcore.networks import StereoNetwork, load_weights, save_weights
 from supcore.networks.acceleration.plain_layout import Convolutions
@@ -186,6 +186,21 @@ def test_other_code_runs_by_the_kernels(kind, caplog):
     assert torch.equal(fast.predict(left, right), plain.predict(left, right)) == (kind == "foreign")
     assert not torch.equal(fast(left.requires_grad_(), right).disparity, plain(left, right).disparity)
     assert not caplog.messages
+
+
+def test_attacks_use_the_kernels_without_accelerate_and_leave_the_network_as_it_was():
+    left, right = random_pair(64, 64)
+    with_mode = []
+
+    def note(features):
+        with_mode.append(torch._C._len_torch_function_stack() > 0)
+        return features
+
+    network = Around(Foreign(note)).eval()
+    make_sup(network, [(left, right)], size=(16, 16), steps=6, progress=False)
+    assert sum(with_mode) >= 6
+    network(left.requires_grad_(), right)
+    assert not with_mode[-1]
 
 
 @pytest.mark.parametrize(
