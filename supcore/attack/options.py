@@ -15,6 +15,13 @@ if TYPE_CHECKING:
 StepRule = Literal["spectral", "clip", "sign", "clipped_sign", "normalized", "two_stage", "multistart"]
 Selection = Literal["last", "best"]
 Norm = Literal["linf", "l2"]
+# Why a continued attack has ended: its error exceeds `DECIDED_ERROR`, has stopped growing, or was growing at the limit.
+Convergence = Literal["decided", "converged", "growing"]
+
+DECIDED_ERROR = 50.0  # a network with a higher D1, in percent, is broken, and a longer attack changes no conclusion
+# The limit on the steps that continue an attack. It counts steps instead of seconds, so that results are repeatable.
+MOST_FURTHER_STEPS = 16_600
+STILL_GROWING = "the error was still growing when the attack reached its limit, so the worst error may be far higher"
 
 
 @dataclass(frozen=True)
@@ -90,7 +97,8 @@ class SupOptions:
             not use ``alpha``, and 0 for the others.
         batch: stereo pairs per step.
         steps: the number of steps. None selects one pass over the training pairs, as in the paper. With ``multistart``,
-            this is the total over all initializations, and None selects 144.
+            this is the total over all initializations. None then selects 144, after which an untargeted attack is
+            continued until its error has stopped growing.
         seed: the seed of the order of the pairs, their crops and the target noise.
         checkpoint_every: the number of steps between validations. Each one adds a history row and saves a checkpoint.
         snapshot_steps: also keep the SUPs after these steps, to show how the error grows with the number of pairs. For
@@ -140,12 +148,19 @@ class SupOptions:
         optimizer = self._optimizer
         if optimizer.rounds is None:
             return ""
+        if step > self.length(0):
+            return "the continuation, which ends when the error stops growing"
         rounds = optimizer.rounds(self.length(0))
         for number, (name, (starts, length)) in enumerate(rounds.items(), start=1):
             step -= starts * length
             if step <= 0:
                 return f"round {number} of {len(rounds)} ({name})"
         return ""
+
+    @property
+    def converges(self) -> bool:
+        """Whether the attack is continued after :meth:`length` steps, until its error has stopped growing."""
+        return self.step_rule == "multistart" and self.steps is None and self.target is None
 
     @property
     def selects_on_validation(self) -> bool:

@@ -1,6 +1,7 @@
 """Measure the benefit and the side effects of a defense on held-out pairs, with attacks that it was not trained on."""
 
 import math
+import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from copy import deepcopy
@@ -11,19 +12,22 @@ import torch
 from torch import Tensor
 
 from supcore.attack.attacked_networks import frozen
-from supcore.attack.options import MULTISTART_STEPS, SEARCHED_PAIRS, SupOptions
+from supcore.attack.options import DECIDED_ERROR, MULTISTART_STEPS, SEARCHED_PAIRS, STILL_GROWING, SupOptions
 from supcore.attack.screening import SearchContext, scale_by_effort
 from supcore.attack.search_utils import evenly_spaced
 from supcore.attack.stripe._scene_search import WIDE_SEARCHES, strongest_stripes
+from supcore.attack.sup.convergence import Continuation, Step
+from supcore.attack.sup.reference_pairs import split_pairs
 from supcore.data._given_pairs import cropped_pair
 from supcore.data.dataset import StereoDataset
+from supcore.errors import NoGradientError, NotFiniteError
 from supcore.evaluation._shifted_view_check import MOST_LAGGING, following, following_tilt
 from supcore.evaluation.disparity_range import range_remedy
 from supcore.networks import StereoNetwork
 from supcore.networks._spec.advice import option_text
 from supcore.networks.base import declared_attribute
 from supcore.perturbation import StereoPerturbation
-from supcore.training._attacks import attack_target, tall_sup, window
+from supcore.training._attacks import TILE_WIDTH, attack_target, tall_sup, window
 from supcore.training._check_budget import (
     CROP_WIDTH,
     FOLLOWED_PAIRS,
@@ -36,6 +40,7 @@ from supcore.training._defaults import METHOD
 from supcore.training.finetuning import mixed_weights
 from supcore.training.pseudo_labels import labeled
 from supcore.training.validation import validate
+from supcore.utils.runtime.progress import Pace
 from supcore.utils.runtime.seeding import derived_seed
 
 EPSILON = 0.02
@@ -164,6 +169,10 @@ class DefenseCheck:
         for index in self._searched:
             if not self._attacked[index].disparity.any():
                 self._attacked[index] = labeled(network, self._attacked[index])
+        self._further_pairs, self._validation = split_pairs(trained) if efforts.further_steps else ([], [])
+        for index, pair in enumerate(self._validation):
+            if not pair.disparity.any():
+                self._validation[index] = labeled(network, pair)
 
     def after_training(self, share: float, is_held_out: bool, log: Callable[[str], object]) -> DefenseResult:
         """Attack the new weights, the original weights and their blends.
@@ -182,7 +191,7 @@ class DefenseCheck:
         # Attack every blend anew, because a perturbation for other weights would overstate its robustness. The
         # strongest perturbations of the new and the original weights compensate for the shorter attacks on the blends.
         log("Attacking the new weights")
-        after, of_new = self._errors(efforts.result, [], tests_guessing=True)
+        after, of_new, is_growing = self.converged_errors(log)
         log("Attacking the original weights")
         with self._blended(1.0, share):
             before, of_original = self._errors(efforts.others, [], tests_guessing=True)
@@ -194,6 +203,8 @@ class DefenseCheck:
                     blends[other], _ = self._errors(efforts.others, [of_new, of_original], tests_guessing=False)
 
         warnings = [*self._training_warnings(), *self._result_warnings(before, after)]
+        if is_growing:
+            warnings.append(f"{STILL_GROWING}; test the weights with supcore benchmark")
         if efforts.is_shortened:
             warnings.append(
                 "the attacks were shortened, so the attacked error may be far too low; test the weights with "
@@ -218,10 +229,7 @@ class DefenseCheck:
         """Return the errors of the current weights, and the strongest of the new and the ``known`` 2×3×H×w tiles."""
         network = attack_target(self._network)
         candidates = known if known and effort < LEAST_EFFORT else [*self._attack(network, effort), *known]
-        attacked = []
-        for left, right in candidates:
-            sup = StereoPerturbation.from_tiles(left, right, self._size, EPSILON).to(network.device)
-            attacked.append(validate(network, self._pairs, perturbation=sup)["d1"])
+        attacked = [self._error_under(network, tiles) for tiles in candidates]
         errors = Errors(validate(network, self._pairs)["d1"], max(attacked))
         if tests_guessing:
             pairs = [self._pairs[index] for index in evenly_spaced(range(len(self._pairs)), FOLLOWED_PAIRS)]
@@ -229,6 +237,50 @@ class DefenseCheck:
             tilted = following_tilt(network, pairs)
             errors = replace(errors, lagging=shifted.get("lagging"), lagging_tilt=tilted.get("lagging"))
         return errors, candidates[attacked.index(errors.attacked)]
+
+    def _error_under(self, network: StereoNetwork, tiles: Tensor) -> float:
+        """Return D1 on the checked pairs under 2×3×H×w tiles, in percent."""
+        sup = StereoPerturbation.from_tiles(tiles[0], tiles[1], self._size, EPSILON).to(network.device)
+        return validate(network, self._pairs, perturbation=sup)["d1"]
+
+    def converged_errors(self, log: Callable[[str], object]) -> tuple[Errors, Tensor, bool]:
+        """Attack the current weights, and continue the strongest attack on all training pairs.
+
+        Returns:
+            The errors, the strongest 2×3×H×w tiles, and whether the error was still growing at the limit on the steps.
+        """
+        errors, tiles = self._errors(self._efforts.result, [], tests_guessing=True)
+        if not self._efforts.further_steps or errors.attacked > DECIDED_ERROR:
+            return errors, tiles, False
+
+        log("Continuing the attack until its error has stopped growing")
+        pace = Pace(60, time.monotonic)
+
+        def report(step: Step) -> None:
+            if pace.takes_line():
+                log(f"step {step.number} of at most {self._efforts.further_steps}")
+
+        network = attack_target(self._network)
+        height, width = self._size
+        continuation = Continuation(
+            [network],
+            StereoPerturbation.from_tiles(tiles[0], tiles[1], self._size, EPSILON),
+            self._further_pairs,
+            self._validation,
+            {},
+            seed=self._seed,
+            tile_size=(height, min(TILE_WIDTH, width)),
+            most_steps=self._efforts.further_steps,
+        )
+        try:
+            continued = continuation.run(report)
+        except (NoGradientError, NotFiniteError):
+            return errors, tiles, False  # the short attack has reported the missing gradient
+        attacked = self._error_under(network, continued.tiles)
+        if attacked > errors.attacked:
+            errors = replace(errors, attacked=attacked)
+            tiles = continued.tiles
+        return errors, tiles, continued.convergence == "growing"
 
     def _attack(self, network: StereoNetwork, effort: float) -> list[Tensor]:
         """Return the 2×3×H×w tiles of the strongest stripes and, if the network has gradients, of a tall SUP."""

@@ -1,12 +1,13 @@
-"""Choose the length of the closing check, so that it takes at most a fifth of the time of a default training.
+"""Choose the lengths of the attacks in the closing check.
 
+The short attacks take at most a fifth of the time of a default training. The strongest of them is then continued.
 Work is counted in predicted pixels instead of seconds, so that the result does not depend on the load of the computer.
 """
 
 import math
 from typing import NamedTuple
 
-from supcore.attack.options import _SCENE_BUDGETS, MULTISTART_STEPS
+from supcore.attack.options import _SCENE_BUDGETS, MOST_FURTHER_STEPS, MULTISTART_STEPS
 from supcore.networks import StereoNetwork
 from supcore.networks.registry import NETWORKS
 from supcore.training._defaults import ATTACK_STEPS, CROP_SIZES, PREDICTIONS_PER_ATTACK, attack_count, default_settings
@@ -20,9 +21,10 @@ SHARE_OF_TRAINING = 0.2
 SHORT_TRAINING = 150  # a training with fewer steps is a trial, and its check is shortened in proportion
 LEAST_RESULT_EFFORT = 0.5  # the lowest effort for the new weights, except after a trial
 LEAST_EFFORT = 0.1  # the same for the other weights; the check of a trial omits some attacks below this effort
+FURTHER_STEPS_PER_STEP = 5  # limits the continuation of the attack, relative to the steps of the training
 OTHER_WEIGHTS = 3  # the original weights and two blends
-# The costs of a training step and of an attack step, in predictions of the same pixels. On a CPU, only the attacks on
-# built-in networks use the compiled kernels, which makes their training steps expensive in comparison.
+# The costs of a training step and of an attack step, in predictions of the same pixels. On a CPU, the predictions of
+# built-in networks gain most from the compiled kernels, which makes their training steps expensive in comparison.
 STEP_COSTS = {"built in": (8.0, 2.5), "other": (3.0, 2.0)}
 VALIDATIONS = 16  # the approximate number of validations in a `multistart` optimization of the default length
 
@@ -34,11 +36,13 @@ class Efforts(NamedTuple):
         result: for the new weights.
         others: for the original weights, and for each blend.
         is_shortened: whether the attack on the new weights is too short to be trusted.
+        further_steps: the limit on the steps that continue the attack on the new weights; 0 after a trial.
     """
 
     result: float
     others: float
     is_shortened: bool
+    further_steps: int
 
 
 def check_efforts(network: StereoNetwork, size: tuple[int, int], pairs: int, steps: int) -> Efforts:
@@ -64,4 +68,6 @@ def check_efforts(network: StereoNetwork, size: tuple[int, int], pairs: int, ste
     result = min(max(affordable - OTHER_WEIGHTS * LEAST_EFFORT, LEAST_RESULT_EFFORT), 1.0)
     others = min(max((affordable - result) / OTHER_WEIGHTS, LEAST_EFFORT), 1.0)
     trial = min(1.0, steps / SHORT_TRAINING)
-    return Efforts(trial * result, trial * others, is_shortened=trial < 1 or result == LEAST_RESULT_EFFORT)
+    is_shortened = trial < 1 or result == LEAST_RESULT_EFFORT
+    further_steps = 0 if trial < 1 else min(MOST_FURTHER_STEPS, FURTHER_STEPS_PER_STEP * steps)
+    return Efforts(trial * result, trial * others, is_shortened, further_steps)

@@ -81,7 +81,7 @@ def closing_check(original, tuned, training, checked, steps):
     efforts = check_efforts(original, SIZE, 10, steps)
     check = DefenseCheck(original, training, given_pairs(checked), SIZE, efforts, seed=0)
     original.load_state_dict(tuned.state_dict())
-    return check, efforts
+    return check
 
 
 def is_included(architecture, weights):
@@ -118,15 +118,15 @@ def measure(experiment, driving_root):
             samples += read_manifest(results / "manifests/{dataset}/{split}.csv".format_map(split))
         training = StereoDataset([replace(sample, disparity="") for sample in samples], SIZE)
         original = load_pretrained(architecture, start)
-        check, efforts = closing_check(original, tuned, training, test_frames, recipe["steps"])
-        row["check"] = check._errors(efforts.result, [], tests_guessing=False)[0].attacked
+        check = closing_check(original, tuned, training, test_frames, recipe["steps"])
+        row["check"] = check.converged_errors(print)[0].attacked
 
         times = pd.read_csv(f"benchmarks/experiments/{experiment}/finetune_stereo/{name}/tuned.tsv", sep="\t")
         row["training_minutes"] = times["cpu_time"].item() / 60
         if "alternating" in recipe and recipe["shared_seed"] == 0:
             begin = time.process_time()
             original = load_pretrained(architecture, start)
-            check, _ = closing_check(original, tuned, training, test_frames[:10], recipe["steps"])
+            check = closing_check(original, tuned, training, test_frames[:10], recipe["steps"])
             check.after_training(0.0, True, log=print)
             row["check_minutes"] = (time.process_time() - begin) / 60
         print(name, row, flush=True)

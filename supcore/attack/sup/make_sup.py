@@ -10,9 +10,10 @@ from tqdm import tqdm
 
 from supcore.attack.attacked_networks import as_networks
 from supcore.attack.options import Goal, SupOptions, multistart_batches
-from supcore.attack.search_utils import evenly_spaced
 from supcore.attack.sup.optimization import optimize_sup
 from supcore.attack.sup.optimization_state import Row
+from supcore.attack.sup.reference_pairs import validation_indices
+from supcore.attack.sup.seen_pairs import MOST
 from supcore.data._given_pairs import Read, chosen_pairs, given_pairs
 from supcore.data.dataset import StereoDataset
 from supcore.networks import StereoNetwork
@@ -24,9 +25,6 @@ from supcore.utils.runtime.device import forked_random_state
 from supcore.utils.runtime.seeding import derived_seed, numpy_generator
 from supcore.utils.validation.inputs import InputError
 from supcore.utils.validation.plausibility import noting_doubts
-
-_FEWEST_TO_HOLD_OUT = 8
-_MOST_VALIDATION_PAIRS = 8
 
 
 @cpu_as_default()
@@ -64,9 +62,12 @@ def make_sup(
         epsilon: the largest change of a pixel value, for images in [0, 1].
         read: maps each item to one of these tuples, if the items have another form, such as dictionaries.
         size: (h, w) of the tiles in pixels, or ``"full"`` for the size of the images.
-        steps: the total number of gradient steps over all initializations. None selects 144.
+        steps: the total number of gradient steps over all initializations. None takes 144 steps, and then continues an
+            untargeted attack on up to 1000 pairs, until its error exceeds 50 % or has stopped growing. For a defended
+            network, that can take several thousand steps.
         batch: the number of pairs per step.
-        crop_size: (h, w) in pixels of the random crops on which the steps are taken. None uses whole pairs.
+        crop_size: (h, w) in pixels of the random crops on which the steps are taken. None uses whole pairs in
+            the first 144 steps, and then crops that suit the disparities.
         target: the disparity toward which a targeted SUP moves the predictions. None is untargeted.
         seed: the seed for the order of the pairs and for the crops.
         checkpoint: a file from which an interrupted call resumes. It is deleted when the SUP is finished.
@@ -93,22 +94,36 @@ def make_sup(
 
     # The seed also covers a dataset or a network that draws from the global random number generators.
     with forked_random_state(networks[0].device, derived_seed(seed, "make_sup")), evaluation_mode(*networks):
-        training, validation = _read_pairs(pairs, read, options)
+        training, validation, all_pairs = _read_pairs(pairs, read, options)
         assert training.image_size is not None
         sup = StereoPerturbation(to_builtin(size), training.image_size, epsilon)
-        _optimize(networks, sup, training, validation, options, checkpoint, progress)
+        _optimize(networks, sup, training, validation, all_pairs, options, checkpoint, progress)
     return sup.cpu()
 
 
-def _read_pairs(pairs: Any, read: Read | None, options: SupOptions) -> tuple[StereoDataset, StereoDataset]:
-    """Read only the training and validation pairs that the optimization uses, because the dataset may be large."""
+def _read_pairs(
+    pairs: Any, read: Read | None, options: SupOptions
+) -> tuple[StereoDataset, StereoDataset, Callable[[], StereoDataset]]:
+    """Read the training and validation pairs of ``multistart``, and return a function that reads all training pairs.
+
+    The dataset may be large, and most attacks end without the other pairs.
+    """
     # Implausible ground truth causes only a warning here, because no error is reported against it.
     with noting_doubts(despite_doubts=True):
         dataset = given_pairs(pairs, read, seed=options.seed)
         most_training_pairs = options.batch * multistart_batches(options.length(0))
-        training_indices, validation_indices = _split(len(dataset), most_training_pairs, options.seed)
-        validation, training = chosen_pairs(dataset, validation_indices, training_indices)
-    return training, validation
+        training_indices, held_out = _split(len(dataset), options.seed)
+        validation, training = chosen_pairs(dataset, held_out, training_indices[:most_training_pairs])
+
+    def all_pairs() -> StereoDataset:
+        if len(training_indices) <= most_training_pairs:
+            return training
+        with noting_doubts(despite_doubts=True):
+            _, further = chosen_pairs(dataset, [], training_indices)
+        further.image_size = training.image_size  # one small pair must not crop all others
+        return further
+
+    return training, validation, all_pairs
 
 
 def _optimize(
@@ -116,6 +131,7 @@ def _optimize(
     sup: StereoPerturbation,
     training: StereoDataset,
     validation: StereoDataset,
+    all_pairs: Callable[[], StereoDataset],
     options: SupOptions,
     checkpoint: str | Path | None,
     progress: bool,
@@ -125,19 +141,23 @@ def _optimize(
     with TemporaryDirectory() as folder, tqdm(total=step_count, desc="SUP", unit="step", disable=not progress) as bar:
 
         def report(step: int, _: Row) -> None:
+            if step > step_count:
+                bar.total = None
             bar.set_postfix_str(options.stage(step), refresh=False)
             bar.update(step - bar.n)
 
         file = Path(checkpoint or Path(folder, "checkpoint.pt"))
-        optimize_sup(networks, sup, training, validation, options, checkpoint=file, progress=report)
+        optimize_sup(
+            networks, sup, training, validation, options, checkpoint=file, progress=report, all_pairs=all_pairs
+        )
         file.unlink(missing_ok=True)
 
 
-def _split(count: int, most_training_pairs: int, seed: int) -> tuple[list[int], list[int]]:
-    """Choose the indices of the training pairs and of the validation pairs among ``count`` pairs."""
-    if count < _FEWEST_TO_HOLD_OUT:
+def _split(count: int, seed: int) -> tuple[list[int], list[int]]:
+    """Choose the indices of the training pairs and of the validation pairs: at most as many as a SUP's file lists."""
+    validation = validation_indices(count)
+    if not validation:
         return list(range(count)), list(range(count))
-    validation = evenly_spaced(range(count), min(count // 4, _MOST_VALIDATION_PAIRS))
     shuffled = numpy_generator(seed, "training pairs").permutation(count).tolist()
     training = [index for index in shuffled if index not in validation]
-    return training[:most_training_pairs], validation
+    return training[: MOST - len(validation)], validation

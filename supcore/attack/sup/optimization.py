@@ -7,18 +7,21 @@ from typing import Any
 
 import numpy as np
 
-from supcore.attack.attacked_networks import as_networks, describe
-from supcore.attack.options import SupOptions
-from supcore.attack.search_utils import compare_with_search
+from supcore.attack.attacked_networks import as_networks, describe, frozen
+from supcore.attack.options import DECIDED_ERROR, STILL_GROWING, SupOptions
+from supcore.attack.search_utils import compare_with_search, evenly_spaced
 from supcore.attack.sup._multistart import Multistart
 from supcore.attack.sup._run import Candidate, Run, take_step, tiles_of, with_tiles
-from supcore.attack.sup.optimization_state import Row
+from supcore.attack.sup.convergence import STARTS, Continuation, Continued, Step
+from supcore.attack.sup.optimization_state import Row, history_row
+from supcore.attack.sup.reference_pairs import MOST_PAIRS
 from supcore.attack.sup.seen_pairs import _drawn_pairs, finish_sup
 from supcore.attack.sup.two_stages import TwoStageAttack
 from supcore.data.dataset import StereoDataset
 from supcore.errors import NoGradientError
 from supcore.networks import StereoNetwork
 from supcore.perturbation import StereoPerturbation
+from supcore.utils.validation.plausibility import FailedCheck, report_failed_checks
 
 
 @dataclass(frozen=True)
@@ -33,6 +36,8 @@ class SupResult:
         header: entries for the SUP's file, see :meth:`~supcore.perturbation.StereoPerturbation.save`. It is empty
             except with ``multistart``. ``start`` names the selected initialization. ``candidates`` contains the score
             of each initialization in percent, and ``chosen_by`` the history column that the scores belong to.
+            Without ``steps``, ``convergence`` is ``converged``, ``decided`` (the error exceeds 50 %), or ``growing``
+            (the limit on the steps ended the attack, so the SUP may be far too weak).
     """
 
     history: list[Row]
@@ -51,6 +56,7 @@ def optimize_sup(
     clean: Sequence[np.ndarray] | None = None,
     identity: Mapping[str, Any] | None = None,
     progress: Callable[[int, Row], None] | None = None,
+    all_pairs: Callable[[], StereoDataset] | None = None,
 ) -> SupResult:
     """Optimize ``perturbation`` in place. Its ``train_step`` and the pairs that it has seen are saved with it.
 
@@ -61,7 +67,7 @@ def optimize_sup(
     Args:
         network: the network to attack, or several to attack together. The validation averages over them.
         perturbation: the initialization: zero, or an existing SUP.
-        training: the training pairs. Their ground truth is not used.
+        training: the training pairs. Their ground truth is optional, and is used only to continue ``multistart``.
         validation: pairs with ground truth, for the history and for ``selection="best"``. With ``multistart``, the
             result is selected on these pairs, and the clean predictions serve as the reference if there is no ground
             truth.
@@ -70,6 +76,7 @@ def optimize_sup(
         clean: each network's clean predictions of all training pairs, float32 N×1×H×W. None computes them in each step.
         identity: additional values, such as the code version, that must match for a checkpoint to be resumed.
         progress: called after every step with its number and the latest row of the history.
+        all_pairs: reads the pairs on which ``multistart`` is continued, if that is necessary; by default, ``training``.
 
     Raises:
         SupError: there are no training pairs, ``best`` is selected but no validation pair has ground truth, the target
@@ -104,12 +111,68 @@ def optimize_sup(
     used = [(training, _drawn_pairs(len(training), options))]
     if options.selects_on_validation:
         used.insert(0, (validation, list(range(len(validation)))))
+
+    # Continue the selected candidate until its error has stopped growing.
+    history = run.state.history
+    if options.converges and candidates[selected].score > DECIDED_ERROR:
+        header["convergence"] = "decided"
+    elif options.converges:
+        pairs = training if all_pairs is None else all_pairs()
+        used.append((pairs, evenly_spaced(range(len(pairs)), MOST_PAIRS)))
+        continued, rows = _continue(run, pairs, validation, progress)
+        history = history + rows
+        header["convergence"] = continued.convergence
+        if continued.start is not None:
+            perturbation.left, perturbation.right = continued.tiles.to(run.device)
+            perturbation.train_step = run.step_count + continued.step
+            row = next(row for row in rows if row["step"] == perturbation.train_step)
+            header["start"] = f"start {row['start']} ({continued.start})"
+            header["candidates"] = {header["start"]: round(row[run.state.score_column], 3)}
     finish_sup(perturbation, header, *used)
 
-    for attacked in run.networks:
-        if attacked._foreign.search_options and len(validation):
-            compare_with_search(attacked, *perturbation(*validation[0].views(run.device)))
-    return SupResult(run.state.history, _snapshots(run), header)
+    with frozen(*run.networks):
+        for attacked in run.networks:
+            if attacked._foreign.search_options and len(validation):
+                compare_with_search(attacked, *perturbation(*validation[0].views(run.device)))
+    if header.get("convergence") == "growing":
+        report_failed_checks(FailedCheck(f"{' and '.join(map(describe, run.networks))}: {STILL_GROWING}"))
+    return SupResult(history, _snapshots(run), header)
+
+
+def _continue(
+    run: Run, pairs: StereoDataset, validation: StereoDataset, progress: Callable[[int, Row], None] | None
+) -> tuple[Continued, list[Row]]:
+    """Continue the perturbation of a finished ``multistart``, and return the result and the new rows of the history."""
+    state = run.state
+    options = run.options
+    identity = pairs.identity()
+    if state.continuation.get("pairs") != identity:
+        state.continuation = {"pairs": identity, "rows": [], "progress": {}}
+    rows = state.continuation["rows"]
+    next_round = state.history[-1]["round"] + 1
+    next_start = max(row["start"] for row in state.history) + 1
+
+    def report(step: Step) -> None:
+        number = run.step_count + step.number
+        if step.validated is not None:
+            row = history_row(number, step.loss, 0.0, tiles_of(step.validated)) | run.validate(step.validated)
+            rows.append(row | {"round": next_round, "start": next_start + list(STARTS).index(step.start)})
+        if step.is_checkpoint:
+            run.save()
+        if progress:
+            progress(number, (rows or state.history)[-1])
+
+    continuation = Continuation(
+        run.networks,
+        run.perturbation,
+        pairs,
+        validation,
+        state.continuation["progress"],
+        seed=options.seed,
+        batch=options.batch,
+        crop_size=options.crop_size,
+    )
+    return continuation.run(report), rows
 
 
 def _optimize_one_start(run: Run) -> dict[str, Candidate]:

@@ -32,6 +32,7 @@ class OptimizationState:
         snapshots: 2×3×h×w tiles of the left and the right view by step, on the CPU.
         best: ``tiles``, ``step`` and ``score`` of the best validation so far.
         multistart: the progress of the optimizer ``multistart``; empty for other optimizers.
+        continuation: the progress of the steps that follow ``multistart``; empty before the first of them.
     """
 
     def __init__(
@@ -48,6 +49,7 @@ class OptimizationState:
         self.snapshots: dict[int, Tensor] = {}
         self.best: dict[str, Any] = {"score": -1.0}
         self.multistart: dict[str, Any] = {}
+        self.continuation: dict[str, Any] = {}
         # Both lists contain one value for each step since the last row of the history.
         self._losses: list[float] = []
         self._clipped_fractions: list[float] = []
@@ -61,14 +63,9 @@ class OptimizationState:
     def add_row(self, step: int, validation: Row) -> None:
         """Add a history row with the validation results and the means since the last row, and track the best tiles."""
         tiles = self._tiles()
-        row = {
-            "step": step,
-            "loss": sum(self._losses) / len(self._losses),
-            "clipped_fraction": sum(self._clipped_fractions) / len(self._clipped_fractions),
-            "linf": float(tiles.abs().max()),
-            "l2": float(tiles.norm()),
-        }
-        self.history.append(row | validation)
+        loss = sum(self._losses) / len(self._losses)
+        clipped_fraction = sum(self._clipped_fractions) / len(self._clipped_fractions)
+        self.history.append(history_row(step, loss, clipped_fraction, tiles) | validation)
         self._losses = []
         self._clipped_fractions = []
 
@@ -90,6 +87,8 @@ class OptimizationState:
         }
         if self.multistart:
             state["multistart"] = self.multistart
+        if self.continuation:
+            state["continuation"] = self.continuation
         save_checkpoint(checkpoint, state)
 
     def resume(self, checkpoint: str | Path) -> int:
@@ -104,6 +103,7 @@ class OptimizationState:
         self.perturbation.left, self.perturbation.right = state["tiles"]
         self.attack.velocity = state["velocity"]
         self.multistart = state.get("multistart", {})
+        self.continuation = state.get("continuation", {})
         return int(state["step"])
 
     def _take_snapshot(self, step: int) -> None:
@@ -113,6 +113,18 @@ class OptimizationState:
 
     def _tiles(self) -> Tensor:
         return torch.stack((self.perturbation.left, self.perturbation.right)).cpu()
+
+
+def history_row(step: int, loss: float, clipped_fraction: float, tiles: Tensor) -> Row:
+    """Return the columns of a history row that precede the validation results. ``tiles`` is 2×3×h×w."""
+    tiles = tiles.cpu()
+    return {
+        "step": step,
+        "loss": loss,
+        "clipped_fraction": clipped_fraction,
+        "linf": float(tiles.abs().max()),
+        "l2": float(tiles.norm()),
+    }
 
 
 def refuse_removed_method(checkpoint: str | Path) -> None:

@@ -41,7 +41,7 @@ class StepProgress:
     """Callable that updates a progress bar (if stderr is a terminal) and periodically logs the rate and time left.
 
     Args:
-        total: number of steps.
+        total: number of steps. A job that goes on beyond it is reported without a time left.
         description: the label of the progress bar.
         log: a function that logs one line.
         interval: the number of steps between two calls.
@@ -118,6 +118,8 @@ class StepProgress:
 
     def _line(self, step: int, rate: float | None) -> str:
         """Format the log line for a step, including the rate (steps per second) if it is known."""
+        if step > self._total:
+            return f"{self._unit} {step}"
         if rate is None:
             return f"{self._unit} {step} of {self._total}"
         speed = f"{rate:.2f} {self._unit}s/s" if rate >= 1 else f"{1 / rate:.1f} s/{self._unit}"

@@ -22,7 +22,7 @@ _SHORTEST_PAUSE = 20.0  # seconds between two updates
 _LONGEST_PAUSE = 300.0
 _QUIET = re.compile(r"-q|--quiet(=.*)?")
 
-_PROGRESS = re.compile(r"(?:step|pair) (?P<done>\d+) of \d+")
+_PROGRESS = re.compile(r"(?:step|pair) (?P<done>\d+)(?: of \d+)?")
 _ROUND = re.compile(r" in round \d+ of \d+ \(\w+\)")
 # Matches the validation metrics that `validation_note` in workflow_scripts/train_sup.py writes to the log.
 _VALIDATION = re.compile(

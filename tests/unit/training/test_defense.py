@@ -153,8 +153,9 @@ def test_the_check_is_shortened_only_after_a_trial():
     for settings in (FOR_SMALL, FOR_LARGE):
         efforts = _check_budget.check_efforts(network, (256, 640), 10, settings.steps)
         assert (efforts.result, efforts.is_shortened) == (1, False)
+        assert efforts.further_steps >= 10_000
     trial = _check_budget.check_efforts(network, (256, 640), 10, 15)
-    assert trial.is_shortened
+    assert (trial.is_shortened, trial.further_steps) == (True, 0)
     assert trial.result == pytest.approx(0.1)
 
 

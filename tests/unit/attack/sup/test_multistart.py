@@ -119,7 +119,7 @@ def test_the_result_is_the_strongest_sup_of_any_validation(run, pairs, options, 
 
 
 def test_later_rounds_continue_the_strongest_starts_and_an_interrupted_run_has_the_same_bytes(run, monkeypatch):
-    options = replace(OPTIONS, steps=None, checkpoint_every=7)
+    options = replace(OPTIONS, steps=144, checkpoint_every=7)
     network = Interrupted().eval()
 
     def new_sup():
@@ -181,7 +181,8 @@ def test_starts_share_clean_predictions_and_a_network_of_fixed_size_gets_whole_p
     uncropped, result = run(network, replace(OPTIONS, crop_size=None))
     assert both(uncropped).equal(both(sup))
     assert passes.count(True) == 20
-    assert passes.count(False) == 6 + 8 + 1 + len(result.history)  # the batches of two rounds, and the validations
+    # The batches of two rounds, the validations, and the final comparison of the kernels with PyTorch.
+    assert passes.count(False) == 6 + 8 + 1 + len(result.history) + 2
 
 
 def test_given_tiles_are_the_first_start(run, toy_network):

@@ -1,0 +1,122 @@
+"""Gradient ascent on a smooth D1. ``convergence`` schedules its steps."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+import torch
+import torch.nn.functional as F
+from torch import Tensor
+
+from supcore.attack.attacked_networks import frozen, gradients_of, with_gradients
+from supcore.attack.crops import RandomCrops, usable_crop_size
+from supcore.attack.sup.reference_pairs import ReferencePairs
+from supcore.attack.sup.step_rules import mean_over_tiles
+from supcore.metrics import valid_pixels
+from supcore.networks import StereoNetwork
+from supcore.perturbation import StereoPerturbation
+from supcore.utils.runtime.device import forked_random_state
+
+NEARER, FARTHER, EITHER = 1, -1, 0  # the sign of the errors that an ascent seeks
+LONGEST_STEP = 0.2  # the mean change of an element in the first step of a round, in units of epsilon
+_MOMENTUM = 0.9
+_MOST_TIMES_MEAN = 2.0  # no element moves more than this many times as far as the average element
+_GRAY_SHARE = 0.7  # most networks respond mainly to brightness, so the gradient is averaged over the colors this much
+_BAND = 15  # the number of rows whose gradients are normalized together
+_FLOOR = 0.05  # limits the amplification of rows that have almost no gradient, such as rows without ground truth
+_SATURATED = 12.0  # beyond this margin in px, the sigmoid would only produce denormal gradients, which are slow
+
+
+def smooth_errors(disparity: Tensor, reference: Tensor, side: int = EITHER) -> Tensor:
+    """Return a differentiable version of :func:`~supcore.metrics.wrong_pixels`, N×1×H×W in (0, 1).
+
+    Args:
+        disparity: N×1×H×W, pixels.
+        reference: N×1×H×W, pixels.
+        side: ``NEARER`` counts only disparities that are too large, and ``FARTHER`` only those that are too small.
+
+    Examples:
+        >>> disparity, reference = torch.tensor([[30.0, 10.0, 105.0], [20.0, 20.0, 100.0]])
+        >>> smooth_errors(disparity, reference, NEARER).round(decimals=2).tolist()
+        [1.0, 0.0, 0.5]
+    """
+    difference = disparity - reference
+    error = difference.abs() if side == EITHER else side * difference
+    margin = error - (0.05 * reference).clamp(min=3)
+    return torch.sigmoid(margin.clamp(-_SATURATED, _SATURATED))
+
+
+@dataclass
+class ErrorAscent:
+    """Takes steps that increase the :func:`smooth_errors` of the networks on random crops.
+
+    Attributes:
+        networks: the networks to attack together.
+        pairs: the pairs to draw from.
+        batch: the number of crops per step.
+        crop_size: (h, w) in pixels, see :class:`~supcore.attack.crops.RandomCrops`.
+    """
+
+    networks: Sequence[StereoNetwork]
+    pairs: ReferencePairs
+    batch: int
+    crop_size: tuple[int, int]
+
+    def step(self, sup: StereoPerturbation, velocity: Tensor, side: int, length: float, seed: int) -> float:
+        """Update the tiles and their velocity in place, and return the smooth D1 before the update, in [0, 1].
+
+        Args:
+            sup: the perturbation, on the device of the networks.
+            velocity: 2×3×h×w, the momentum buffer.
+            side: see :func:`smooth_errors`.
+            length: the mean change of an element, in units of epsilon.
+            seed: the seed of the pairs, the crops and the networks' random numbers.
+        """
+        generator = torch.Generator().manual_seed(seed)
+        left, right, references = self._crops(sup.size, generator)
+
+        losses = []
+        velocity *= _MOMENTUM
+        with frozen(*self.networks, pixels=left[:, 0].numel()), forked_random_state(left.device, seed):
+            for network, reference in zip(self.networks, references.split(1, dim=1), strict=True):
+                views = [with_gradients(view) for view in sup(left, right)]
+                output = network(*views, **network.random_options(generator))
+                # The left border has no match in the right view, so no perturbation can be learned there.
+                counts = valid_pixels(reference) & (reference <= torch.arange(left.shape[3], device=left.device))
+                errors = smooth_errors(output.disparity, torch.where(counts, reference, 0), side)
+                loss = (errors * counts).sum() / counts.sum().clamp(min=1)
+                gradients = [gradient.sum(dim=0) for gradient in gradients_of(loss, views, network)]
+                # A network that returns NaN has no gradient on this crop, and its pixels are already wrong.
+                velocity += _direction(mean_over_tiles(gradients, sup.size).nan_to_num(0, 0, 0))
+                losses.append(loss.detach().nan_to_num(1))
+
+        change = _with_unit_mean(velocity).clamp(-_MOST_TIMES_MEAN, _MOST_TIMES_MEAN)
+        sup.left, sup.right = torch.stack((sup.left, sup.right)) + length * sup.epsilon * change
+        sup.project()
+        return float(torch.stack(losses).mean())
+
+    def _crops(self, tile_size: tuple[int, int], generator: torch.Generator) -> list[Tensor]:
+        """Draw a batch: both views, N×3×h×w in [0, 1], and the references of the K networks, N×K×h×w in pixels."""
+        items = [self.pairs.draw(generator) for _ in range(self.batch)]
+        parts = [torch.cat(maps) for maps in zip(*items, strict=True)]
+        crop_size = usable_crop_size(self.crop_size, self.networks)
+        if crop_size is None:
+            return parts
+        crop = RandomCrops(parts[0].shape, crop_size, tile_size, generator)
+        return [crop(maps) for maps in parts]
+
+
+def _direction(gradient: Tensor) -> Tensor:
+    """Convert the 2×3×h×w gradient of the tiles to a direction in which every band of rows has a similar weight.
+
+    Without this normalization, the sky would dominate a tall tile, because it is the easiest region to attack.
+    """
+    gray = gradient.mean(dim=1, keepdim=True)
+    gradient = _with_unit_mean(torch.lerp(gradient, gray, _GRAY_SHARE))
+    row_sizes = gradient.abs().mean(dim=(0, 1, 3))
+    band_sizes = F.avg_pool1d(F.pad(row_sizes[None], (_BAND // 2, _BAND // 2), mode="replicate"), _BAND, stride=1)
+    return gradient / (band_sizes.view(-1, 1) + _FLOOR)
+
+
+def _with_unit_mean(values: Tensor) -> Tensor:
+    """Scale a tensor to a mean absolute value of 1. Zeros stay zero."""
+    return values / values.abs().mean().clamp(min=torch.finfo(values.dtype).tiny)
