@@ -5,7 +5,7 @@ ascent also settles early on making the scene appear either nearer or farther, a
 readily as with the stronger one. Three *starts* therefore compete: the given tiles, and zero tiles for each direction.
 
 The steps are taken in rounds of doubling length. In each round, the step size falls to zero, and the tiles are then
-validated. The weakest start is dropped after each of the first two rounds.
+validated. The weakest start is dropped after the second round, and again after the third.
 """
 
 from collections.abc import Callable, Sequence
@@ -25,6 +25,7 @@ from supcore.utils.runtime.seeding import derived_seed
 
 STARTS = {"nearer": NEARER, "farther": FARTHER, "continued": EITHER}
 FIRST_ROUND = 64  # steps
+_SHARED_ROUNDS = 2  # the rounds that all starts take; the first round alone ranks them almost at random
 # The error has converged if the latest `PATIENCE` steps or more have raised it by less than the sum of these gains.
 PATIENCE = 384
 LEAST_GAIN = 0.05  # percentage points
@@ -151,8 +152,9 @@ class Continuation:
                 if len(errors[start]) == finished:
                     return start, FIRST_ROUND * 2**finished
             finished += 1
-            competing.sort(key=lambda start: -errors[start][finished - 1])
-            competing = competing[: max(1, len(competing) - 1)]
+            if finished >= _SHARED_ROUNDS:
+                competing.sort(key=lambda start: -errors[start][finished - 1])
+                competing = competing[: max(1, len(competing) - 1)]
 
     def _reason_to_end(self) -> Convergence | None:
         if self._state["best"]["error"] > DECIDED_ERROR:

@@ -62,7 +62,7 @@ def test_it_finds_the_direction_in_which_a_network_can_be_misled(start, gains, s
     result = continuation(Linear(2, *gains), {}).run()
     assert (result.start, result.error, result.convergence) == (start, 25.0, "converged")
     assert result.tiles[0, :, :2].eq(sign * torch.tensor(EPSILON)).all()
-    assert result.steps == 3 * 16 + 2 * 32 + 64
+    assert result.steps == 3 * 16 + 3 * 32 + 2 * 64
 
 
 def test_it_ends_as_soon_as_the_error_exceeds_50_percent():
