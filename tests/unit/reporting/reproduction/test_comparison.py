@@ -110,7 +110,7 @@ def test_a_fine_tuning_with_another_method_gets_no_verdict_on_the_paper_s_fine_t
     found = compared(published, numbers("finetuning", *rows), original, finetuned_otherwise=["psmnet"])
 
     refused = found[found["verdict"] == "not comparable"]
-    assert set(refused["reason"]) == {"not comparable: fine-tuned against stripes, the paper's networks against SUPs"}
+    assert set(refused["reason"]) == {"not comparable: fine-tuned with another method than the paper's"}
     assert set(zip(refused["condition"], refused["target"], refused["source"], strict=True)) == {
         ("finetuned_original", "psmnet", "psmnet"),
         ("finetuned_original", "psmnet", "aanet"),
