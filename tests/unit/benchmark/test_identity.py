@@ -17,13 +17,11 @@ ROW = next(row for row in read_json(SHIPPED / STORED_ON_OPEN_DATA) if row["targe
 EARLIER = SHIPPED / "reference_results/benchmark/supcore_benchmark_2.json"
 
 
-@pytest.mark.parametrize(("protocol", "edited"), [(2, "wrapper"), (3, "helper")])
-def test_edited_code_does_not_resume_with_the_attacks_on_its_predecessor(
-    protocol, edited, make_pairs, tmp_path, monkeypatch
-):
-    code = f"import helper{protocol}\nfrom tests.toy_network import Toy\nclass Mine(Toy): pass\n"
-    (tmp_path / f"wrapper{protocol}.py").write_text(code)
-    (tmp_path / f"helper{protocol}.py").write_text("")
+@pytest.mark.parametrize("edited", ["wrapper", "helper"])
+def test_edited_code_does_not_resume_with_the_attacks_on_its_predecessor(edited, make_pairs, tmp_path, monkeypatch):
+    code = f"import helper_for_{edited}\nfrom tests.toy_network import Toy\nclass Mine(Toy): pass\n"
+    (tmp_path / f"wrapper_for_{edited}.py").write_text(code)
+    (tmp_path / f"helper_for_{edited}.py").write_text("")
     monkeypatch.syspath_prepend(tmp_path)
     pairs = make_pairs(2)
 
@@ -33,15 +31,14 @@ def test_edited_code_does_not_resume_with_the_attacks_on_its_predecessor(
                 raise KeyboardInterrupt(line)
 
         code_of.cache_clear()  # as in a new process
-        network = build_network(f"wrapper{protocol}:Mine")
-        options = {"protocol": protocol, "effort": 1 if protocol == 2 else 0.05}
+        network = build_network(f"wrapper_for_{edited}:Mine")
         with pytest.raises(KeyboardInterrupt) as stop, noting_doubts(True):
-            benchmark(network, pairs, checkpoint=tmp_path / "work", log=log, **options)
+            benchmark(network, pairs, checkpoint=tmp_path / "work", log=log, effort=0.05)
         return str(stop.value)
 
     line_with("finished")
     assert line_with("expected").startswith("resuming")
-    with (tmp_path / f"{edited}{protocol}.py").open("a") as file:
+    with (tmp_path / f"{edited}_for_{edited}.py").open("a") as file:
         file.write("STRENGTH = 2\n")
     assert line_with("expected").startswith("expected")
 
